@@ -58,14 +58,14 @@ fn shipped(name: &str) -> Arc<Plan> {
     let path = format!("scenarios/cluster/{name}.toml");
     Arc::new(
         load_file(&winstorm::plugins(), Path::new(&path), &[])
-            .unwrap_or_else(|mistakes| panic!("\n{mistakes}\n")),
+            .unwrap_or_else(|errors| panic!("\n{errors}\n")),
     )
 }
 
 fn bare() -> Arc<Plan> {
     let plan =
         load(&winstorm::plugins(), "bare.toml", BARE, &[], &|name| Err(format!("no file {name}")));
-    Arc::new(plan.unwrap_or_else(|mistakes| panic!("\n{mistakes}\n")))
+    Arc::new(plan.unwrap_or_else(|errors| panic!("\n{errors}\n")))
 }
 
 fn day(plan: &Arc<Plan>, seed: u64, until: Option<&str>) -> RunResult {
@@ -78,11 +78,11 @@ fn day(plan: &Arc<Plan>, seed: u64, until: Option<&str>) -> RunResult {
 fn heap(events: u64) {
     let mut heap: BinaryHeap<std::cmp::Reverse<(u64, u64)>> =
         (0..PENDING).map(|n| std::cmp::Reverse((n, n))).collect();
-    let mut chance = 1u64;
+    let mut rng = 1u64;
     for n in 0..events {
         let std::cmp::Reverse((time, _)) = heap.pop().expect("each pop is followed by a push");
-        chance = chance.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        heap.push(std::cmp::Reverse((time + 1 + (chance >> 44), n)));
+        rng = rng.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        heap.push(std::cmp::Reverse((time + 1 + (rng >> 44), n)));
     }
     black_box(heap.len());
 }

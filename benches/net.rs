@@ -185,8 +185,8 @@ fn build(hosts: usize, enough: u64, kernel: &mut Kernel) -> Bench {
         let address = address_of(host, hosts);
         let subnet = subnets[host / hosts.div_ceil(SUBNETS)];
         let interface = network.attach_host(subnet, address, actor).expect("a free address");
-        let chance = (host as u64) << 32;
-        all.push(Host { rng: chance, address, interface, asked: 0, id: 0 });
+        let rng = (host as u64) << 32;
+        all.push(Host { rng, address, interface, asked: 0, id: 0 });
         // Spread the start times over 10 ms, with a modulus that shares no divisor with the delays.
         let start = SimTime((host as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15) % 10_000_019);
         kernel.schedule(start, actor, 0);

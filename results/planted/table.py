@@ -44,7 +44,7 @@ def failing_seeds(scenario, planted, seeds, *more):
 
 
 def explained(run, entry):
-    """Whether `why` says what is expected, as tests/suite/planted.rs judges it."""
+    """Whether `why` says what is expected, as tests/suite/injected_bugs.rs judges it."""
     why = json.loads(winstorm("why", *run, "--format", "json"))
     text = " ".join(f"{line['who']} {line['says']}" for line in why["brief"][:3]).lower()
     has = {

@@ -7,10 +7,11 @@ mod bytes;
 mod csv;
 mod digest;
 mod enum_names;
+mod escape;
 pub mod figures;
 mod files;
 mod fork;
-mod hashed;
+mod hash_index;
 mod large_pages;
 mod machine;
 pub mod parse;
@@ -22,15 +23,15 @@ mod schedule;
 mod seeds;
 pub mod text;
 mod time;
-mod visible;
 
 pub use bytes::{BigEndian, BinaryFormatError, ByteReader, LittleEndian, TruncatedInput};
 pub use csv::csv_row;
 pub use digest::{Digest, hash_bytes, hash_path};
 pub use enum_names::{EnumNames, keyword_of};
+pub use escape::{EscapingWriter, escape_controls, escape_json_controls};
 pub use files::{NAMED_BYTES_MAX, read_bytes};
 pub use fork::{Fork, ForkGuard};
-pub use hashed::{HashIndex, NameHash, NameInterner};
+pub use hash_index::{HashIndex, NameHash, NameInterner};
 pub use large_pages::reserve_in_large_pages;
 pub use machine::{ByteRange, CpuWork, Machine, Now, Outbox, SpareOutbox, earliest};
 pub use prefetch::{prefetch, prefetch_at};
@@ -40,7 +41,6 @@ pub use schedule::{ActorId, ChannelId, Event, EventId, Scheduler, TimerId};
 #[doc(hidden)]
 pub use seeds::seeds;
 pub use time::{DurationRange, SimDuration, SimTime, WallTime};
-pub use visible::{EscapingWriter, escape_controls, escape_json_controls};
 
 /// Defines a `u32` newtype for indices into one particular list.
 #[macro_export]

@@ -106,8 +106,8 @@ pub fn duration(text: &str) -> Parsed<SimDuration> {
 /// Returns a short message, with a suggested correction if possible, if `text` is not a valid
 /// duration.
 pub fn parse_duration(text: &str) -> Result<SimDuration, String> {
-    duration(text).map_err(|unfit| match unfit.meant {
-        Some(meant) => format!("{} (did you mean `{meant}`?)", unfit.why),
-        None => unfit.why,
+    duration(text).map_err(|error| match error.meant {
+        Some(meant) => format!("{} (did you mean `{meant}`?)", error.why),
+        None => error.why,
     })
 }

@@ -39,7 +39,7 @@ impl BrowserHost {
         computer: NetbiosName,
         role: DomainRole,
         addresses: &[Ipv4Addr],
-        chance: (RngFactory, SuspendedRngStream),
+        rng: (RngFactory, SuspendedRngStream),
     ) -> BrowserHost {
         let [name, domain] =
             [computer, config.domain].map(|name| name.with_suffix(Suffix::WORKSTATION));
@@ -61,7 +61,7 @@ impl BrowserHost {
                 has_wins: false,
                 runs: true,
                 booted: SimTime::ZERO,
-                rng: chance,
+                rng,
                 requests: 0,
                 orders: Vec::new(),
             },

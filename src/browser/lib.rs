@@ -21,23 +21,23 @@ mod describe;
 mod endpoint;
 pub mod fetch;
 mod host;
+mod injected_bugs;
 mod io;
 mod list;
 #[cfg(feature = "model")]
 pub mod model;
-mod planted;
 mod profile;
 mod topics;
 pub mod wire;
 
 pub use describe::{describe_election_cause, describe_election_step};
 pub use host::BrowserHost;
+pub use injected_bugs::BrowserInjectedBug;
 pub use io::{
     BrowseFailure, BrowserEvent, BrowserInput, BrowserObservation, BrowserOutput, BrowserRole,
     ElectionCause, ElectionGround, ElectionStep, ListKind,
 };
 pub use list::{BrowseEntry, BrowseList, EntrySource};
-pub use planted::BrowserInjectedBug;
 pub use profile::{BrowserConfig, BrowserProfile, BrowserVersion, DomainRole, MaintainServerList};
 pub use topics::topic_of;
 

@@ -41,14 +41,14 @@ pub struct BrowseEntry {
 
 impl BrowseEntry {
     #[inline]
-    pub(super) fn new(said: ServerEntry<'_>, from: EntrySource, expires: SimTime) -> BrowseEntry {
+    pub(super) fn new(text: ServerEntry<'_>, from: EntrySource, expires: SimTime) -> BrowseEntry {
         BrowseEntry {
-            name: to_netbios_name(said.name, Suffix::WORKSTATION),
-            server_type: said.server_type.without(ServerType::LOCAL_LIST_ONLY),
+            name: to_netbios_name(text.name, Suffix::WORKSTATION),
+            server_type: text.server_type.without(ServerType::LOCAL_LIST_ONLY),
             from,
             expires,
-            os_version: said.os_version,
-            comment: (!said.comment.is_empty()).then(|| Box::new(said.comment.into())),
+            os_version: text.os_version,
+            comment: (!text.comment.is_empty()).then(|| Box::new(text.comment.into())),
         }
     }
 

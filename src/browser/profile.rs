@@ -2,7 +2,7 @@
 //! are marked "chosen".
 
 use super::fetch::SessionProfile;
-use super::planted::BrowserInjectedBug;
+use super::injected_bugs::BrowserInjectedBug;
 use crate::wire::browse::{BROWSER_VERSION_95, BROWSER_VERSION_NT, ServerType};
 use crate::wire::datagram::DatagramFlags;
 use winstorm_base::{DurationRange, SimDuration, profile};
@@ -266,8 +266,8 @@ profile! {
 const SESSION_TIMEOUT: SimDuration = secs(45);
 
 impl BrowserProfile {
-    pub(super) fn has_injected_bug(&self, mistake: BrowserInjectedBug) -> bool {
-        self.planted.contains(&mistake)
+    pub(super) fn has_injected_bug(&self, bug: BrowserInjectedBug) -> bool {
+        self.planted.contains(&bug)
     }
 
     pub(super) fn sessions(&self) -> SessionProfile {

@@ -1,8 +1,8 @@
 //! `winstorm browse`: lists the browsers of a real network, the servers in their browse lists, and
 //! the servers missing from them.
 
-use super::asking::{ReplyFormat, name_parser, report_request_error};
 use super::exit::Exit;
+use super::request::{ReplyFormat, name_parser, report_request_error};
 use clap::Args;
 use serde_json::json;
 use std::net::Ipv4Addr;
@@ -48,7 +48,7 @@ pub(super) struct BrowseArguments {
 
 pub(super) fn main(arguments: &BrowseArguments) -> Result<Exit, Exit> {
     arguments.code_page.make_current();
-    let order = survey_options(arguments).map_err(|error| mistake!("{error}"))?;
+    let order = survey_options(arguments).map_err(|error| usage_error!("{error}"))?;
     let Survey { subnets, workgroups, problems } = survey(&order).map_err(report_request_error)?;
     let subnets = Vec::from_iter(subnets.iter().map(Prefix::to_string));
     let mut silent = Vec::from_iter(order.workgroups.iter().map(NetbiosName::text));

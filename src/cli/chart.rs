@@ -2,7 +2,7 @@
 
 use super::exit::{Exit, not_deterministic, output_failure, report_fatal, sweep_exit_code};
 use super::files::{PathArgument, ensure_distinct};
-use super::measures::{METRIC_HELP, ensure_known_metrics};
+use super::metrics::{METRIC_HELP, ensure_known_metrics};
 use super::run::SummaryFormat;
 use super::share::share_failure;
 use super::sweep::write_and_show;
@@ -71,7 +71,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit
     let whole = compare_sweeps(sweeps).map_err(|why| match why {
         MergeError::Differs { .. } => not_deterministic(&why),
         _ => {
-            mistake!("these folders do not belong together: {why}")
+            usage_error!("these folders do not belong together: {why}")
         }
     })?;
     let folder = turn.as_ref().map_or_else(|| Folder::open_finished(out), |turn| turn.folder());
@@ -93,8 +93,8 @@ pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit
 fn from_tables(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
     let read = |file| std::fs::read_to_string(folder.join(file)).map_err(|e| e.to_string());
     read_sweep(plugins.catalogue(), &read).map_err(|error| match Folder::unfinished_in(folder) {
-        Some(why) => mistake!("`{}` has no results yet: {why}", folder.display()),
-        None => mistake!("`{}` is no folder of a sweep or run: {error}", folder.display()),
+        Some(why) => usage_error!("`{}` has no results yet: {why}", folder.display()),
+        None => usage_error!("`{}` is no folder of a sweep or run: {error}", folder.display()),
     })
 }
 
@@ -182,8 +182,8 @@ fn completion_commands(
     }
     let mut words = ["winstorm", "chart"].map(String::from).to_vec();
     words.extend(folders.iter().map(|folder| path_argument(folder)));
-    let measures = arguments.measure.iter();
-    words.extend(measures.flat_map(|name| ["--measure".to_string(), name.clone()]));
+    let metrics = arguments.measure.iter();
+    words.extend(metrics.flat_map(|name| ["--measure".to_string(), name.clone()]));
     words.extend(arguments.out.iter().flat_map(|out| ["--out".to_string(), path_argument(out)]));
     commands.push(shell_line(&words));
     commands

@@ -23,7 +23,7 @@ pub(super) struct CheckArguments {
 }
 
 pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit, Exit> {
-    let (mut mistakes, mut bad_files) = (0, 0);
+    let (mut errors, mut bad_files) = (0, 0);
     let mut plans = Vec::new();
     for file in &arguments.files {
         match load_file(plugins, file, &[]) {
@@ -52,13 +52,13 @@ pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
             }
             Err(found) => {
                 eprint!("{}", found.body());
-                mistakes += found.len();
+                errors += found.len();
                 bad_files += 1;
             }
         }
     }
-    if mistakes > 0 {
-        return Err(report_invalid_input(closing_line(mistakes, bad_files)));
+    if errors > 0 {
+        return Err(report_invalid_input(closing_line(errors, bad_files)));
     }
     check_each_entry(&plans)
 }

@@ -1,7 +1,7 @@
 //! `winstorm diff`: shows where a failing run diverges from the nearest passing run.
 
 use super::exit::{Exit, print_json, print_styled, style};
-use super::failed::{CODES, FailureSelection};
+use super::failure_selection::{CODES, FailureSelection};
 use super::run::SummaryFormat;
 use clap::Args;
 use winstorm_base::figures::pluralize;
@@ -29,7 +29,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &DiffArguments) -> Result<Exit,
     let failed = arguments.chosen.find(plugins)?;
     let other = match arguments.with {
         Some(seed) if seed == failed.result.seed => {
-            return Err(mistake!("--with {seed}: that is the same run"));
+            return Err(usage_error!("--with {seed}: that is the same run"));
         }
         Some(seed) => ComparisonRun::Seed(seed),
         None => {

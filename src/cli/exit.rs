@@ -48,7 +48,7 @@ impl From<Verdict> for Exit {
         match verdict {
             Verdict::Pass => Exit::Success,
             Verdict::Fail => Exit::Failed,
-            Verdict::NotJudged => Exit::Inconclusive,
+            Verdict::Inconclusive => Exit::Inconclusive,
         }
     }
 }
@@ -65,8 +65,8 @@ pub(super) fn write_stderr(text: &str) {
 
 /// Prints the errors that prevent a command from running and returns the exit code for invalid
 /// input.
-pub(super) fn report_invalid_input(mistakes: impl Display) -> Exit {
-    eprintln!("{mistakes}");
+pub(super) fn report_invalid_input(errors: impl Display) -> Exit {
+    eprintln!("{errors}");
     Exit::InvalidInput
 }
 
@@ -86,7 +86,7 @@ pub(super) fn not_deterministic(how: &dyn Display) -> Exit {
 /// Prints why an output folder could not be used and returns the exit code. A folder that belongs
 /// to something else counts as invalid input.
 pub(super) fn output_failure(error: &OutputError) -> Exit {
-    if error.is_refusal() { mistake!("{error}") } else { report_fatal(error) }
+    if error.is_refusal() { usage_error!("{error}") } else { report_fatal(error) }
 }
 
 /// Returns the style for standard output: no wider than the terminal, and coloured only if the

@@ -52,7 +52,7 @@ pub(super) fn ensure_distinct(files: &[PathArgument]) -> Result<(), Exit> {
             if is_same && (file.is_written || earlier.is_written) {
                 let [one, other] =
                     [earlier, file].map(|f| format!("{} {}", f.role, f.path.display()));
-                return Err(mistake!("{one} and {other} are the same file"));
+                return Err(usage_error!("{one} and {other} are the same file"));
             }
         }
     }
@@ -71,7 +71,7 @@ pub(super) fn ensure_output_apart_from(
     let is_inside = |file: &PathBuf| fs::canonicalize(file).is_ok_and(|it| it.starts_with(&folder));
     let Some(file) = scenario.iter().find(|file| is_inside(file)) else { return Ok(()) };
     let (out, file) = (out.display(), file.display());
-    Err(mistake!(
+    Err(usage_error!(
         "{option} {out} would replace {file}, which the scenario is read from: name another folder"
     ))
 }
@@ -108,7 +108,7 @@ pub(super) fn ensure_new_database(path: &Path) -> Result<(), Exit> {
     } else {
         return Ok(());
     };
-    Err(mistake!("{why}: give the name of a new file"))
+    Err(usage_error!("{why}: give the name of a new file"))
 }
 
 /// Fails if a recording at `path` would replace anything other than an older recording.
@@ -146,7 +146,7 @@ pub(super) fn ensure_backup_replaceable(
         None => String::new(),
     };
     if !why.is_empty() {
-        return Err(mistake!("--backup: {} {why}, and is not replaced", path.display()));
+        return Err(usage_error!("--backup: {} {why}, and is not replaced", path.display()));
     }
     // An interrupted backup may have left an incomplete file.
     let is_begun = |start: &[u8]| start.starts_with(b"redb") || start.iter().all(|&byte| byte == 0);
@@ -166,5 +166,5 @@ fn ensure_replaceable(
     if !is_file || (read().is_ok() && is_ours(&start)) {
         return Ok(());
     }
-    Err(mistake!("{option}: {} is no {what} of winstorm, and is not replaced", path.display()))
+    Err(usage_error!("{option}: {} is no {what} of winstorm, and is not replaced", path.display()))
 }

@@ -1,9 +1,9 @@
 //! `winstorm import`: builds one scenario from live servers, captures and exports.
 
-use super::asking::report_request_error;
 use super::exit::{Exit, print, report_fatal};
 use super::files::{PathArgument, ensure_distinct};
 use super::pull::PartnerArguments;
+use super::request::report_request_error;
 use super::traffic;
 use clap::Args;
 use std::collections::BTreeSet;
@@ -62,7 +62,7 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
         let sources = paths.iter().map(|path| PathArgument::read("the source", path));
         ensure_distinct(&Vec::from_iter(sources.chain([PathArgument::written("--out", out)])))?;
         if !arguments.force && out.metadata().is_ok_and(|it| it.len() > 0) {
-            return Err(mistake!(
+            return Err(usage_error!(
                 "{} exists already: give another name, or --force",
                 out.display()
             ));
@@ -110,10 +110,10 @@ fn expand_folders(given: &[PathBuf]) -> Result<Vec<PathBuf>, Exit> {
         let listed: io::Result<BTreeSet<_>> =
             fs::read_dir(path).and_then(|it| it.map(|entry| Ok(entry?.path())).collect());
         let mut within =
-            listed.map_err(|error| mistake!("cannot read {}: {error}", path.display()))?;
+            listed.map_err(|error| usage_error!("cannot read {}: {error}", path.display()))?;
         within.retain(is_source);
         if within.is_empty() {
-            return Err(mistake!("the folder {} has no files to import", path.display()));
+            return Err(usage_error!("the folder {} has no files to import", path.display()));
         }
         all.extend(within);
     }
@@ -149,12 +149,12 @@ fn read_sources(
     let seen = if captures.is_empty() { Default::default() } else { traffic::read(&captures)? };
     exports.extend(Export::from_traffic(&seen));
     if exports.iter().all(Export::is_empty) {
-        let remarks = exports
+        let warnings = exports
             .iter()
             .flat_map(|it| it.warnings.first())
             .map(|it| format!("{}: {}", it.at, it.why));
-        let why = String::from_iter(remarks.chain(seen.notes).map(|it| format!("\n  {it}")));
-        return Err(mistake!("the sources show no machine, server or subnet{why}"));
+        let why = String::from_iter(warnings.chain(seen.notes).map(|it| format!("\n  {it}")));
+        return Err(usage_error!("the sources show no machine, server or subnet{why}"));
     }
     Ok((exports, seen.notes))
 }
@@ -162,14 +162,14 @@ fn read_sources(
 /// Parses the file at `path` as an export, or returns `None` if it is a capture.
 fn read_export(path: &Path) -> Result<Option<Export>, Exit> {
     let name = path.display().to_string();
-    let unread = |error: io::Error| mistake!("cannot read {name}: {error}");
+    let unread = |error: io::Error| usage_error!("cannot read {name}: {error}");
     let (mut file, mut bytes) = (File::open(path).map_err(unread)?, Vec::new());
     file.by_ref().take(MAGIC_LEN).read_to_end(&mut bytes).map_err(unread)?;
     if traffic::is_traffic_file(&bytes) {
         return Ok(None);
     }
     if file.take(EXPORT_LEN_MAX).read_to_end(&mut bytes).map_err(unread)? as u64 == EXPORT_LEN_MAX {
-        return Err(mistake!("{name} is no capture, and too large for an export"));
+        return Err(usage_error!("{name} is no capture, and too large for an export"));
     }
-    formats::read(&name, &bytes).map(Some).map_err(|error| mistake!("{name}: {error}"))
+    formats::read(&name, &bytes).map(Some).map_err(|error| usage_error!("{name}: {error}"))
 }

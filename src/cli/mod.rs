@@ -13,30 +13,30 @@ macro_rules! eprint {
 }
 
 /// Prints a usage error and evaluates to the corresponding exit code.
-macro_rules! mistake {
+macro_rules! usage_error {
     ($($text:tt)*) => { $crate::cli::exit::report_invalid_input(format_args!("error: {}", format_args!($($text)*))) };
 }
 
-mod asking;
 mod audit;
 mod browse;
 mod capture;
 mod chart;
 mod check;
-mod chosen;
 mod diff;
 mod exit;
 mod explain;
-mod failed;
+mod failure_selection;
 mod files;
 mod import;
-mod measures;
+mod metrics;
 mod pull;
 mod query;
 mod register;
 mod release;
 mod replay;
+mod request;
 mod run;
+mod run_selection;
 mod schema;
 mod serve;
 mod share;
@@ -95,7 +95,7 @@ enum Command {
     /// Show the expanded plan of a scenario; nothing runs.
     Explain(explain::ExplainArguments),
     /// List what runs measure: meaning, unit, and which direction is better.
-    Measures(measures::MetricsArguments),
+    Measures(metrics::MetricsArguments),
     /// Read captures of a network and say who still depends on WINS, and for what.
     Audit(audit::AuditArguments),
     /// Make a scenario of a living network: from its WINS servers, captures and exports.
@@ -146,7 +146,7 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Command::Shrink(arguments) => shrink::main(plugins, &arguments),
         Command::Check(arguments) => check::main(plugins, &arguments),
         Command::Explain(arguments) => explain::main(plugins, &arguments),
-        Command::Measures(arguments) => measures::main(plugins, &arguments),
+        Command::Measures(arguments) => metrics::main(plugins, &arguments),
         Command::Audit(arguments) => audit::main(&arguments),
         Command::Import(arguments) => import::main(&arguments),
         Command::Query(arguments) => query::main(&arguments),

@@ -1,8 +1,8 @@
 //! `winstorm pull`: reads a WINS server's owner-version map and records by replication.
 
-use super::asking::{ReplyFormat, local_address, parse_from, report_request_error};
 use super::exit::{Exit, print, print_json};
 use super::files::ensure_new_database;
+use super::request::{ReplyFormat, local_address, parse_from, report_request_error};
 use clap::Args;
 use serde_json::{Value, json};
 use std::fmt::Write;
@@ -15,7 +15,7 @@ use winstorm_netbios::wire::replication::{
     OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState,
 };
 use winstorm_scenario::parse_interval;
-use winstorm_serve::ask::node_letter;
+use winstorm_serve::client::node_letter;
 use winstorm_serve::partner::{PullOptions, RECORDS_MAX, pull};
 use winstorm_serve::{DatabaseCopy, copy_database};
 use winstorm_wire::CodePage;

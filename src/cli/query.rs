@@ -1,14 +1,14 @@
 //! `winstorm query`: asks a WINS server for the addresses of a name.
 
-use super::asking::{
+use super::exit::Exit;
+use super::request::{
     NAME_HELP, RequestArguments, describe_rcode, describe_wacks, name_parser, reply_json,
     reported_node_type,
 };
-use super::exit::Exit;
 use clap::Args;
 use std::fmt::Write;
 use std::net::Ipv4Addr;
-use winstorm_serve::ask::Request;
+use winstorm_serve::client::Request;
 use winstorm_wire::name_service::Rcode;
 
 #[derive(Args, Debug)]

@@ -1,15 +1,15 @@
 //! `winstorm register`: registers or refreshes a name at a WINS server.
 
-use super::asking::{
+use super::exit::Exit;
+use super::request::{
     NAME_HELP, RequestArguments, describe_rcode, describe_wacks, is_unlisted, name_parser,
     reply_json,
 };
-use super::exit::Exit;
 use clap::{Args, ValueEnum};
 use serde_json::json;
 use std::fmt::Write;
 use std::net::Ipv4Addr;
-use winstorm_serve::ask::{RegisterKind, Reply, Request};
+use winstorm_serve::client::{RegisterKind, Reply, Request};
 use winstorm_wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
 use winstorm_wire::{NetbiosName, Suffix};
 

@@ -28,10 +28,10 @@ pub(super) fn main(arguments: &ReplayArguments) -> Result<Exit, Exit> {
         ])?;
         ensure_new_database(path)?;
     }
-    let unfit = |error| mistake!("{}: {error}", arguments.file.display());
-    let recording = Recording::read(&arguments.file).map_err(unfit)?;
+    let parse_error = |error| usage_error!("{}: {error}", arguments.file.display());
+    let recording = Recording::read(&arguments.file).map_err(parse_error)?;
     let made_by = recording.header.program.clone();
-    let replayed = replay(recording).map_err(unfit)?;
+    let replayed = replay(recording).map_err(parse_error)?;
     if made_by != VERSION {
         eprintln!(
             "note: winstorm {made_by} made this recording; this is {VERSION}, which may answer otherwise"

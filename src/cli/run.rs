@@ -1,11 +1,11 @@
 //! `winstorm run`: runs one scenario with one seed, evaluates it and prints the result.
 
 use super::capture::CaptureFile;
-use super::chosen::{RunSelection, parse_time_option};
 use super::exit::{
     Exit, output_failure, print_json, print_styled, progress_bar, report_fatal, style,
 };
 use super::files::ensure_output_apart_from;
+use super::run_selection::{RunSelection, parse_time_option};
 use super::signals::Signals;
 use super::trace::TraceFiles;
 use clap::{Args, ValueEnum};
@@ -73,7 +73,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     let messages =
         arguments.messages.as_deref().map(|text| parse_time_range(text, &plan)).transpose()?;
     if messages.zip(until).is_some_and(|((from, _), until)| from > until) {
-        return Err(mistake!("--messages begins after --until has ended the run"));
+        return Err(usage_error!("--messages begins after --until has ended the run"));
     }
     let asked = registry_hosts(&arguments.registry, &plan)?;
     arguments
@@ -153,14 +153,15 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
 }
 
 fn parse_time_range(text: &str, plan: &Plan) -> Result<(SimTime, SimTime), Exit> {
-    let (from, until) =
-        text.split_once("..").ok_or_else(|| mistake!("--messages {text}: write 09:00..09:30"))?;
-    let from = parse_moment(from).map_err(|why| mistake!("--messages {from}: {why}"))?;
+    let (from, until) = text
+        .split_once("..")
+        .ok_or_else(|| usage_error!("--messages {text}: write 09:00..09:30"))?;
+    let from = parse_moment(from).map_err(|why| usage_error!("--messages {from}: {why}"))?;
     let until = parse_time_option("--messages", until, plan)?;
     if from <= until {
         Ok((from, until))
     } else {
-        Err(mistake!("--messages {text}: it runs backwards"))
+        Err(usage_error!("--messages {text}: it runs backwards"))
     }
 }
 
@@ -173,7 +174,7 @@ fn registry_hosts(names: &[String], plan: &Plan) -> Result<Vec<HostRef>, Exit> {
             Some(host) if plan.has_registry(host) => return Ok(host),
             Some(_) => "nothing is installed there; give the host a `registry` or a `service`",
         };
-        Err(mistake!("--registry {name}: {why}"))
+        Err(usage_error!("--registry {name}: {why}"))
     };
     names.iter().map(host).collect()
 }

@@ -52,7 +52,7 @@ fn wins(options: &LiveOptions) -> Result<Exit, Exit> {
 fn serve_exit_code(served: Result<(), ServeError>) -> Result<Exit, Exit> {
     match served {
         Ok(()) => Ok(Exit::Success),
-        Err(error) if error.is_usage_error() => Err(mistake!("{error}")),
+        Err(error) if error.is_usage_error() => Err(usage_error!("{error}")),
         Err(error) => Err(report_fatal(&error)),
     }
 }

@@ -40,7 +40,7 @@ impl SharedSweepWorker<'_> {
         let seeds = (all.end() - all.start()).saturating_add(1);
         if seeds.saturating_mul(self.empty_sweep.combinations.len() as u64) > RUNS_MAX {
             let (dir, from, until) = (self.dir.display(), all.start(), all.end());
-            return Err(mistake!(
+            return Err(usage_error!(
                 "--seeds: with those in {dir} they are {from}..{until}, more than {RUNS_MAX} runs"
             ));
         }
@@ -142,7 +142,7 @@ impl SharedSweepWorker<'_> {
 pub(super) fn share_failure(error: ShareError) -> Exit {
     match error {
         ShareError::Output(error) => output_failure(&error),
-        ShareError::Other { .. } => mistake!("{error}"),
+        ShareError::Other { .. } => usage_error!("{error}"),
         ShareError::Differs { .. } => not_deterministic(&error),
     }
 }

@@ -1,8 +1,8 @@
 //! `winstorm show`: prints the state of hosts at a given time in a run.
 
-use super::chosen::{RunSelection, parse_time_option};
 use super::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
 use super::run::SummaryFormat;
+use super::run_selection::{RunSelection, parse_time_option};
 use clap::Args;
 use winstorm_base::SimTime;
 use winstorm_explore::{RunOptions, TraceLine, Tracer, run, state};
@@ -92,6 +92,6 @@ fn host(name: &str, plan: &Plan) -> Result<HostRef, Exit> {
     plan.host_refs().find(|&host| plan.name_of(host) == name).ok_or_else(|| {
         let near = nearest(name, plan.hosts.iter().map(|host| host.name.as_str()));
         let near = near.map(|near| format!("; did you mean `{near}`?"));
-        mistake!("--host {name}: there is no such host{}", near.unwrap_or_default())
+        usage_error!("--host {name}: there is no such host{}", near.unwrap_or_default())
     })
 }

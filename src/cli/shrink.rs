@@ -1,7 +1,7 @@
 //! `winstorm shrink`: finds a smaller scenario with the same failure.
 
 use super::exit::{Exit, print, progress_bar, report_fatal};
-use super::failed::{CODES, FailureSelection};
+use super::failure_selection::{CODES, FailureSelection};
 use super::files::{PathArgument, ensure_distinct};
 use clap::{Args, value_parser};
 use std::path::{Component, Path, PathBuf};
@@ -72,7 +72,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
     );
     eprintln!("  fails   as {} {}", shrunk.fingerprint, shrunk.describe_seeds());
     shrunk.passes.iter().for_each(|control| eprintln!("  passes  {control}"));
-    shrunk.warnings.iter().for_each(|remark| eprintln!("  note    {remark}"));
+    shrunk.warnings.iter().for_each(|warning| eprintln!("  note    {warning}"));
     match &arguments.out {
         None => print(&text)?,
         Some(file) => {
@@ -109,7 +109,7 @@ fn prepare_files(arguments: &ShrinkArguments, read: &[PathBuf]) -> Result<(), Ex
     for (option, file) in [("--out", &arguments.out), ("--log", &arguments.log)] {
         let Some(file) = file else { continue };
         if file.is_dir() {
-            return Err(mistake!("{option} {} is a folder: name a file", file.display()));
+            return Err(usage_error!("{option} {} is a folder: name a file", file.display()));
         }
         fs::create_dir_all(folder_of(file)).map_err(cannot_write(file))?;
         all.push(PathArgument::written(option, file));

@@ -1,12 +1,12 @@
 //! `winstorm status`: prints the name table of a host, like `nbtstat -A` (RFC 1002 4.2.18).
 
-use super::asking::{RequestArguments, describe_rcode, name_parser, reply_json};
 use super::exit::Exit;
+use super::request::{RequestArguments, describe_rcode, name_parser, reply_json};
 use clap::Args;
 use serde_json::{Value, json};
 use std::fmt::Write;
 use std::net::Ipv4Addr;
-use winstorm_serve::ask::{Reply, Request, Status, node_letter};
+use winstorm_serve::client::{Reply, Request, Status, node_letter};
 use winstorm_wire::name_service::{NameFlags, NodeStatusName};
 use winstorm_wire::{NetbiosName, Suffix};
 

@@ -1,13 +1,13 @@
 //! `winstorm sweep`: runs every combination of the varied values with every seed.
 
-use super::chosen::seed_override;
 use super::exit::{
     Exit, not_deterministic, output_failure, print_json, print_styled, print_warnings,
     progress_bar, report_fatal, report_invalid_input, style, sweep_exit_code,
 };
 use super::files::ensure_output_apart_from;
-use super::measures::{METRIC_HELP, ensure_known_metrics};
+use super::metrics::{METRIC_HELP, ensure_known_metrics};
 use super::run::SummaryFormat;
+use super::run_selection::seed_override;
 use super::share::SharedSweepWorker;
 use super::signals::Signals;
 use clap::Args;
@@ -134,7 +134,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     if let Some(dir) = &arguments.share {
         ensure_output_apart_from("--share", dir, &plan.plan.files)?;
         let begun = &begin_sweep(&plan, &options).map_err(sweep_failure)?;
-        let (measures, format) = (&arguments.measure, arguments.format);
+        let (metrics, format) = (&arguments.measure, arguments.format);
         let (plan, options, signals) = (&plan, &options, &signals);
         return SharedSweepWorker {
             dir,
@@ -142,7 +142,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
             options,
             empty_sweep: begun,
             signals,
-            metrics: measures,
+            metrics,
             format,
         }
         .main();
@@ -204,7 +204,7 @@ fn has_just_failed(sweep: &Sweep) -> bool {
 
 pub(super) fn sweep_failure(error: SweepError) -> Exit {
     match error {
-        SweepError::Changed(mistakes) => report_invalid_input(mistakes),
+        SweepError::Changed(errors) => report_invalid_input(errors),
         SweepError::Build(why) => report_fatal(&why),
     }
 }
@@ -262,15 +262,15 @@ impl RowLog {
 /// Writes a sweep's output files and prints its summary.
 pub(super) fn write_and_show(
     sweep: &Sweep,
-    measures: &[String],
+    metrics: &[String],
     folder: &Folder,
     format: SummaryFormat,
     extras: SummaryExtras,
 ) -> Result<(), Exit> {
-    for wanted in measures.iter().filter(|wanted| !winstorm_report::is_measured(sweep, wanted)) {
+    for wanted in metrics.iter().filter(|wanted| !winstorm_report::is_measured(sweep, wanted)) {
         eprintln!("warning: --measure {wanted}: no run measured that; runs.csv has the names");
     }
-    let files = winstorm_report::sweep_files(sweep, measures, &extras.resume_commands);
+    let files = winstorm_report::sweep_files(sweep, metrics, &extras.resume_commands);
     // Print the summary even if the files could not be written.
     let written = folder.replace(&files, Vec::new());
     let (files, unkept) = written.map_or_else(|e| (Vec::new(), Some(e)), |files| (files, None));
@@ -303,7 +303,7 @@ pub(super) fn print_identical_settings(sweep: &Sweep) {
 
 /// Prints why an option's value is invalid and returns the exit code.
 pub(super) fn invalid_option(option: &str, text: &str, why: &str) -> Exit {
-    mistake!("{option} {text}: {why}")
+    usage_error!("{option} {text}: {why}")
 }
 
 fn parse_seeds(text: &str) -> Result<RangeInclusive<u64>, String> {

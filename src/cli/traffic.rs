@@ -22,7 +22,7 @@ pub(super) fn read(paths: &[PathBuf]) -> Result<SeenTraffic, Exit> {
     for (at, path) in paths.iter().enumerate() {
         path.metadata().map_err(|error| read_failure(path, &error))?;
         if paths[..at].contains(path) {
-            return Err(mistake!("{} is named twice", path.display()));
+            return Err(usage_error!("{} is named twice", path.display()));
         }
     }
     let mut digest = TrafficDigest::default();
@@ -41,7 +41,7 @@ pub(super) fn read(paths: &[PathBuf]) -> Result<SeenTraffic, Exit> {
         bar.finish_and_clear();
         read.map_err(|error| match error {
             CaptureReadError::Io(error) => read_failure(path, &error),
-            error => mistake!("{}: {error}", path.display()),
+            error => usage_error!("{}: {error}", path.display()),
         })?;
     }
     Ok(digest.finish())
@@ -57,9 +57,9 @@ fn read_recording(path: &Path, digest: &mut TrafficDigest) -> Result<(), Exit> {
             digest.packet(packet);
         })
     });
-    match replayed.map_err(|error| mistake!("{name}: {error}"))?.verdict {
+    match replayed.map_err(|error| usage_error!("{name}: {error}"))?.verdict {
         ReplayVerdict::Differs(at) => {
-            return Err(mistake!(
+            return Err(usage_error!(
                 "{name}: this program answers otherwise ({at}): use the version that recorded it"
             ));
         }
@@ -72,7 +72,7 @@ fn read_recording(path: &Path, digest: &mut TrafficDigest) -> Result<(), Exit> {
 fn read_failure(path: &Path, error: &io::Error) -> Exit {
     let text = format!("cannot read {}: {error}", path.display());
     if error.kind() == ErrorKind::NotFound || path.is_dir() {
-        mistake!("{text}")
+        usage_error!("{text}")
     } else {
         report_fatal(&text)
     }

@@ -3,7 +3,7 @@
 use super::exit::{
     Exit, output_failure, print_json, print_styled, progress_bar, report_fatal, style,
 };
-use super::failed::{CODES, FailureSelection};
+use super::failure_selection::{CODES, FailureSelection};
 use super::files::ensure_output_apart_from;
 use super::run::SummaryFormat;
 use clap::{Args, value_parser};

@@ -1,7 +1,7 @@
 //! `winstorm why`: explains what led to a failure.
 
 use super::exit::{Exit, print_json, print_styled, style};
-use super::failed::{CODES, FailureSelection};
+use super::failure_selection::{CODES, FailureSelection};
 use super::run::SummaryFormat;
 use clap::Args;
 use winstorm_report::{why_json, why_text};

@@ -587,14 +587,14 @@ fn a_key_that_is_not_there_cannot_be_added() {
 #[test]
 fn whatever_happens_while_online_the_last_state_is_saved() {
     for seed in 0..2000 {
-        let mut chance: RngStream = RngFactory::new(seed).stream("lab");
+        let mut rng: RngStream = RngFactory::new(seed).stream("lab");
         let keys = [KEY, "Software\\Other"];
         let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &keys);
         keys.iter().for_each(|key| lab.set(key, 0));
         let mut online = false;
         let mut expected: [Option<u32>; 2] = [None, None];
         for value in 1..40 {
-            match chance.below(8) {
+            match rng.below(8) {
                 0 if !online => {
                     lab.online();
                     for (key, expected) in keys.iter().zip(expected) {
@@ -629,7 +629,7 @@ fn whatever_happens_while_online_the_last_state_is_saved() {
                         expected[i] = if file { lab.get(key) } else { expected[i] };
                     }
                 }
-                _ => lab.set(keys[chance.below(2) as usize], value),
+                _ => lab.set(keys[rng.below(2) as usize], value),
             }
         }
         if online {

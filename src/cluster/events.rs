@@ -74,7 +74,7 @@ events! {
     1079 JoinNoNetwork "a joining node reaches the cluster over no network"
     1080 QuorumWriteFailed { error: ClusterError } "a file of the quorum could not be written"
     1107 JoinConnectionFailed { network: NetworkId } "a joining node lost its connection on a network"
-    1122 InterfaceHeard { node: NodeId, network: NetworkId } "an interface is heard again"
+    1122 InterfaceResponded { node: NodeId, network: NetworkId } "an interface is heard again"
     1123 InterfaceLost { node: NodeId, network: NetworkId } "an interface is not heard any more"
     /// The interface's node has been lost.
     1126 InterfaceUnreachable { node: NodeId, network: NetworkId } "an interface cannot be reached"

@@ -14,11 +14,11 @@
 mod client;
 mod client_id;
 mod destination;
+mod injected_bugs;
 mod message;
 #[cfg(feature = "model")]
 pub mod model;
 mod options;
-mod planted;
 mod relay;
 mod server;
 
@@ -29,11 +29,11 @@ pub use client::{
 pub use client_id::ClientId;
 pub use destination::Destination;
 pub use dhcproto::v4::{MessageType, OptionCode};
+pub use injected_bugs::{DhcpClientInjectedBug, DhcpServerInjectedBug};
 pub use message::{
     CLIENT_PORT, DhcpMessage, HardwareAddress, MESSAGE_MIN, MessageError, SERVER_PORT,
 };
 pub use options::{OptionError, Options};
-pub use planted::{DhcpClientInjectedBug, DhcpServerInjectedBug};
 pub use relay::{RelayAgent, RelayConfig, RelayInput, RelayOutput};
 pub use server::{
     AddressRange, ConfigError, DhcpConfig, DhcpProfile, DhcpServer, Holder, LeaseFile, OptionLevel,

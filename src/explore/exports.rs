@@ -1,6 +1,6 @@
 //! The files that a run exports for other tools, such as registries as `.reg` files.
 
-use super::watch::oracles;
+use super::observers::oracles;
 use std::sync::Arc;
 use winstorm_registry::KeyPath;
 use winstorm_scenario::{HostRef, Plan};
@@ -15,17 +15,17 @@ pub fn exports(plan: &Arc<Plan>, world: &World, asked: &[HostRef]) -> Vec<(Strin
     let (mut files, witnesses) = (Vec::new(), oracles(plan));
     for (index, host) in plan.hosts.iter().enumerate() {
         let me = HostRef(index as u32);
-        let shown = witnesses.iter().any(|witness| witness.shows_registry(me));
+        let shown = witnesses.iter().any(|oracle| oracle.shows_registry(me));
         let wanted = shown || !plan.group_of(me).registry.is_empty();
         let one = world.host(HostId(me.0));
         if let Some(system) = one.system().filter(|_| wanted || asked.contains(&me)) {
-            let lasting = (!one.is_up()).then(|| system.stored_registry());
-            let registry = lasting.as_ref().unwrap_or(system.registry());
+            let state = (!one.is_up()).then(|| system.stored_registry());
+            let registry = state.as_ref().unwrap_or(system.registry());
             let name = format!("registry/{}.reg", file_name(&host.name));
             files.extend(registry.reg_file(&KeyPath::root()).map(|bytes| (name, bytes)));
         }
     }
-    for (folder, name, bytes) in witnesses.iter().flat_map(|witness| witness.exports(world)) {
+    for (folder, name, bytes) in witnesses.iter().flat_map(|oracle| oracle.exports(world)) {
         files.push((format!("{folder}/{}", file_name(&name)), bytes));
     }
     files

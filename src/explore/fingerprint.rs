@@ -41,11 +41,11 @@ pub enum FaultPhase {
 impl Fingerprint {
     /// Returns the fingerprint of `failure` in a run of `plan`.
     pub fn of(plan: &Plan, result: &RunResult, failure: &ExpectationResult) -> Fingerprint {
-        let breach = failure.violation.as_ref();
-        let words = breach.map_or(&failure.detail, |breach| &breach.description);
+        let violation = failure.violation.as_ref();
+        let words = violation.map_or(&failure.detail, |violation| &violation.description);
         let words = words.split(|c: char| !c.is_alphanumeric() && !"-_".contains(c));
         let hosts = words.filter(|word| plan.hosts.iter().any(|host| host.name == *word));
-        let at = breach.map_or(result.sim_time, |breach| breach.at.since(SimTime::ZERO));
+        let at = violation.map_or(result.sim_time, |violation| violation.at.since(SimTime::ZERO));
         let at = at.as_secs_f64();
         let begun = result.faults.iter().filter(|fault| fault.from <= at);
         let phases = begun.map(|fault| match at <= fault.until {
@@ -53,7 +53,9 @@ impl Fingerprint {
             false => FaultPhase::AfterHeal,
         });
         Fingerprint {
-            violated: breach.and_then(|it| it.invariant.clone()).unwrap_or_else(|| failure.title()),
+            violated: violation
+                .and_then(|it| it.invariant.clone())
+                .unwrap_or_else(|| failure.title()),
             roles: hosts.take(HOSTS_MAX).map(|name| role_of(name).to_string()).collect(),
             phase: phases.max().unwrap_or(FaultPhase::NoFault),
         }

@@ -50,20 +50,20 @@ impl LaneRecorder {
     }
 
     #[inline]
-    pub fn on_event(&mut self, happening: &HostEvent<'_>, plan: &Plan, world: &World) {
-        let (me, at) = (HostRef(happening.host.0), happening.at);
+    pub fn on_event(&mut self, host_event: &HostEvent<'_>, plan: &Plan, world: &World) {
+        let (me, at) = (HostRef(host_event.host.0), host_event.at);
         let Some(own) = self.hosts.get_mut(&me) else { return };
         let has_changed = matches!(
-            happening.kind,
+            host_event.kind,
             HostEventKind::Up
                 | HostEventKind::Down(_)
                 | HostEventKind::Paused(_)
                 | HostEventKind::Moved
         );
         let mut marker = LaneUpdate { at, own, things: &mut self.things, has_changed };
-        for protocol in plan.plugins().iter() {
-            (protocol.instrumentation.lane)(
-                &happening.kind,
+        for plugin in plan.plugins().iter() {
+            (plugin.instrumentation.lane)(
+                &host_event.kind,
                 &HostView { plan, world, me, at },
                 &mut marker,
             );
@@ -96,19 +96,20 @@ impl HostLane {
         if !host.is_up() {
             self.aspects.clear();
         }
-        let said = Vec::from_iter(self.aspects.values().map(|state| &*state.1)).join(", ");
-        let (tone, says) = match (host.state(), self.aspects.values().map(|state| state.0).max()) {
-            (HostState::Off, _) => (LaneTone::Off, "off"),
-            (HostState::Booting, _) => (LaneTone::Booting, "booting"),
-            (HostState::ShuttingDown, _) => (LaneTone::Booting, "shutting down"),
-            (HostState::Paused, _) => (LaneTone::Troubled, "stands still"),
-            (HostState::On, _) if host.address().is_unspecified() => {
-                (LaneTone::Troubled, "has no address")
-            }
-            (HostState::On, None) => (LaneTone::On, "on"),
-            (HostState::On, Some(tone)) => (tone, &*said),
-        };
-        self.lane.set(at, tone, says);
+        let text = Vec::from_iter(self.aspects.values().map(|state| &*state.1)).join(", ");
+        let (tone, description) =
+            match (host.state(), self.aspects.values().map(|state| state.0).max()) {
+                (HostState::Off, _) => (LaneTone::Off, "off"),
+                (HostState::Booting, _) => (LaneTone::Booting, "booting"),
+                (HostState::ShuttingDown, _) => (LaneTone::Booting, "shutting down"),
+                (HostState::Paused, _) => (LaneTone::Troubled, "stands still"),
+                (HostState::On, _) if host.address().is_unspecified() => {
+                    (LaneTone::Troubled, "has no address")
+                }
+                (HostState::On, None) => (LaneTone::On, "on"),
+                (HostState::On, Some(tone)) => (tone, &*text),
+            };
+        self.lane.set(at, tone, description);
     }
 }
 
@@ -125,17 +126,18 @@ impl LaneMarker for LaneUpdate<'_> {
         self.own.aspects.extend(state.map(|state| (respect, state)));
     }
 
-    fn set_resource_state(&mut self, name: &str, tone: LaneTone, says: &str) {
+    fn set_resource_state(&mut self, name: &str, tone: LaneTone, description: &str) {
         match self.things.iter_mut().find(|thing| thing.name == name) {
             Some(thing) => {
                 let home = thing.spans.iter().find(|span| span.1 == LaneTone::Serving);
-                let is_away = tone == LaneTone::Serving && home.is_some_and(|home| home.2 != says);
-                thing.set(self.at, if is_away { LaneTone::FailedOver } else { tone }, says);
+                let is_away =
+                    tone == LaneTone::Serving && home.is_some_and(|home| home.2 != description);
+                thing.set(self.at, if is_away { LaneTone::FailedOver } else { tone }, description);
             }
             None => self.things.push(TimeLane {
                 name: name.into(),
                 host: None,
-                spans: vec![(self.at, tone, says.into())],
+                spans: vec![(self.at, tone, description.into())],
             }),
         }
     }

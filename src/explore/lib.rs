@@ -4,21 +4,23 @@
 //! the run are measured and evaluated. A seed is run once, or twice to prove that it is
 //! reproducible. A sweep runs many seeds on any number of threads.
 
+mod ablation;
+mod collectors;
 mod damage;
 mod diagnosis;
-mod director;
-mod each_entry;
+mod driver;
+mod evaluator;
 mod exports;
 mod faults;
 mod fingerprint;
+mod formatting;
 mod impact;
-mod judge;
 mod lanes;
-mod measuring;
-mod narration;
+mod observers;
 mod pool;
 mod probes;
 mod run;
+mod run_metrics;
 mod shrink;
 mod signal;
 mod state;
@@ -27,15 +29,13 @@ mod sweep;
 mod tallies;
 mod timeline;
 mod tracer;
-mod watch;
-mod watchers;
 mod world_builder;
 
+pub use ablation::{AblationResult, EntryDependents, without_each_entry};
 pub use diagnosis::{Diagnosis, DiagnosisError, ExcerptRecorder};
-pub use each_entry::{AblationResult, EntryDependents, without_each_entry};
 pub use exports::exports;
 pub use fingerprint::{FaultPhase, Fingerprint};
-pub use narration::describe_packet;
+pub use formatting::describe_packet;
 pub use pool::{on_threads, threads};
 pub use run::{RunOptions, first_difference, run};
 pub use shrink::{ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink};

@@ -1,12 +1,12 @@
 //! Runs a plan with one seed and returns the result.
 
-use super::director::Driver;
+use super::collectors::Collectors;
+use super::driver::Driver;
 use super::faults::occurrences;
+use super::formatting::formatters;
 use super::lanes::LaneRecorder;
-use super::narration::formatters;
+use super::observers::RunObservers;
 use super::tracer::{TraceLine, Tracer};
-use super::watch::RunObservers;
-use super::watchers::Collectors;
 use super::world_builder::{BuildError, BuiltWorld, build};
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, Fork, RngFactory, SimDuration, SimTime};
@@ -130,7 +130,7 @@ pub fn first_difference(
 
 fn describe_difference(difference: &trace::Difference, names: &[&str]) -> String {
     let who = |actor: ActorId| names.get(actor.0 as usize).copied().unwrap_or("nobody");
-    let one = |happening: &Option<trace::TracedEvent>| match happening {
+    let one = |host_event: &Option<trace::TracedEvent>| match host_event {
         None => "nothing: that run was over".to_string(),
         Some(h) => {
             let event = h.dispatched.event;
@@ -172,13 +172,13 @@ fn run_observed<O: Observer>(
         watch.lanes = LaneRecorder::new(plan, &occurrences);
     }
     watch.timeline.operator = places.operator;
-    let mut director = Driver::new(plan.clone(), streams, places, occurrences);
-    director.without = options.without;
-    director.skipped = options.skipped;
-    director.action_state.drawn = options.drawn.is_some().then(DrawnActions::default);
-    director.schedule(&mut kernel, fork);
+    let mut driver = Driver::new(plan.clone(), streams, places, occurrences);
+    driver.without = options.without;
+    driver.skipped = options.skipped;
+    driver.action_state.drawn = options.drawn.is_some().then(DrawnActions::default);
+    driver.schedule(&mut kernel, fork);
     watch.with_evaluator(&world, |judge, view| judge.begin(view));
-    let mut running = RunState { world, driver: director, watch };
+    let mut running = RunState { world, driver, watch };
     let faults: Vec<_> =
         running.driver.occurrences.iter().map(|one| (one.from, one.until)).collect();
     options.tracers.iter_mut().for_each(|tracer| tracer.begin(&actor_names, &faults));
@@ -210,32 +210,29 @@ fn run_observed<O: Observer>(
     // Dropping the capture signals that no more frames will follow.
     drop(running.world.net.set_capture(None));
     let (end, missing) = (at, end.since(at));
-    let RunState { world, driver: mut director, mut watch } = running;
-    if let Some((wanted, drawn)) = options.drawn.take().zip(director.action_state.drawn.take()) {
+    let RunState { world, mut driver, mut watch } = running;
+    if let Some((wanted, drawn)) = options.drawn.take().zip(driver.action_state.drawn.take()) {
         *wanted = drawn;
     }
     watch.probes.sample(end, &world);
     watch.with_evaluator(&world, |judge, view| judge.observe(end + SimDuration(1), view));
-    let broken = watch.end(end, &mut director, &world);
-    let occurrences = &director.occurrences;
-    let mut crew = watch.metrics.collectors.finish();
-    watch.timeline.add_notes(&mut crew);
-    let Readings { metrics: measures, labels, mut series, histograms, warnings: remarks, impact } =
-        watch.metrics.end(end, occurrences, &world.net.totals(), &mut crew.all);
+    let broken = watch.end(end, &mut driver, &world);
+    let occurrences = &driver.occurrences;
+    let mut worker = watch.metrics.collectors.finish();
+    watch.timeline.add_notes(&mut worker);
+    let Readings { metrics, labels, mut series, histograms, warnings, impact } =
+        watch.metrics.end(end, occurrences, &world.net.totals(), &mut worker.all);
     // Conditions on intervals still need to query the collectors.
-    watch.metrics.collectors = Collectors::new(crew.all, false);
-    let measures: Vec<_> = measures
-        .into_values()
-        .flatten()
-        .chain(director.budgets.metrics(plan, occurrences))
-        .collect();
+    watch.metrics.collectors = Collectors::new(worker.all, false);
+    let metrics: Vec<_> =
+        metrics.into_values().flatten().chain(driver.budgets.metrics(plan, occurrences)).collect();
     watch.probes.charts(&mut series);
     let on = std::mem::take(&mut watch.metrics.on);
     let mut expectations =
-        watch.with_evaluator(&world, |judge, view| judge.verdicts(end, &measures, view, &on));
+        watch.with_evaluator(&world, |judge, view| judge.verdicts(end, &metrics, view, &on));
     expectations.extend(broken);
-    director.budgets.excuse(&mut expectations);
-    let hit = |o: &Occurrence| o.packets_hit(&director.action_state, &world);
+    driver.budgets.excuse(&mut expectations);
+    let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, &world);
     let faults = watch.timeline.spans(end, occurrences, hit);
     let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
     let result = RunResult {
@@ -251,7 +248,7 @@ fn run_observed<O: Observer>(
         missing,
         ends_early: end < planned,
         expectations,
-        metrics: measures,
+        metrics,
         labels,
         series,
         histograms,
@@ -260,12 +257,12 @@ fn run_observed<O: Observer>(
         notable: watch.timeline.notable,
         host_digests: actor_names.into_iter().zip(digests).collect(),
         notes: plan.notes.clone(),
-        warnings: remarks,
+        warnings,
         impact,
         why: None,
         lanes: watch.lanes.finish(),
         excerpts: Vec::new(),
-        swarm: director.budgets.result(plan),
+        swarm: driver.budgets.result(plan),
     };
     if options.is_last && result.first_failure().is_none() {
         std::mem::forget(world);
@@ -283,19 +280,19 @@ struct TracedRun<'a, 't> {
 impl kernel::Actors for TracedRun<'_, '_> {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
         let wanted = self.tracers.iter_mut().any(|tracer| tracer.wants(event.time));
-        let RunState { world, watch, driver: director } = &mut *self.running;
+        let RunState { world, watch, driver } = &mut *self.running;
         if wanted != watch.timeline.incidents.is_some() {
             world.net.set_packet_tracking(wanted);
             watch.timeline.incidents = wanted.then(Vec::new);
-            watch.formatters = if wanted { formatters(&director.plan) } else { Vec::new() };
+            watch.formatters = if wanted { formatters(&driver.plan) } else { Vec::new() };
         }
         let first_sequence = kernel.next_sequence(event.target);
         self.running.dispatch(event, kernel);
         let Some(incidents) = &mut self.running.watch.timeline.incidents else { return };
-        let postmarks = self.running.world.net.packet_events();
+        let packet_events = self.running.world.net.packet_events();
         // The receipt of a packet is recorded only after the host has responded, so move it ahead
         // of the response.
-        postmarks.sort_by_key(|mark| !matches!(mark, PacketEvent::Taken { .. }));
+        packet_events.sort_by_key(|mark| !matches!(mark, PacketEvent::Taken { .. }));
         let line = TraceLine {
             dispatched: &Dispatched {
                 ordinal: kernel.events_dispatched() - 1,
@@ -306,7 +303,7 @@ impl kernel::Actors for TracedRun<'_, '_> {
             },
             target: &self.names[event.target.0 as usize],
             cause: &self.names[event.id.lane().0 as usize],
-            packet_events: postmarks,
+            packet_events,
             incidents,
         };
         for tracer in self.tracers.iter_mut() {
@@ -315,6 +312,6 @@ impl kernel::Actors for TracedRun<'_, '_> {
             }
         }
         incidents.clear();
-        postmarks.clear();
+        packet_events.clear();
     }
 }

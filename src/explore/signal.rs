@@ -237,35 +237,35 @@ impl Signal {
     fn evaluate_stretch(&self, i: usize, end: SimTime) -> VerdictWithDetail {
         let (from, until) = self.stretches[i];
         if from > end {
-            return (Verdict::NotJudged, format!("the run ended before {from}"));
+            return (Verdict::Inconclusive, format!("the run ended before {from}"));
         }
-        let judged = match &self.truth {
+        let evaluated = match &self.truth {
             Truth::Level(changes) => self.evaluate_level(changes, from, until, end),
             Truth::Pulses(pulses) if self.silence_counts && pulses[i] == Pulses::default() => {
                 match self.mode {
                     Mode::Never => (Verdict::Pass, "not once".into()),
                     _ if until > end => {
-                        (Verdict::NotJudged, format!("the run ended before {until}"))
+                        (Verdict::Inconclusive, format!("the run ended before {until}"))
                     }
                     _ => (Verdict::Fail, "not once".into()),
                 }
             }
             Truth::Pulses(pulses) => {
-                let judged = evaluate_pulses(self.mode, &pulses[i], until, end);
-                match self.silence(&pulses[i], end).filter(|_| judged.0 == Verdict::Pass) {
-                    Some(silent) => (Verdict::NotJudged, silent),
-                    None => judged,
+                let evaluated = evaluate_pulses(self.mode, &pulses[i], until, end);
+                match self.silence(&pulses[i], end).filter(|_| evaluated.0 == Verdict::Pass) {
+                    Some(silent) => (Verdict::Inconclusive, silent),
+                    None => evaluated,
                 }
             }
         };
         let open = match self.mode {
-            Mode::Always | Mode::Never => judged.0 == Verdict::Pass,
-            Mode::Reach => judged.0 == Verdict::Fail,
+            Mode::Always | Mode::Never => evaluated.0 == Verdict::Pass,
+            Mode::Reach => evaluated.0 == Verdict::Fail,
             Mode::Goal { .. } => false,
         };
         match open && until > end {
-            true => (Verdict::NotJudged, format!("the run ended at {end}, before {until}")),
-            false => judged,
+            true => (Verdict::Inconclusive, format!("the run ended at {end}, before {until}")),
+            false => evaluated,
         }
     }
 
@@ -294,19 +294,19 @@ impl Signal {
     /// Returns the verdict at the end of the run: the worst verdict among the conclusive intervals.
     pub(super) fn evaluate(&self, end: SimTime) -> VerdictWithDetail {
         if self.stretches.is_empty() {
-            return (Verdict::NotJudged, "the moment it refers to never came".into());
+            return (Verdict::Inconclusive, "the moment it refers to never came".into());
         }
         let each = (0..self.stretches.len()).map(|i| self.evaluate_stretch(i, end));
-        let (open, judged): (Vec<VerdictWithDetail>, Vec<VerdictWithDetail>) =
-            each.partition(|(verdict, _)| *verdict == Verdict::NotJudged);
-        let worst = judged.into_iter().reduce(|a, b| if b.0 > a.0 { b } else { a });
+        let (open, evaluated): (Vec<VerdictWithDetail>, Vec<VerdictWithDetail>) =
+            each.partition(|(verdict, _)| *verdict == Verdict::Inconclusive);
+        let worst = evaluated.into_iter().reduce(|a, b| if b.0 > a.0 { b } else { a });
         match (worst, open.len()) {
             (Some(worst), 0) => worst,
             (Some((verdict, seen)), n) => {
                 let all = self.stretches.len();
                 (verdict, format!("{seen}; {n} of {all} times it could not be judged"))
             }
-            (None, _) => open.into_iter().next().unwrap_or((Verdict::NotJudged, String::new())),
+            (None, _) => open.into_iter().next().unwrap_or((Verdict::Inconclusive, String::new())),
         }
     }
 }
@@ -343,8 +343,8 @@ impl Signal {
         {
             if back > until.min(end) {
                 return match self.mode {
-                    Mode::Always | Mode::Never => (Verdict::NotJudged, NO_SUBJECT.into()),
-                    _ if until > end => (Verdict::NotJudged, NO_SUBJECT.into()),
+                    Mode::Always | Mode::Never => (Verdict::Inconclusive, NO_SUBJECT.into()),
+                    _ if until > end => (Verdict::Inconclusive, NO_SUBJECT.into()),
                     _ => (Verdict::Fail, format!("{NO_SUBJECT}, from {since} on")),
                 };
             }
@@ -391,12 +391,14 @@ impl Signal {
                             }
                         }
                     }
-                    Some((at, _)) => {
-                        (Verdict::NotJudged, format!("reached at {at}, but the run ended too soon"))
-                    }
-                    None if until > end => {
-                        (Verdict::NotJudged, format!("the run ended before the deadline {until}"))
-                    }
+                    Some((at, _)) => (
+                        Verdict::Inconclusive,
+                        format!("reached at {at}, but the run ended too soon"),
+                    ),
+                    None if until > end => (
+                        Verdict::Inconclusive,
+                        format!("the run ended before the deadline {until}"),
+                    ),
                     None => (Verdict::Fail, self.not_reached(changes, (start, until), stays, end)),
                 }
             }
@@ -435,7 +437,7 @@ impl Signal {
 fn evaluate_pulses(mode: Mode, p: &Pulses, until: SimTime, end: SimTime) -> VerdictWithDetail {
     let all = p.good + p.bad;
     if all == 0 && mode != Mode::Reach {
-        return (Verdict::NotJudged, "no look-up happened in that time".into());
+        return (Verdict::Inconclusive, "no look-up happened in that time".into());
     }
     match mode {
         Mode::Always => match p.first_bad {
@@ -453,14 +455,14 @@ fn evaluate_pulses(mode: Mode, p: &Pulses, until: SimTime, end: SimTime) -> Verd
         Mode::Goal { .. } => match (p.good_since, p.last_bad) {
             (Some(at), _) if at <= until => (Verdict::Pass, format!("from {at} on")),
             _ if until > end => {
-                (Verdict::NotJudged, format!("the run ended before the deadline {until}"))
+                (Verdict::Inconclusive, format!("the run ended before the deadline {until}"))
             }
             (_, Some(at)) => match p.first_good.filter(|first| *first < at) {
                 Some(first) => (Verdict::Fail, format!("so at {first}, but not at {at}")),
                 None => (Verdict::Fail, format!("still not at {at}")),
             },
             (Some(at), None) => (Verdict::Fail, format!("not before {at}")),
-            (None, None) => (Verdict::NotJudged, String::new()),
+            (None, None) => (Verdict::Inconclusive, String::new()),
         },
     }
 }
@@ -481,7 +483,7 @@ mod tests {
 
     #[test]
     fn levels_count_between_their_changes() {
-        use Verdict::{Fail, NotJudged, Pass};
+        use Verdict::{Fail, Inconclusive, Pass};
         let up = [(10, true), (50, false), (60, true)];
         assert_eq!(level(Mode::Always, 20, 40, &up), Pass);
         assert_eq!(level(Mode::Always, 20, 55, &up), Fail);
@@ -496,13 +498,13 @@ mod tests {
         assert_eq!(level(goal(100), 0, 30, &up), Fail, "it broke at 50");
         assert_eq!(level(goal(100), 0, 60, &up), Pass);
         assert_eq!(level(goal(0), 0, 5, &up), Fail);
-        assert_eq!(level(goal(0), 0, 2000, &[]), NotJudged);
-        assert_eq!(level(goal(990), 0, 60, &up), NotJudged, "the run ended meanwhile");
+        assert_eq!(level(goal(0), 0, 2000, &[]), Inconclusive);
+        assert_eq!(level(goal(990), 0, 60, &up), Inconclusive, "the run ended meanwhile");
     }
 
     #[test]
     fn a_condition_without_a_subject_is_neither_violated_nor_reached() {
-        use Verdict::{Fail, NotJudged, Pass};
+        use Verdict::{Fail, Inconclusive, Pass};
         // No subject from 0 to 10, from 50 to 60, and from 90 on.
         let run = |mode, from, until| {
             let mut signal = Signal::level(mode, vec![(at(from), at(until))]);
@@ -516,7 +518,7 @@ mod tests {
             signal.evaluate(at(1000)).0
         };
         assert_eq!(run(Mode::Always, 0, 1000), Pass);
-        assert_eq!(run(Mode::Always, 0, 9), NotJudged);
+        assert_eq!(run(Mode::Always, 0, 9), Inconclusive);
         let goal = |stays| Mode::Goal { stays: SimDuration::from_secs(stays) };
         assert_eq!(run(goal(0), 0, 9), Fail, "it was true of nobody");
         assert_eq!(run(goal(60), 0, 20), Pass, "a gap between two owners breaks nothing");
@@ -527,7 +529,7 @@ mod tests {
 
     #[test]
     fn a_goal_that_did_not_last_reports_the_time_and_cause() {
-        let said = |changes: &[(u64, bool)]| {
+        let text = |changes: &[(u64, bool)]| {
             let mode = Mode::Goal { stays: SimDuration::from_secs(500) };
             let mut signal = Signal::level(mode, vec![(at(100), at(160))]);
             signal.set(at(0), false);
@@ -537,53 +539,53 @@ mod tests {
             signal.evaluate(at(1000))
         };
         let stayed = "it has to stay so for 8min 20s";
-        assert_eq!(said(&[(110, true)]).0, Verdict::Pass);
+        assert_eq!(text(&[(110, true)]).0, Verdict::Pass);
         assert_eq!(
-            said(&[(110, true), (200, false), (202, true)]).1,
+            text(&[(110, true), (200, false), (202, true)]).1,
             format!(
                 "reached at 00:01:50.000, but broken at 00:03:20.000, 1min 30s later, for 2s \
                  (event 200); {stayed}"
             )
         );
         assert_eq!(
-            said(&[(110, true), (200, false)]).1,
+            text(&[(110, true), (200, false)]).1,
             format!(
                 "reached at 00:01:50.000, but broken at 00:03:20.000, 1min 30s later, for good \
                  (event 200); {stayed}"
             )
         );
         let late = "not reached by 00:02:40.000, only at 00:05:00.000 (event 300)";
-        assert_eq!(said(&[(300, true)]).1, late);
-        assert_eq!(said(&[]).1, "not reached by 00:02:40.000, nor later");
+        assert_eq!(text(&[(300, true)]).1, late);
+        assert_eq!(text(&[]).1, "not reached by 00:02:40.000, nor later");
     }
 
     #[test]
     fn a_goal_that_held_before_its_clock_started_is_reported_as_such() {
         let goal = Mode::Goal { stays: SimDuration::ZERO };
-        let said = |changes: &[(u64, bool)], from| {
+        let text = |changes: &[(u64, bool)], from| {
             let mut signal = Signal::level(goal, vec![(at(from), at(100))]);
             changes.iter().for_each(|&(t, v)| signal.set(at(t), v));
             signal.evaluate(at(1000)).1
         };
-        assert!(said(&[(0, false), (10, true)], 20).starts_with(HELD_ALREADY));
-        assert!(said(&[(0, false), (20, true)], 20).starts_with("reached at"));
-        assert!(said(&[(0, false), (30, true)], 20).starts_with("reached at"));
+        assert!(text(&[(0, false), (10, true)], 20).starts_with(HELD_ALREADY));
+        assert!(text(&[(0, false), (20, true)], 20).starts_with("reached at"));
+        assert!(text(&[(0, false), (30, true)], 20).starts_with("reached at"));
     }
 
     #[test]
     fn a_repeating_expectation_is_evaluated_on_its_conclusive_intervals() {
         let goal = Mode::Goal { stays: SimDuration::ZERO };
-        let judged = |changes: &[(u64, bool)], end| {
+        let evaluated = |changes: &[(u64, bool)], end| {
             let stretches = [100, 900].map(|from| (at(from), at(from + 50))).to_vec();
             let mut signal = Signal::level(goal, stretches);
             changes.iter().for_each(|&(t, v)| signal.set(at(t), v));
             signal.evaluate(at(end))
         };
-        let (verdict, seen) = judged(&[(0, false), (110, true), (200, false)], 920);
+        let (verdict, seen) = evaluated(&[(0, false), (110, true), (200, false)], 920);
         assert_eq!(verdict, Verdict::Pass);
         assert!(seen.ends_with("1 of 2 times it could not be judged"), "{seen}");
-        assert_eq!(judged(&[(0, false)], 920).0, Verdict::Fail);
-        assert_eq!(judged(&[(0, false)], 120).0, Verdict::NotJudged);
+        assert_eq!(evaluated(&[(0, false)], 920).0, Verdict::Fail);
+        assert_eq!(evaluated(&[(0, false)], 120).0, Verdict::Inconclusive);
     }
 
     #[test]
@@ -619,11 +621,15 @@ mod tests {
         let goal = Mode::Goal { stays: SimDuration::from_secs(10) };
         assert_eq!(run(Mode::Always, &[(5, false), (15, true), (21, false)]), Verdict::Pass);
         assert_eq!(run(Mode::Always, &[(15, true), (16, false)]), Verdict::Fail);
-        assert_eq!(run(Mode::Always, &[(5, false)]), Verdict::NotJudged);
+        assert_eq!(run(Mode::Always, &[(5, false)]), Verdict::Inconclusive);
         assert_eq!(run(Mode::Reach, &[(5, true)]), Verdict::Fail);
         assert_eq!(run(goal, &[(12, false), (18, true), (25, true)]), Verdict::Pass);
         assert_eq!(run(goal, &[(18, true), (25, false)]), Verdict::Fail);
-        assert_eq!(run(goal, &[(18, true), (19, true)]), Verdict::NotJudged, "nobody asked again");
+        assert_eq!(
+            run(goal, &[(18, true), (19, true)]),
+            Verdict::Inconclusive,
+            "nobody asked again"
+        );
         assert_eq!(run(goal, &[(12, false), (25, true)]), Verdict::Fail);
     }
 }

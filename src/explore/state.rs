@@ -14,7 +14,7 @@ const QUEUES: StateTableHeader =
 /// Returns the state tables of `hosts` in a world that has run until `at`.
 pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostRef]) -> Vec<StateTable> {
     let mut out = StateTables::default();
-    let of_protocols = plan.plugins().iter().map(|protocol| protocol.instrumentation.state);
+    let of_protocols = plan.plugins().iter().map(|plugin| plugin.instrumentation.state);
     for tell in
         [common_state as fn(&HostView<'_>, &mut StateTables)].into_iter().chain(of_protocols)
     {
@@ -26,16 +26,15 @@ pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostRef]) -> Vec<
     out.tables
 }
 
-fn common_state(glance: &HostView<'_>, out: &mut StateTables) {
-    let host = glance.host();
-    let state =
-        unavailable_reason(glance.me, glance.world).unwrap_or("on").trim_start_matches("is ");
+fn common_state(view: &HostView<'_>, out: &mut StateTables) {
+    let host = view.host();
+    let state = unavailable_reason(view.me, view.world).unwrap_or("on").trim_start_matches("is ");
     let address =
         if host.address().is_unspecified() { "none".into() } else { host.address().to_string() };
-    out.row(HOSTS, &[&state, &glance.plan.subnets[host.subnet().index()].name, &address]);
+    out.row(HOSTS, &[&state, &view.plan.subnets[host.subnet().index()].name, &address]);
     if let Some(cpu) = host
         .hardware()
-        .filter(|_| unavailable_reason(glance.me, glance.world).is_none())
+        .filter(|_| unavailable_reason(view.me, view.world).is_none())
         .map(|hardware| hardware.cpu())
     {
         let [changes, queries, segments] =

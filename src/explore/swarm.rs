@@ -113,10 +113,10 @@ impl Budgets {
         for one in expectations.iter_mut().filter(|one| one.kind != ExpectationKind::Never) {
             if one
                 .violation
-                .take_if(|breach| breach.invariant.is_none() && breach.at >= since)
+                .take_if(|violation| violation.invariant.is_none() && violation.at >= since)
                 .is_some()
             {
-                one.verdict = Verdict::NotJudged;
+                one.verdict = Verdict::Inconclusive;
                 one.detail = format!("faults went beyond the budget at {since}; {}", one.detail);
             }
         }

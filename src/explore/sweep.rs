@@ -179,7 +179,7 @@ pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, Swee
         let all = combined
             .plugins()
             .iter()
-            .filter_map(|protocol| protocol.instrumentation.builtin_invariants);
+            .filter_map(|plugin| plugin.instrumentation.builtin_invariants);
         rules.extend(all.filter(|one| (one.apply_to)(&combined)).map(|one| one.group.title));
         let values = choice.iter().zip(&plan.plan.vary);
         let alternatives = values.clone().map(|(&i, axis)| &axis.values[i]);

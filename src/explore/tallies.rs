@@ -98,14 +98,14 @@ pub(super) fn evaluate_tallies(
         n => format!("; {n} more answers led to a machine that was down"),
     };
     if seen.is_empty() {
-        return (Verdict::NotJudged, format!("{}{ghosts}", tally.none));
+        return (Verdict::Inconclusive, format!("{}{ghosts}", tally.none));
     }
     let text = |t: &CountedLookups| {
         let share = t.hits as f64 * 100.0 / t.all as f64;
         format!("{} of {} ({share:.2} %)", t.hits, t.all)
     };
     if matches!(mode, Mode::Goal { .. }) && all.iter().all(|((_, until), _)| *until > end) {
-        return (Verdict::NotJudged, "the run ended before the deadline".into());
+        return (Verdict::Inconclusive, "the run ended before the deadline".into());
     }
     let failing = seen.iter().find(|(_, t)| !t.holds(tally));
     let holding = seen.iter().find(|(_, t)| t.holds(tally));
@@ -144,7 +144,7 @@ pub(super) fn account_for_empty_windows(
     }
     let all = tallies.len();
     let detail = format!("{detail}; no look-up could be judged in {silent} of {all} windows");
-    (if silent * 2 >= all { Verdict::NotJudged } else { verdict }, detail)
+    (if silent * 2 >= all { Verdict::Inconclusive } else { verdict }, detail)
 }
 
 /// Returns the verdict on what was observed in `stretches`. The caller inverts it for `Never`.
@@ -156,13 +156,13 @@ pub(super) fn evaluate_stretches(
     end: SimTime,
 ) -> VerdictWithDetail {
     if let Some(why) = (stretch.inconclusive_reason)(view) {
-        return (Verdict::NotJudged, why.into());
+        return (Verdict::Inconclusive, why.into());
     }
     let begun = stretches.iter().filter(|(from, _)| *from <= end);
     let looked: Vec<(bool, String)> =
         begun.map(|&(from, until)| (stretch.evaluate)(view, (from, until.min(end)))).collect();
     let Some(first) = looked.first() else {
-        return (Verdict::NotJudged, "the run ended before that time".into());
+        return (Verdict::Inconclusive, "the run ended before that time".into());
     };
     // A single interval decides the verdict, by either reaching or violating the condition.
     let decides = mode != Mode::Always;
@@ -200,7 +200,7 @@ pub(super) fn metric_is_final(
 ) -> bool {
     let grows = match (figure, definition) {
         (Figure::Count, _) => true,
-        (Figure::Max, Some(measure)) => !measure.may_fall,
+        (Figure::Max, Some(metric)) => !metric.may_fall,
         _ => false,
     };
     grows && limit.is_final(holds)
@@ -210,43 +210,43 @@ pub(super) fn metric_is_final(
 pub(super) fn evaluate_metric(
     measured: &MetricCondition,
     mode: Mode,
-    measures: &[Metric],
+    metrics: &[Metric],
 ) -> VerdictWithDetail {
     let &MetricCondition { definition, ref name, ref figure, ref limit } = measured;
-    let found = measures.iter().find(|m| m.name == *name);
+    let found = metrics.iter().find(|m| m.name == *name);
     let counted = definition.is_some_and(MetricDefinition::is_counted_when_seen);
     let (value, which) = match (found, figure) {
-        (Some(measure), Figure::Count) => (measure.n as f64, "number of values"),
-        (Some(measure), Figure::Min) => (measure.min, "smallest"),
-        (Some(measure), Figure::P50) => (measure.p50, "median"),
-        (Some(measure), Figure::P90) => (measure.p90, "p90"),
-        (Some(measure), Figure::P99) => (measure.p99, "p99"),
-        (Some(measure), Figure::Max) => (measure.max, "largest"),
+        (Some(metric), Figure::Count) => (metric.n as f64, "number of values"),
+        (Some(metric), Figure::Min) => (metric.min, "smallest"),
+        (Some(metric), Figure::P50) => (metric.p50, "median"),
+        (Some(metric), Figure::P90) => (metric.p90, "p90"),
+        (Some(metric), Figure::P99) => (metric.p99, "p99"),
+        (Some(metric), Figure::Max) => (metric.max, "largest"),
         // The metric was collected, but nothing of its kind occurred.
         (None, Figure::Count) => (0.0, "number of values"),
         (None, _) if counted => (0.0, ""),
-        (None, _) => return (Verdict::NotJudged, "there was nothing to measure".into()),
+        (None, _) => return (Verdict::Inconclusive, "there was nothing to measure".into()),
     };
     let Limit { at_least, at_most } = limit;
     let holds = at_least.is_none_or(|low| value >= in_unit(low))
         && at_most.is_none_or(|high| value <= in_unit(high));
     // Clients that have not recovered make the true value larger. An upper limit that holds may yet
     // be exceeded, and a lower limit that fails may yet be met.
-    let open = not_recovered(measured, measures);
+    let open = not_recovered(measured, metrics);
     let verdict = match (holds, open > 0.0) {
-        (true, true) if at_most.is_some() => Verdict::NotJudged,
-        (false, true) if at_least.is_some_and(|low| value < in_unit(low)) => Verdict::NotJudged,
+        (true, true) if at_most.is_some() => Verdict::Inconclusive,
+        (false, true) if at_least.is_some_and(|low| value < in_unit(low)) => Verdict::Inconclusive,
         (true, _) => Verdict::Pass,
         (false, _) => Verdict::Fail,
     };
     let unit = match (figure, found, definition) {
         (Figure::Count, ..) => "1",
-        (_, Some(measure), _) => measure.unit.as_str(),
+        (_, Some(metric), _) => metric.unit.as_str(),
         (_, None, definition) => definition.map_or("1", |definition| definition.unit),
     };
     let which = match found {
-        Some(measure) if *figure != Figure::Count && measure.n > 1 => {
-            format!("{which} of {} values ", measure.n)
+        Some(metric) if *figure != Figure::Count && metric.n > 1 => {
+            format!("{which} of {} values ", metric.n)
         }
         _ if *figure == Figure::Count => format!("{which} "),
         _ => String::new(),
@@ -256,25 +256,25 @@ pub(super) fn evaluate_metric(
     };
     let bounds: Vec<String> =
         [bound("at least", at_least), bound("at most", at_most)].into_iter().flatten().collect();
-    let said = in_words(value, unit);
+    let text = in_words(value, unit);
     let wanted = if mode == Mode::Never { "must never be" } else { "wanted" };
     let open = match open > 0.0 {
         true => format!("; {} had not recovered when the run ended", in_words(open, "pairs")),
         false => String::new(),
     };
-    (verdict, format!("{name}: {which}{said}, {wanted} {}{open}", bounds.join(" and ")))
+    (verdict, format!("{name}: {which}{text}, {wanted} {}{open}", bounds.join(" and ")))
 }
 
 /// If `name` is the recovery time of a fault, returns how many (client, name) pairs had not
 /// recovered at the end of the run. Returns 0 otherwise.
 fn not_recovered(
     MetricCondition { definition, name, .. }: &MetricCondition,
-    measures: &[Metric],
+    metrics: &[Metric],
 ) -> f64 {
     let time = definition.filter(|definition| **definition == faults::RECOVER_TIME);
     let Some(parts) = time.and_then(|time| time.parts(name)) else { return 0.0 };
     let count = faults::NOT_RECOVERED.named(&parts);
-    measures.iter().find(|measure| measure.name == count).map_or(0.0, |measure| measure.max)
+    metrics.iter().find(|metric| metric.name == count).map_or(0.0, |metric| metric.max)
 }
 
 /// Converts a limit to the unit of metrics: seconds, a count or a percentage.
@@ -294,7 +294,7 @@ mod tests {
 
     #[test]
     fn a_metric_verdict_is_a_whole_sentence() {
-        let measure = |name: &str, unit: &str, n, max| Metric {
+        let metric = |name: &str, unit: &str, n, max| Metric {
             name: name.into(),
             unit: unit.into(),
             n,
@@ -305,13 +305,13 @@ mod tests {
             max,
             dispersion: None,
         };
-        let measures = [
-            measure("wins.answered_yes", "1", 1, 157.0),
-            measure("net.bytes", "bytes", 1, 2244.0),
-            measure("lookup.time", "s", 125, 4.5),
+        let metrics = [
+            metric("wins.answered_yes", "1", 1, 157.0),
+            metric("net.bytes", "bytes", 1, 2244.0),
+            metric("lookup.time", "s", 125, 4.5),
         ];
         let catalogue = winstorm_scenario::metrics::Catalogue::default();
-        let judged = |name: &str, figure, at_most| {
+        let evaluated = |name: &str, figure, at_most| {
             let limit = Limit { at_least: None, at_most: Some(at_most) };
             let measured = MetricCondition {
                 definition: catalogue.find(name),
@@ -319,21 +319,21 @@ mod tests {
                 figure,
                 limit,
             };
-            evaluate_metric(&measured, Mode::Always, &measures)
+            evaluate_metric(&measured, Mode::Always, &metrics)
         };
-        let (verdict, said) = judged("wins.answered_yes", Figure::Max, LimitValue::Count(3));
+        let (verdict, text) = evaluated("wins.answered_yes", Figure::Max, LimitValue::Count(3));
         assert_eq!(
-            (verdict, &said[..]),
+            (verdict, &text[..]),
             (Verdict::Fail, "wins.answered_yes: 157, wanted at most 3")
         );
-        let said = judged("net.bytes", Figure::Max, LimitValue::Count(100_000)).1;
-        assert_eq!(said, "net.bytes: 2,244 bytes, wanted at most 100,000 bytes");
+        let text = evaluated("net.bytes", Figure::Max, LimitValue::Count(100_000)).1;
+        assert_eq!(text, "net.bytes: 2,244 bytes, wanted at most 100,000 bytes");
         let limit = LimitValue::Duration(SimDuration::from_secs(5));
-        let said = judged("lookup.time", Figure::P90, limit).1;
-        assert_eq!(said, "lookup.time: p90 of 125 values 2 s, wanted at most 5 s");
-        let said = judged("events.4319", Figure::Max, LimitValue::Count(0)).1;
-        assert_eq!(said, "events.4319: 0, wanted at most 0");
-        assert!(judged("replication.lag", Figure::Max, limit).0 == Verdict::NotJudged);
+        let text = evaluated("lookup.time", Figure::P90, limit).1;
+        assert_eq!(text, "lookup.time: p90 of 125 values 2 s, wanted at most 5 s");
+        let text = evaluated("events.4319", Figure::Max, LimitValue::Count(0)).1;
+        assert_eq!(text, "events.4319: 0, wanted at most 0");
+        assert!(evaluated("replication.lag", Figure::Max, limit).0 == Verdict::Inconclusive);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The timeline of a run: its notable events, and its faults as they occurred.
 
-use super::watchers::{CollectorNote, CollectorSet};
+use super::collectors::{CollectorNote, CollectorSet};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -46,16 +46,16 @@ impl Timeline {
     /// Records the host events that are not specific to a protocol.
     pub(super) fn on_event(
         &mut self,
-        happening: &HostEvent<'_>,
-        witnesses: &[Box<dyn Oracle>],
+        host_event: &HostEvent<'_>,
+        oracles: &[Box<dyn Oracle>],
         world: &World,
     ) {
-        let (at, host) = (happening.at, HostRef(happening.host.0));
-        match happening.kind {
+        let (at, host) = (host_event.at, HostRef(host_event.host.0));
+        match host_event.kind {
             // A host that obtains its address later has none yet, regardless of the plan.
-            HostEventKind::Up => self.address[host.index()] = world.host(happening.host).address(),
+            HostEventKind::Up => self.address[host.index()] = world.host(host_event.host).address(),
             HostEventKind::Moved => {
-                let new = world.host(happening.host).address();
+                let new = world.host(host_event.host).address();
                 let old = std::mem::replace(&mut self.address[host.index()], new);
                 match (old.is_unspecified(), new.is_unspecified()) {
                     _ if old == new => {}
@@ -72,7 +72,7 @@ impl Timeline {
                 is_rare,
                 is_reported: false,
             }) => {
-                let server = peer.and_then(|peer| witnesses.iter().find_map(|w| w.server_at(peer)));
+                let server = peer.and_then(|peer| oracles.iter().find_map(|w| w.server_at(peer)));
                 let is_new = self.logged_by.insert((host, id, server.clone())) || is_rare;
                 if is_new || self.incidents.is_some() {
                     let peer = server.or_else(|| Some(host_name_at(&self.plan, world, peer?)));
@@ -132,10 +132,10 @@ impl Timeline {
     ) {
         if self.incidents.is_some() {
             let what = if kind == IncidentKind::Fault { "begins" } else { "over" };
-            let says = format!("{}: {what}", self.span(at, occurrence).title());
+            let description = format!("{}: {what}", self.span(at, occurrence).title());
             let victims =
                 occurrence.hosts.iter().map(|&host| self.plan.name_of(host).into()).collect();
-            self.trace(at, by, || (kind, says, victims));
+            self.trace(at, by, || (kind, description, victims));
         }
     }
 
@@ -144,18 +144,18 @@ impl Timeline {
         &mut self,
         at: SimTime,
         actor: ActorId,
-        saying: impl FnOnce() -> Annotation,
+        annotation: impl FnOnce() -> Annotation,
     ) {
         let Some(incidents) = &mut self.incidents else { return };
-        let (kind, says, about) = saying();
+        let (kind, description, about) = annotation();
         // Skip duplicates: a protocol may describe a generic host event for its own servers too.
         if !incidents
             .iter()
             .rev()
             .take(8)
-            .any(|known| known.actor == actor && known.description == says)
+            .any(|known| known.actor == actor && known.description == description)
         {
-            incidents.push(Incident { at, actor, kind, description: says, about });
+            incidents.push(Incident { at, actor, kind, description, about });
         }
     }
 
@@ -163,10 +163,10 @@ impl Timeline {
         self.note_if(true, at, host, what);
     }
 
-    /// Adds an event to the trace, and also to the timeline if `is_news`.
-    fn note_if(&mut self, is_news: bool, at: SimTime, host: HostRef, what: String) {
+    /// Adds an event to the trace, and also to the timeline if `is_notable`.
+    fn note_if(&mut self, is_notable: bool, at: SimTime, host: HostRef, what: String) {
         self.trace_note(at, host, &what);
-        if is_news {
+        if is_notable {
             let who = self.plan.hosts[host.index()].name.clone();
             self.push_notable(NotableEvent { at, who, what, by: EventOrigin::Host });
         }
@@ -178,10 +178,10 @@ impl Timeline {
     }
 
     /// Merges the collectors' notes into the timeline at the end of the run.
-    pub(super) fn add_notes(&mut self, crew: &mut CollectorSet) {
+    pub(super) fn add_notes(&mut self, worker: &mut CollectorSet) {
         let mut own = std::mem::take(&mut self.notable).into_iter().enumerate().peekable();
         let mut all = Vec::new();
-        for CollectorNote { index: place, at, host, text } in crew.notes.drain(..) {
+        for CollectorNote { index: place, at, host, text } in worker.notes.drain(..) {
             all.extend(std::iter::from_fn(|| own.next_if(|it| it.0 < place)).map(|it| it.1));
             all.push(NotableEvent {
                 at,
@@ -197,7 +197,8 @@ impl Timeline {
             moment.by == EventOrigin::Step || of_hosts <= NOTABLE_MAX
         });
         self.notable = all;
-        self.notable_left_out += crew.notes_left_out + of_hosts.saturating_sub(NOTABLE_MAX) as u64;
+        self.notable_left_out +=
+            worker.notes_left_out + of_hosts.saturating_sub(NOTABLE_MAX) as u64;
     }
 
     /// Records that a step was executed, with the description `what`.
@@ -210,12 +211,12 @@ impl Timeline {
     /// Appends an outcome that became known later to the line of `step`.
     pub(super) fn record_step_outcome(&mut self, at: SimTime, step: StepRef, outcome: &str) {
         let Some(&place) = self.step_indices.get(&step) else { return };
-        let says = format!("of `{}`: {outcome}", self.notable[place].what);
-        self.trace(at, self.operator, || (IncidentKind::Step, says, Vec::new()));
-        let told = &mut self.notable[place].what;
-        if told.len() < STEP_TEXT_MAX {
-            told.push_str("; ");
-            told.push_str(outcome);
+        let description = format!("of `{}`: {outcome}", self.notable[place].what);
+        self.trace(at, self.operator, || (IncidentKind::Step, description, Vec::new()));
+        let reported = &mut self.notable[place].what;
+        if reported.len() < STEP_TEXT_MAX {
+            reported.push_str("; ");
+            reported.push_str(outcome);
         }
     }
 

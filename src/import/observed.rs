@@ -131,7 +131,7 @@ impl Export {
             names.entry(how.address).or_default().push((*name, how.is_group));
         }
         let own = names.remove(&address).unwrap_or_default();
-        let told = host.lease.as_deref().map(options_of).unwrap_or_default();
+        let reported = host.lease.as_deref().map(options_of).unwrap_or_default();
         let wins = non_empty(&host.wins_servers);
         let options = OptionFacts {
             wins: wins.clone(),
@@ -152,13 +152,13 @@ impl Export {
                 by_mask.or_else(|| by_broadcast(address, host.broadcast_address?)),
             )],
             by_dhcp: lease.map(|_| true),
-            options: options.or(&told),
+            options: options.or(&reported),
             search: if host.dns_suffixes.len() > 1 {
                 host.dns_suffixes.clone()
             } else {
                 Vec::new()
             },
-            server_type: host.announced.map(|said| said.server_type.0),
+            server_type: host.announced.map(|text| text.server_type.0),
             profile: host.system().and_then(|system| system.profile),
             names: own,
             ..ClientFact::default()

@@ -10,7 +10,7 @@ use super::format;
 use super::format::{Checks, HiveState};
 use super::key::RegKey;
 use super::path::{KeyPath, names_equal};
-use super::saved::check_depth;
+use super::save_restore::check_depth;
 use super::tree::Registry;
 use std::sync::Arc;
 use winstorm_base::SimDuration;

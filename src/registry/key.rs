@@ -67,12 +67,12 @@ impl RegKey {
         self.search_keys(name).ok().map(|at| Arc::clone(&self.keys[at].1))
     }
 
-    /// Returns the result of `measure` for this key, cached until the key changes. `measure` must
+    /// Returns the result of `metric` for this key, cached until the key changes. `metric` must
     /// not return 0.
-    pub(super) fn cached_len_with(&self, measure: impl FnOnce(&RegKey) -> u64) -> u64 {
+    pub(super) fn cached_len_with(&self, metric: impl FnOnce(&RegKey) -> u64) -> u64 {
         match self.cached_len.0.load(Ordering::Relaxed) {
             0 => {
-                let found = measure(self);
+                let found = metric(self);
                 self.cached_len.0.store(found, Ordering::Relaxed);
                 found
             }

@@ -18,7 +18,7 @@ mod ids;
 mod key;
 mod path;
 mod reg_text;
-mod saved;
+mod save_restore;
 mod security;
 pub mod services;
 mod tree;
@@ -35,7 +35,7 @@ pub use reg_text::{
     ExportError, REG_ERRORS_MAX, REG_LINES_MAX, RegDialect, RegFile, RegParseError,
     RegParseErrorKind, SkippedSections, reg_file_text,
 };
-pub use saved::{Caller, RestoreOptions, RestoreOutcome, STORAGE_LOST_MAX};
+pub use save_restore::{Caller, RestoreOptions, RestoreOutcome, STORAGE_LOST_MAX};
 pub use security::{ACCOUNT_MAX, EVERYONE, GRANTS_MAX, Rights, SecurityDescriptor};
 pub use tree::{HANDLES_MAX, Registry};
 pub use value::{

@@ -117,10 +117,10 @@ impl Registry {
             return Err(RegistryError::RootIsFixed);
         }
         let checked = check_value_name(name).and_then(|()| value.checked());
-        let value = checked.map_err(|mistake| RegistryError::Value {
+        let value = checked.map_err(|error| RegistryError::Value {
             path: path.clone(),
             name: name.to_string(),
-            mistake,
+            mistake: error,
         })?;
         if self.root.descend(path).is_none() {
             self.create(path)?;

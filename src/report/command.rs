@@ -81,21 +81,21 @@ pub(super) fn run_command(
 pub fn sweep_command(
     sweep: &Sweep,
     shard: Option<(u32, u32)>,
-    measures: &[String],
+    metrics: &[String],
     out: &Path,
 ) -> String {
-    sweep_into(sweep, shard, measures, "--out", out)
+    sweep_into(sweep, shard, metrics, "--out", out)
 }
 
 /// Returns the command that runs the missing part of the sweep in the shared folder `dir`.
-pub fn share_command(sweep: &Sweep, measures: &[String], dir: &Path) -> String {
-    sweep_into(sweep, None, measures, "--share", dir)
+pub fn share_command(sweep: &Sweep, metrics: &[String], dir: &Path) -> String {
+    sweep_into(sweep, None, metrics, "--share", dir)
 }
 
 fn sweep_into(
     sweep: &Sweep,
     shard: Option<(u32, u32)>,
-    measures: &[String],
+    metrics: &[String],
     option: &str,
     dir: &Path,
 ) -> String {
@@ -107,7 +107,7 @@ fn sweep_into(
     if let Some((i, n)) = shard {
         words.extend(["--shard".to_string(), format!("{i}/{n}")]);
     }
-    words.extend(measures.iter().flat_map(|name| ["--measure".to_string(), name.clone()]));
+    words.extend(metrics.iter().flat_map(|name| ["--measure".to_string(), name.clone()]));
     words.extend([option.to_string(), path_argument(dir)]);
     shell_line(&words)
 }

@@ -108,7 +108,7 @@ pub(super) fn unique_in_order<T: Ord + Clone>(items: impl Iterator<Item = T>) ->
 mod tests {
     use super::*;
     use winstorm_scenario::metrics::Heading;
-    use winstorm_scenario::metrics::definition::measures;
+    use winstorm_scenario::metrics::definition::metrics;
     use winstorm_scenario::{Instrumentation, Plugin, Plugins};
 
     #[test]
@@ -126,7 +126,7 @@ mod tests {
         assert_eq!(date(951_782_400 / 86_400 + 1), "Wednesday, 2000-03-01");
     }
 
-    measures! {
+    metrics! {
         GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "s", Less, Nothing, "Of one group.";
         DOWNTIME = each "cluster.CLUSTER?.downtime", "s", Less, Nothing, "Of all groups.";
         DETECT = each "cluster.CLUSTER?.detect", "s", Less, Nothing, "Time to detect a failure.";
@@ -134,7 +134,7 @@ mod tests {
     }
     static PLUGIN: Plugin = Plugin {
         instrumentation: Instrumentation {
-            metrics: &[(Heading::Failover, MEASURES)],
+            metrics: &[(Heading::Failover, METRICS)],
             ..Instrumentation::EMPTY
         },
         ..Plugin::EMPTY

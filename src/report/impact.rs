@@ -253,16 +253,16 @@ fn title((plan, impact): &(String, Impact)) -> String {
 
 /// Appends the impact tables to the text summary of a run or sweep.
 pub(super) fn text(out: &mut String, all: &Impacts, style: Style) {
-    let mut told = Vec::new();
+    let mut reported = Vec::new();
     for one in all {
         *out +=
             &format!("\n{}\n", style.paint(Paint::Strong, &hanging(&title(one), 2, style.width)));
         // Report a failure that predates the change only once, since no plan caused it.
         let mut rows = rows(&one.1, LISTED_MAX);
         rows.retain(|(harm, row)| {
-            *harm != ImpactKind::FailedBefore || !told.contains(&row[1..3].concat())
+            *harm != ImpactKind::FailedBefore || !reported.contains(&row[1..3].concat())
         });
-        told.extend(
+        reported.extend(
             rows.iter()
                 .take(ROWS_MAX)
                 .filter(|it| it.0 == ImpactKind::FailedBefore)

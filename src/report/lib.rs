@@ -7,12 +7,12 @@
 mod canvas;
 mod chart;
 mod command;
+mod diagnosis;
 mod draw;
 mod folder;
 mod format;
 mod html;
 mod impact;
-mod inquest;
 mod json;
 mod output;
 mod page;
@@ -33,8 +33,8 @@ pub use chart::{Chart, charts};
 pub use command::{
     failure_command, path_argument, search_command, share_command, shell_line, sweep_command,
 };
+pub use diagnosis::{diff_json, diff_text, when_files, when_json, when_text, why_json, why_text};
 pub use folder::Folder;
-pub use inquest::{diff_json, diff_text, when_files, when_json, when_text, why_json, why_text};
 pub use json::{json, json_pretty};
 pub use output::{OutputError, PendingFile, remove, render_all, write_all};
 pub use page::page;

@@ -176,7 +176,7 @@ pub(super) fn verdict_word(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Pass => "PASS",
         Verdict::Fail => "FAIL",
-        Verdict::NotJudged => "NOT JUDGED",
+        Verdict::Inconclusive => "NOT JUDGED",
     }
 }
 
@@ -185,7 +185,7 @@ pub(super) fn verdict_key(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Pass => "pass",
         Verdict::Fail => "fail",
-        Verdict::NotJudged => "not-judged",
+        Verdict::Inconclusive => "not-judged",
     }
 }
 
@@ -193,7 +193,7 @@ pub(super) fn verdict_paint(verdict: Verdict) -> Paint {
     match verdict {
         Verdict::Pass => Paint::Good,
         Verdict::Fail => Paint::Bad,
-        Verdict::NotJudged => Paint::Open,
+        Verdict::Inconclusive => Paint::Open,
     }
 }
 
@@ -236,9 +236,9 @@ pub(super) fn reasons(out: &mut String, reasons: &[Reason], style: Style) {
     let time = reasons.iter().map(|it| columns(&it.at.to_string())).max().unwrap_or(0);
     let who = reasons.iter().map(|it| columns(&it.who).min(WHO_MAX)).max().unwrap_or(0);
     for reason in reasons {
-        let says = hanging(&reason.description, time + who + 6, style.width.max(WIDTH_MIN));
+        let description = hanging(&reason.description, time + who + 6, style.width.max(WIDTH_MIN));
         let at = style.paint(Paint::Dim, &format!("{:>time$}", reason.at.to_string()));
-        out.push_str(&format!("  {at}  {:who$}  {says}\n", one_line(&reason.who)));
+        out.push_str(&format!("  {at}  {:who$}  {description}\n", one_line(&reason.who)));
     }
 }
 
@@ -246,7 +246,7 @@ fn mark(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Pass => "pass",
         Verdict::Fail => "FAIL",
-        Verdict::NotJudged => "not judged",
+        Verdict::Inconclusive => "not judged",
     }
 }
 
@@ -295,8 +295,8 @@ pub(super) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
 
 /// Returns the rest of a metric name if it belongs to the fault `slug`: `fault.SLUG.detect_time`
 /// gives `detect_time`.
-pub(super) fn fault_metric<'a>(measure: &'a str, slug: &str) -> Option<&'a str> {
-    measure.strip_prefix("fault.")?.strip_prefix(slug)?.strip_prefix('.')
+pub(super) fn fault_metric<'a>(metric: &'a str, slug: &str) -> Option<&'a str> {
+    metric.strip_prefix("fault.")?.strip_prefix(slug)?.strip_prefix('.')
 }
 
 /// Formats a metric briefly: a single value, or the median and maximum.

@@ -30,8 +30,8 @@ pub(super) fn fault_figures(result: &RunResult, place: usize) -> Vec<String> {
     let measured = |slug: &str| -> Vec<String> {
         let named = result.metrics.iter().filter_map(|m| Some((m, fault_metric(&m.name, slug)?)));
         // Omit `not_recovered` when it is zero.
-        let told = |m: &Metric, what: &str| what != "not_recovered" || m.max > 0.0;
-        let own = named.filter(|(m, what)| !what.contains('.') && told(m, what));
+        let reported = |m: &Metric, what: &str| what != "not_recovered" || m.max > 0.0;
+        let own = named.filter(|(m, what)| !what.contains('.') && reported(m, what));
         own.map(|(m, what)| format!("{} {}", super::format::humanize(what), brief(m))).collect()
     };
     let nth = result.faults[..=place].iter().filter(|other| other.slug() == slug).count();

@@ -34,9 +34,9 @@ pub fn check_table(
         match spec.find(vocabulary, &entry.key) {
             Some(key) => check(vocabulary, &entry.node, &key.kind, &entry.key, entry.key_span, out),
             None => {
-                let (mistake, key) =
+                let (diagnostic, key) =
                     unknown_key(vocabulary, &entry.key, entry.key_span, spec, table);
-                out.add(mistake);
+                out.add(diagnostic);
                 meant.extend(key);
                 is_unclear |=
                     key.is_none() && belongs_in(vocabulary, &entry.key, spec, table).is_none();
@@ -100,30 +100,30 @@ fn unknown_key(
     spec: &'static Spec,
     table: &Table,
 ) -> (Diagnostic, Option<&'static str>) {
-    let mistake = Diagnostic::new(span, format!("unknown key `{key}`"));
+    let diagnostic = Diagnostic::new(span, format!("unknown key `{key}`"));
     let names = || spec.all_keys(vocabulary).map(|key| key.name);
     let takes = |near| format!("{} takes: {}", spec.what, listed(near, names(), KEYS_LISTED));
     if let Some(inner) = belongs_in(vocabulary, key, spec, table) {
-        return (mistake.hint(format!("it belongs in `{inner}`")).note(takes(None)), None);
+        return (diagnostic.hint(format!("it belongs in `{inner}`")).note(takes(None)), None);
     }
     let lead = resolve_alias(vocabulary, key, spec);
     if let Some(AliasTarget::Here(same)) = lead {
-        let mistake = mistake.suggest(Some(same.name));
-        let mistake = mistake.note(format!("`{}`: {}", same.name, same.doc));
-        return (mistake.note(takes(Some(same.name))), Some(same.name));
+        let diagnostic = diagnostic.suggest(Some(same.name));
+        let diagnostic = diagnostic.note(format!("`{}`: {}", same.name, same.doc));
+        return (diagnostic.note(takes(Some(same.name))), Some(same.name));
     }
     let near = nearest(key, names());
-    let mistake = match (near, lead) {
-        (None, Some(AliasTarget::Inside(inner, same))) => mistake
+    let diagnostic = match (near, lead) {
+        (None, Some(AliasTarget::Inside(inner, same))) => diagnostic
             .hint(format!("did you mean `{}` in `{inner}`?", same.name))
             .note(format!("`{}`: {}", same.name, same.doc)),
         (None, Some(AliasTarget::Elsewhere(same, tables))) => {
             let tables = listed(None, tables.into_iter(), TABLES_LISTED);
-            mistake.hint(format!("did you mean `{same}`? it is a key of {tables}"))
+            diagnostic.hint(format!("did you mean `{same}`? it is a key of {tables}"))
         }
-        _ => mistake.suggest(near),
+        _ => diagnostic.suggest(near),
     };
-    (mistake.note(takes(near)), near)
+    (diagnostic.note(takes(near)), near)
 }
 
 /// Returns the nested table that accepts `key`: one that is present, or else the only candidate.
@@ -176,9 +176,9 @@ fn check(
         }
         (Kind::Either(kinds), _) => check_either(vocabulary, node, kinds, key, key_span, out),
         _ => {
-            if let Err(unfit) = check_scalar(vocabulary, node, kind) {
+            if let Err(error) = check_scalar(vocabulary, node, kind) {
                 out.add(
-                    parse_error_diagnostic(vocabulary, node, kind, key, unfit)
+                    parse_error_diagnostic(vocabulary, node, kind, key, error)
                         .based_on(Basis::Value),
                 );
             }
@@ -227,43 +227,43 @@ fn parse_error_diagnostic(
     node: &Item,
     kind: &Kind,
     key: &str,
-    unfit: ParseError,
+    error: ParseError,
 ) -> Diagnostic {
     let message = match node.text() {
         Some(text) if text.trim().is_empty() => format!("`{key}` is empty"),
-        _ if unfit.why.is_empty() => {
+        _ if error.why.is_empty() => {
             format!("`{key}` is {}, not {}", node.type_name(), describe(kind))
         }
         Some(text) => format!("bad value `{text}` for `{key}`"),
         None => format!("bad value for `{key}`"),
     };
-    let mut mistake = Diagnostic::new(node.span, message);
-    let why = unfit.why;
+    let mut diagnostic = Diagnostic::new(node.span, message);
+    let why = error.why;
     let allowed = match kind {
         Kind::Keyword(words) if words.len() > 1 => {
-            let words = listed(unfit.meant.as_deref(), words.iter().copied(), words.len());
+            let words = listed(error.meant.as_deref(), words.iter().copied(), words.len());
             format!("one of: {words}")
         }
         kind => describe(kind),
     };
-    if why.is_empty() && unfit.meant.is_none() || is_self_explanatory(&mistake) {
+    if why.is_empty() && error.meant.is_none() || is_self_explanatory(&diagnostic) {
         let is_entry =
             SCENARIO.find(vocabulary, key).is_some_and(|outer| std::ptr::eq(&outer.kind, kind));
         return match (&node.value, wrapped(vocabulary, node, kind)) {
             (Toml::Table(_), _) if is_entry => {
-                mistake.hint(format!("write [[{key}]] above the keys of each"))
+                diagnostic.hint(format!("write [[{key}]] above the keys of each"))
             }
-            (_, Some(right)) => mistake.hint(format!("write {right}")),
-            _ => mistake,
+            (_, Some(right)) => diagnostic.hint(format!("write {right}")),
+            _ => diagnostic,
         };
     }
-    mistake = match unfit.meant {
-        Some(meant) if why.is_empty() => mistake.hint(format!("did you mean `{meant}`?")),
-        Some(meant) => mistake.hint(format!("{why}; did you mean `{meant}`?")),
-        None if !why.is_empty() => mistake.hint(why),
-        None => mistake,
+    diagnostic = match error.meant {
+        Some(meant) if why.is_empty() => diagnostic.hint(format!("did you mean `{meant}`?")),
+        Some(meant) => diagnostic.hint(format!("{why}; did you mean `{meant}`?")),
+        None if !why.is_empty() => diagnostic.hint(why),
+        None => diagnostic,
     };
-    mistake.note(format!("write {allowed}"))
+    diagnostic.note(format!("write {allowed}"))
 }
 
 /// Suggests how to wrap a value in the list or table that it lacks, as in `["wins"]` or
@@ -289,8 +289,8 @@ fn wrapped(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Option<String> 
 }
 
 /// Returns `true` if the message needs no further explanation.
-fn is_self_explanatory(mistake: &Diagnostic) -> bool {
-    mistake.message.ends_with(" is empty")
+fn is_self_explanatory(diagnostic: &Diagnostic) -> bool {
+    diagnostic.message.ends_with(" is empty")
 }
 
 /// Checks that a scalar is a valid value of `kind`.

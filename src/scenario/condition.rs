@@ -3,10 +3,10 @@
 
 use super::facts::Facts;
 use super::limits::{Figure, Limit};
+use super::oracle::{CompletedLookup, Oracle};
 use super::plan::Plan;
 use super::step::Step;
 use super::types::HostRef;
-use super::witness::{CompletedLookup, Oracle};
 use crate::metrics::definition::MetricDefinition;
 use crate::metrics::lookups::LookupResult;
 use crate::metrics::{Collector, Violation};
@@ -142,8 +142,8 @@ pub struct View<'a> {
 impl<'a> View<'a> {
     /// Returns the oracle or collector of type `T`, if there is one.
     pub fn seen<T: Any>(&self) -> Option<&'a T> {
-        let witness = self.oracles.iter().find_map(|one| (&**one as &dyn Any).downcast_ref());
-        witness.or_else(|| {
+        let oracle = self.oracles.iter().find_map(|one| (&**one as &dyn Any).downcast_ref());
+        oracle.or_else(|| {
             (self.collectors)().iter().find_map(|one| (&**one as &dyn Any).downcast_ref())
         })
     }
@@ -151,10 +151,10 @@ impl<'a> View<'a> {
 
 impl Condition {
     /// Creates a condition from its description, the hosts it concerns and its way of evaluation.
-    pub fn new(says: String, about: Vec<HostRef>, how: ConditionEvaluation) -> Condition {
+    pub fn new(description: String, about: Vec<HostRef>, how: ConditionEvaluation) -> Condition {
         let facts = Facts::default();
         Condition {
-            description: says,
+            description,
             evaluation: how,
             about,
             facts,
@@ -166,7 +166,7 @@ impl Condition {
 
     /// Creates a condition that is true or false at every instant. See [`Level`] for the callbacks.
     pub fn level(
-        says: String,
+        description: String,
         about: Vec<HostRef>,
         concerns: impl Fn(&HostEventKind) -> bool + Send + Sync + 'static,
         now: impl Fn(&View<'_>) -> Option<bool> + Send + Sync + 'static,
@@ -174,7 +174,7 @@ impl Condition {
     ) -> Condition {
         let (now, found) = (Box::new(now), Box::new(found));
         Condition::new(
-            says,
+            description,
             about,
             ConditionEvaluation::Level(Level { concerns: Box::new(concerns), now, found }),
         )

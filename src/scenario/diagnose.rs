@@ -118,10 +118,10 @@ impl Diagnostic {
 
     /// Marks the diagnostic as an unknown-name error, and suggests `word` if it is given.
     pub fn suggest(self, word: Option<&str>) -> Diagnostic {
-        let mistake = self.based_on(Basis::Name);
+        let diagnostic = self.based_on(Basis::Name);
         match word {
-            Some(word) => mistake.hint(format!("did you mean `{word}`?")),
-            None => mistake,
+            Some(word) => diagnostic.hint(format!("did you mean `{word}`?")),
+            None => diagnostic,
         }
     }
 
@@ -158,9 +158,9 @@ impl Diagnostics {
     }
 
     /// Adds an error, unless an identical one is already present.
-    pub fn add(&mut self, mistake: Diagnostic) {
-        if !self.list.contains(&mistake) {
-            self.list.push(mistake);
+    pub fn add(&mut self, diagnostic: Diagnostic) {
+        if !self.list.contains(&diagnostic) {
+            self.list.push(diagnostic);
         }
     }
 
@@ -186,15 +186,16 @@ impl Diagnostics {
             (name, line)
         };
         let note = other_locations_note(in_text(first), others.iter().map(in_text).collect());
-        if let Some(mistake) = self.list.iter_mut().find(|mistake| mistake.span == *first) {
-            mistake.notes.extend(note);
+        if let Some(diagnostic) = self.list.iter_mut().find(|diagnostic| diagnostic.span == *first)
+        {
+            diagnostic.notes.extend(note);
         }
     }
 
     /// Adds a warning, such as for a setting that has no effect or a surprising one.
-    pub fn warn(&mut self, remark: Diagnostic) {
-        if !self.warnings.contains(&remark) {
-            self.warnings.push(remark);
+    pub fn warn(&mut self, warning: Diagnostic) {
+        if !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
         }
     }
 
@@ -203,33 +204,33 @@ impl Diagnostics {
     pub fn notes(&self) -> Vec<Note> {
         let mut list: Vec<&Diagnostic> = self.warnings.iter().collect();
         list.sort_by_key(|m| m.span);
-        let mut told: BTreeMap<_, usize> = BTreeMap::new();
-        let mut remarks: Vec<(Diagnostic, Vec<usize>)> = Vec::new();
-        for remark in list {
-            let ResolvedLocation { name, line, .. } = self.location(remark);
-            let key = (name, remark.message.as_str(), remark.hint.as_deref(), &remark.notes);
-            let first = *told.entry(key).or_insert(remarks.len());
-            match remarks.get_mut(first) {
+        let mut reported: BTreeMap<_, usize> = BTreeMap::new();
+        let mut warnings: Vec<(Diagnostic, Vec<usize>)> = Vec::new();
+        for warning in list {
+            let ResolvedLocation { name, line, .. } = self.location(warning);
+            let key = (name, warning.message.as_str(), warning.hint.as_deref(), &warning.notes);
+            let first = *reported.entry(key).or_insert(warnings.len());
+            match warnings.get_mut(first) {
                 Some((_, lines)) => lines.push(line),
-                None => remarks.push((remark.clone(), vec![line])),
+                None => warnings.push((warning.clone(), vec![line])),
             }
         }
-        let note = |(mut remark, lines): (Diagnostic, Vec<usize>)| {
-            let name = self.location(&remark).name.to_string();
+        let note = |(mut warning, lines): (Diagnostic, Vec<usize>)| {
+            let name = self.location(&warning).name.to_string();
             let places = lines.iter().map(|line| (name.as_str(), *line)).collect();
-            remark.notes.extend(other_locations_note((&name, lines[0]), places));
-            let (place, mut shown) = (self.location(&remark), String::new());
-            self.render("note", &remark, &mut shown);
+            warning.notes.extend(other_locations_note((&name, lines[0]), places));
+            let (place, mut shown) = (self.location(&warning), String::new());
+            self.render("note", &warning, &mut shown);
             Note {
                 file: place.name.to_string(),
                 line: place.line as u32,
                 column: place.column as u32,
-                message: remark.message.clone(),
-                hint: remark.hint.clone(),
+                message: warning.message.clone(),
+                hint: warning.hint.clone(),
                 rendered: shown,
             }
         };
-        remarks.into_iter().map(note).collect()
+        warnings.into_iter().map(note).collect()
     }
 
     /// Returns `true` if two spans are adjacent list items in the scenario file, separated only by
@@ -290,8 +291,8 @@ impl Diagnostics {
     /// Renders the errors without the summary line, for reports that cover several files.
     pub fn body(&self) -> String {
         let mut out = String::new();
-        for mistake in self.sorted().into_iter().take(SHOWN_MAX) {
-            self.render("error", mistake, &mut out);
+        for diagnostic in self.sorted().into_iter().take(SHOWN_MAX) {
+            self.render("error", diagnostic, &mut out);
         }
         if self.list.len() > SHOWN_MAX {
             let _ = writeln!(out, "... and {} more", self.list.len() - SHOWN_MAX);
@@ -299,14 +300,14 @@ impl Diagnostics {
         out
     }
 
-    fn location<'a>(&'a self, mistake: &'a Diagnostic) -> ResolvedLocation<'a> {
-        if let Some(line) = &mistake.line {
+    fn location<'a>(&'a self, diagnostic: &'a Diagnostic) -> ResolvedLocation<'a> {
+        if let Some(line) = &diagnostic.line {
             let FileLine { path, number, text } = &**line;
             let column = text.chars().take_while(|c| c.is_whitespace()).count() + 1;
             let marked = text.trim().chars().count().max(1);
             return ResolvedLocation { name: path, line: *number as usize, column, marked, text };
         }
-        self.span_location(mistake.span)
+        self.span_location(diagnostic.span)
     }
 
     fn span_location(&self, span: Span) -> ResolvedLocation<'_> {
@@ -330,25 +331,25 @@ impl Diagnostics {
         }
     }
 
-    fn render(&self, severity: &str, mistake: &Diagnostic, out: &mut String) {
-        let ResolvedLocation { name, line, column, marked, text } = self.location(mistake);
+    fn render(&self, severity: &str, diagnostic: &Diagnostic, out: &mut String) {
+        let ResolvedLocation { name, line, column, marked, text } = self.location(diagnostic);
         // Show a very long line starting a little before the error.
         let skip = if column + marked > LINE_MAX { column.saturating_sub(20) } else { 0 };
         let clean = |c: char| if c.is_control() { ' ' } else { c };
         let shown: String = text.chars().skip(skip).take(LINE_MAX).map(clean).collect();
-        let _ = writeln!(out, "{severity}: {}", mistake.message);
+        let _ = writeln!(out, "{severity}: {}", diagnostic.message);
         let _ = writeln!(out, "  {name}:{line}:{column}");
-        if self.text.is_empty() && mistake.line.is_none() && mistake.span.source == 0 {
+        if self.text.is_empty() && diagnostic.line.is_none() && diagnostic.span.source == 0 {
             // An empty or unreadable file has no line to show.
-            mistake.notes.iter().for_each(|note| out.push_str(&format!("  {note}\n")));
+            diagnostic.notes.iter().for_each(|note| out.push_str(&format!("  {note}\n")));
             return;
         }
         let _ = writeln!(out, "{line:>5} | {}", shown.trim_end());
         let indent = " ".repeat(column - 1 - skip);
         let carets = "^".repeat(marked.min(LINE_MAX));
-        let hint = mistake.hint.as_ref().map_or(String::new(), |h| format!(" {h}"));
+        let hint = diagnostic.hint.as_ref().map_or(String::new(), |h| format!(" {h}"));
         let _ = writeln!(out, "{:>5} | {indent}{carets}{hint}", "");
-        for note in &mistake.notes {
+        for note in &diagnostic.notes {
             let _ = writeln!(out, "  {note}");
         }
     }
@@ -378,8 +379,8 @@ impl fmt::Display for Diagnostics {
 impl std::error::Error for Diagnostics {}
 
 /// Returns the summary line of an error report, with the numbers of errors and files.
-pub fn closing_line(mistakes: usize, files: usize) -> String {
-    format!("{} in {}", pluralize(mistakes as u64, "mistake"), pluralize(files as u64, "file"))
+pub fn closing_line(diagnostics: usize, files: usize) -> String {
+    format!("{} in {}", pluralize(diagnostics as u64, "mistake"), pluralize(files as u64, "file"))
 }
 
 /// Returns the item of `known` that `word` was most likely meant to be, if any is close enough.

@@ -90,9 +90,9 @@ impl Item {
     }
 }
 
-/// Parses a file's text. Syntax errors are added to `mistakes`, and whatever could be recovered is
+/// Parses a file's text. Syntax errors are added to `diagnostics`, and whatever could be recovered is
 /// returned.
-pub fn parse(text: &str, mistakes: &mut Diagnostics) -> Table {
+pub fn parse(text: &str, diagnostics: &mut Diagnostics) -> Table {
     let (table, errors) = DeTable::parse_recoverable(text);
     for error in errors {
         let range = error.span().unwrap_or(0..0);
@@ -100,7 +100,7 @@ pub fn parse(text: &str, mistakes: &mut Diagnostics) -> Table {
         let message = error.message().lines().next().unwrap_or("not TOML").to_string();
         let special =
             text.get(span.start as usize..).is_some_and(|rest| rest.starts_with(['{', '*']));
-        mistakes.add(match message.as_str() {
+        diagnostics.add(match message.as_str() {
             "duplicate key" => Diagnostic::new(span, "this is given twice")
                 .hint("a key and a [table] stand once in a file: put both together"),
             _ if message.starts_with("string values must be quoted") => {

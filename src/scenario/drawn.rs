@@ -48,8 +48,8 @@ pub struct WorkloadAction {
 impl DrawnActions {
     /// Returns all actions of `workload`, or `None` if there were too many to record.
     pub fn actions_of(&self, workload: WorkloadRef) -> Option<&[WorkloadAction]> {
-        let deeds = self.actions.get(workload.index()).map_or(&[][..], Vec::as_slice);
-        (deeds.len() < ACTIONS_MAX).then_some(deeds)
+        let actions = self.actions.get(workload.index()).map_or(&[][..], Vec::as_slice);
+        (actions.len() < ACTIONS_MAX).then_some(actions)
     }
 
     /// Attributes subsequent actions to `workload`.
@@ -58,11 +58,11 @@ impl DrawnActions {
         self.actions.resize_with(self.actions.len().max(self.current_workload + 1), Vec::new);
     }
 
-    pub(super) fn add(&mut self, deed: impl FnOnce() -> WorkloadAction) {
-        if let Some(deeds) =
+    pub(super) fn add(&mut self, action: impl FnOnce() -> WorkloadAction) {
+        if let Some(actions) =
             self.actions.get_mut(self.current_workload).filter(|it| it.len() < ACTIONS_MAX)
         {
-            deeds.push(deed());
+            actions.push(action());
         }
     }
 }

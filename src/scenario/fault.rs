@@ -1,8 +1,8 @@
 //! The faults of a plan: what breaks, when, and for how long. The concrete faults are defined with
 //! the built-in actions and by the protocol plugins.
 
+use super::action_context::ActionContext;
 use super::occurrence::{Occurrence, Undo};
-use super::stage::ActionContext;
 use super::target::HostTarget;
 use super::types::{BundleRef, DurationRange, HostRef};
 use winstorm_base::{SimDuration, SimTime};
@@ -30,21 +30,21 @@ pub struct FaultPlan {
 
 impl FaultPlan {
     /// Returns the hosts that the occurrence `hit` would affect if it began now.
-    pub fn victims(&self, hit: &Occurrence, stage: &ActionContext<'_>) -> Vec<HostRef> {
+    pub fn victims(&self, hit: &Occurrence, context: &ActionContext<'_>) -> Vec<HostRef> {
         self.what
             .hosts
             .as_ref()
-            .map_or(Vec::new(), |target| target.resolve(&hit.hosts, stage.world))
+            .map_or(Vec::new(), |target| target.resolve(&hit.hosts, context.world))
     }
 
     /// Begins an occurrence of the fault, and records in `hit` how to undo it.
-    pub fn begin(&self, hit: &mut Occurrence, stage: &mut ActionContext<'_>) {
+    pub fn begin(&self, hit: &mut Occurrence, context: &mut ActionContext<'_>) {
         hit.label.clone_from(&self.label);
         // Resolve dynamic targets once: the hosts selected now stay affected until the end.
-        hit.hosts = self.victims(hit, stage);
-        hit.no_effect_reason = (self.what.no_effect_check)(&hit.hosts, stage.world);
-        hit.packets = Some((stage.world.net.totals().sent, None));
-        hit.undo = (self.what.begin)(hit, stage);
+        hit.hosts = self.victims(hit, context);
+        hit.no_effect_reason = (self.what.no_effect_check)(&hit.hosts, context.world);
+        hit.packets = Some((context.world.net.totals().sent, None));
+        hit.undo = (self.what.begin)(hit, context);
     }
 
     /// Returns the duration given in the scenario, or else the fault's default. Returns `None` if
@@ -95,11 +95,11 @@ impl Fault {
     /// Creates a fault with no target hosts. `begin` starts an occurrence and returns the action
     /// that undoes it.
     pub fn new(
-        says: String,
+        description: String,
         begin: impl Fn(&mut Occurrence, &mut ActionContext<'_>) -> Undo + Send + Sync + 'static,
     ) -> Fault {
         Fault {
-            description: says,
+            description,
             hosts: None,
             is_instantaneous: false,
             default_duration: None,
@@ -112,10 +112,11 @@ impl Fault {
     /// and `false` when it ends.
     pub fn for_each_host(
         hosts: HostTarget,
-        says: String,
+        description: String,
         act: impl Fn(HostRef, bool, &mut ActionContext<'_>) + Clone + Send + Sync + 'static,
     ) -> Fault {
-        let fault = Fault::new(says, move |hit, stage| hit.for_each_host(stage, act.clone()));
+        let fault =
+            Fault::new(description, move |hit, context| hit.for_each_host(context, act.clone()));
         Fault { hosts: Some(hosts), ..fault }
     }
 

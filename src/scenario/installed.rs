@@ -23,11 +23,11 @@ pub struct InstalledService {
 impl InstalledService {
     /// Creates a non-server service that starts after those set up by the protocols.
     pub fn new(
-        says: String,
+        description: String,
         install: impl Fn(&WorldPlan, HostRef, &mut World, &mut Kernel) + Send + Sync + 'static,
     ) -> InstalledService {
         InstalledService {
-            description: says,
+            description,
             is_first: false,
             is_server: false,
             facts: Facts::default(),

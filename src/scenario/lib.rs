@@ -5,7 +5,9 @@
 //! errors at once. The resulting plan is plain data from which the world is built. An inconsistent
 //! scenario never produces a plan.
 
+mod action_context;
 pub mod actions;
+mod cascading_errors;
 pub mod check;
 mod condition;
 pub mod diagnose;
@@ -19,17 +21,19 @@ mod facts;
 mod failover;
 mod fault;
 mod faults;
-mod followers;
-mod glance;
 pub mod grammar;
+mod host_view;
 mod installed;
+mod invariant;
+mod keyword;
 pub mod language;
-mod later;
+mod later_windows;
 mod limits;
 mod load;
 mod lower;
 pub mod metrics;
 mod occurrence;
+mod oracle;
 mod overrides;
 mod pace;
 pub mod parameters;
@@ -38,10 +42,8 @@ mod plan;
 mod plugins;
 mod reference;
 mod registry_file;
-mod rule;
 mod schema;
 mod setup;
-mod stage;
 mod step;
 mod swarm;
 mod target;
@@ -49,8 +51,6 @@ mod types;
 pub mod values;
 mod variants;
 mod vary;
-mod witness;
-mod word;
 mod workload;
 mod world_plan;
 
@@ -72,9 +72,10 @@ pub use facts::{
 };
 pub use failover::{FailoverSet, VirtualServer, VirtualServerRef, VirtualServerState};
 pub use fault::{Fault, FaultPlan, FaultSchedule, off_already};
-pub use glance::HostView;
+pub use host_view::HostView;
 pub use installed::{InstalledPlan, InstalledService};
-pub use later::LaterWindows;
+pub use invariant::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
+pub use later_windows::LaterWindows;
 pub use limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
 pub use load::{SweepPlan, load, load_file, load_sweep, load_text};
 pub use lower::{PlanBuilder, bundle_members, netbios_uppercase};
@@ -86,7 +87,6 @@ pub use reference::reference;
 pub use registry_file::{
     KEEPS_OLD_VALUE, RegistryFile, RegistryOrigin, RegistryValues, known_key, service_key,
 };
-pub use rule::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
 pub use schema::schema;
 pub use setup::{
     Cells, EntityKind, ExplainSections, IdleService, KeywordMatch, ReadPass, Setup, WorldBuilder,
@@ -97,7 +97,11 @@ pub use world_plan::{
     SubnetPlan, WorldPlan,
 };
 
-pub use stage::{ActionContext, ActionState, PlanActors, unavailable_reason};
+pub use action_context::{ActionContext, ActionState, PlanActors, unavailable_reason};
+pub use keyword::{
+    BuiltinInvariants, Instrumentation, Keyword, KeywordSelector, Plugin, keyword, table_keyword,
+};
+pub use oracle::{Annotation, CompletedLookup, EventFormatter, Oracle, OracleSink, host_name_at};
 pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
 pub use target::{CONDITION_NODES_HELP, DynamicTarget, HostTarget, NODES_HELP, Selection};
 pub use types::{
@@ -105,10 +109,6 @@ pub use types::{
     StepRef, VaryPlan, VaryValue, WorkloadRef,
 };
 pub use vary::SMALL_PICK as SMALL;
-pub use witness::{Annotation, CompletedLookup, EventFormatter, Oracle, OracleSink, host_name_at};
-pub use word::{
-    BuiltinInvariants, Instrumentation, Keyword, KeywordSelector, Plugin, keyword, table_keyword,
-};
 pub use workload::{NextWork, Probe, ProbePlan, ProbeSource, Workload, WorkloadPlan};
 
 /// The default calendar time at the start of a run, in seconds since 1970: Monday, 2 March 1998,
@@ -122,7 +122,7 @@ pub const EPOCH_UNIX_S: u64 = 888_796_800;
 ///
 /// Returns a short message if `text` is not a valid time.
 pub fn parse_moment(text: &str) -> Result<winstorm_base::SimTime, String> {
-    values::time(text).map_err(|unfit| unfit.why)
+    values::time(text).map_err(|error| error.why)
 }
 
 /// Parses a non-zero duration in scenario syntax, such as `1.5s` or `1min 30s`.
@@ -131,5 +131,5 @@ pub fn parse_moment(text: &str) -> Result<winstorm_base::SimTime, String> {
 ///
 /// Returns a short message if `text` is not a valid duration or is zero.
 pub fn parse_interval(text: &str) -> Result<winstorm_base::SimDuration, String> {
-    values::interval(text).map_err(|unfit| unfit.why)
+    values::interval(text).map_err(|error| error.why)
 }

@@ -1,10 +1,10 @@
 //! Loads a scenario file into a plan, or reports all its errors.
 
+use super::cascading_errors::plan_of;
 use super::check::check_table;
 use super::diagnose::{Diagnostic, Diagnostics};
 use super::document;
 use super::document::{Span, Table};
-use super::followers::plan_of;
 use super::language::SCENARIO;
 use super::lower::ReadFile;
 use super::overrides::{apply_override, vary_override};
@@ -47,43 +47,43 @@ fn load_checked(
     varied: &[String],
     read_file: &ReadFile<'_>,
 ) -> Result<(Plan, Table), Diagnostics> {
-    let mut mistakes = Diagnostics::new(path, text, overrides, varied);
-    let mut root = document::parse(text, &mut mistakes);
-    if !mistakes.is_empty() {
+    let mut diagnostics = Diagnostics::new(path, text, overrides, varied);
+    let mut root = document::parse(text, &mut diagnostics);
+    if !diagnostics.is_empty() {
         // Syntax errors leave gaps in the document that would cause spurious errors.
-        return Err(mistakes);
+        return Err(diagnostics);
     }
     for (n, set) in overrides.iter().enumerate() {
         apply_override(plugins.vocabulary(), &mut root, n as u32 + 1, set)
-            .unwrap_or_else(|mistake| mistakes.add(mistake));
+            .unwrap_or_else(|diagnostic| diagnostics.add(diagnostic));
         pin(&mut root, set.split_once('=').map_or("", |(path, _)| path));
     }
-    check_options(overrides, varied, &mut mistakes);
+    check_options(overrides, varied, &mut diagnostics);
     for (n, vary) in varied.iter().enumerate() {
         let n = overrides.len() + n;
         vary_override(plugins.vocabulary(), &mut root, n as u32 + 1, vary)
-            .unwrap_or_else(|mistake| mistakes.add(mistake));
+            .unwrap_or_else(|diagnostic| diagnostics.add(diagnostic));
     }
     // Set the process-wide code page before any name is parsed. A scenario has only one code page.
-    code_page(&root, &mut mistakes).make_current();
+    code_page(&root, &mut diagnostics).make_current();
     let start = Span { source: 0, start: 0, end: text.lines().next().map_or(0, str::len) as u32 };
-    check_table(plugins.vocabulary(), &root, &SCENARIO, start, &mut mistakes);
-    let mut plan = plan_of(plugins, &root, opening_comment(text), &mut mistakes, read_file);
-    (plan.notes, plan.text) = (mistakes.notes(), text.into());
-    check_vary(plugins, &root, plan.hosts.len(), start, &mut mistakes, read_file);
-    check_small(plugins, &root, start, &mut mistakes, read_file);
-    check_kb(plugins, &root, start, &mut mistakes, read_file);
-    if mistakes.is_empty() { Ok((plan, root)) } else { Err(mistakes) }
+    check_table(plugins.vocabulary(), &root, &SCENARIO, start, &mut diagnostics);
+    let mut plan = plan_of(plugins, &root, opening_comment(text), &mut diagnostics, read_file);
+    (plan.notes, plan.text) = (diagnostics.notes(), text.into());
+    check_vary(plugins, &root, plan.hosts.len(), start, &mut diagnostics, read_file);
+    check_small(plugins, &root, start, &mut diagnostics, read_file);
+    check_kb(plugins, &root, start, &mut diagnostics, read_file);
+    if diagnostics.is_empty() { Ok((plan, root)) } else { Err(diagnostics) }
 }
 
 /// Returns the code page in which the scenario's names are written.
-fn code_page(root: &Table, mistakes: &mut Diagnostics) -> CodePage {
+fn code_page(root: &Table, diagnostics: &mut Diagnostics) -> CodePage {
     let Some(node) = root.get("code_page") else { return CodePage::DEFAULT };
     // Structural validation reports a value that is not a valid number.
     let number = root.count("code_page").and_then(|number| u16::try_from(number).ok());
     let page = number.map_or(Ok(CodePage::DEFAULT), CodePage::try_from);
     page.unwrap_or_else(|error| {
-        mistakes.add(Diagnostic::new(node.span, error.to_string()));
+        diagnostics.add(Diagnostic::new(node.span, error.to_string()));
         CodePage::DEFAULT
     })
 }
@@ -172,7 +172,7 @@ impl SweepPlan {
     ///
     /// Panics if `index` is out of range.
     pub fn combination(&self, index: usize) -> Result<Plan, Diagnostics> {
-        let mut mistakes = Diagnostics::new(&self.name, &self.text, &[], &[]);
+        let mut diagnostics = Diagnostics::new(&self.name, &self.text, &[], &[]);
         let read_file = |file: &str| read_named(&self.folder.join(file));
         let plan = match combined(
             self.plan.plugins().vocabulary(),
@@ -184,15 +184,15 @@ impl SweepPlan {
                 self.plan.plugins(),
                 &root,
                 opening_comment(&self.text),
-                &mut mistakes,
+                &mut diagnostics,
                 &read_file,
             ),
-            Err(mistake) => {
-                mistakes.add(mistake);
+            Err(diagnostic) => {
+                diagnostics.add(diagnostic);
                 Plan::default()
             }
         };
-        if mistakes.is_empty() { Ok(plan) } else { Err(mistakes) }
+        if diagnostics.is_empty() { Ok(plan) } else { Err(diagnostics) }
     }
 
     /// Returns the `path=value` overrides that select the combination at `index`.
@@ -210,10 +210,10 @@ impl SweepPlan {
 fn read_scenario(path: &Path) -> Result<String, Diagnostics> {
     let name = path.display().to_string();
     read_text(path).map_err(|why| {
-        let mut mistakes = Diagnostics::new(&name, "", &[], &[]);
+        let mut diagnostics = Diagnostics::new(&name, "", &[], &[]);
         let message = format!("cannot read the scenario: {why}");
-        mistakes.add(Diagnostic::new(Span::default(), message));
-        mistakes
+        diagnostics.add(Diagnostic::new(Span::default(), message));
+        diagnostics
     })
 }
 

@@ -4,7 +4,7 @@
 //! An occurrence records the network rules it adds and the links and routers it takes down, and
 //! reverts them when it ends. The packets that they stop are only counted and never affect the run.
 
-use super::stage::{ActionContext, ActionState};
+use super::action_context::{ActionContext, ActionState};
 use super::types::{FaultRef, HostRef};
 use crate::metrics::PacketsHit;
 use winstorm_base::{ActorId, SimTime};
@@ -81,46 +81,46 @@ impl Occurrence {
     }
 
     /// Ends the occurrence and reverts its effects.
-    pub fn end(&mut self, stage: &mut ActionContext<'_>) {
+    pub fn end(&mut self, context: &mut ActionContext<'_>) {
         if let Some((_, after)) = &mut self.packets {
-            *after = Some(stage.world.net.totals().sent);
+            *after = Some(context.world.net.totals().sent);
         }
-        let missed = self.missed_so_far(stage.world);
+        let missed = self.missed_so_far(context.world);
         if let Some((_, after)) = &mut self.missed {
             *after = Some(missed);
         }
-        let now = stage.now();
-        self.rules.iter().for_each(|&rule| stage.world.net.end_rule(rule, now));
+        let now = context.now();
+        self.rules.iter().for_each(|&rule| context.world.net.end_rule(rule, now));
         if let Some(undo) = std::mem::take(&mut self.undo).0 {
-            undo(self, stage);
+            undo(self, context);
         }
-        self.broken.iter().for_each(|&part| stage.repair(part, self.index));
+        self.broken.iter().for_each(|&part| context.repair(part, self.index));
     }
 
     /// Adds a network rule that lasts until the occurrence ends. `more` is a name suffix that gives
     /// each rule of one occurrence its own random number stream.
-    pub fn add_rule(&mut self, more: &str, effect: RuleEffect, stage: &mut ActionContext<'_>) {
+    pub fn add_rule(&mut self, more: &str, effect: RuleEffect, context: &mut ActionContext<'_>) {
         let name = format!("{}/{}{more}", self.label, self.index);
-        let rule = Rule { name, begin: stage.now(), end: SimTime::MAX, effect };
-        self.rules.push(stage.world.net.add_rule(rule));
+        let rule = Rule { name, begin: context.now(), end: SimTime::MAX, effect };
+        self.rules.push(context.world.net.add_rule(rule));
     }
 
     /// Calls `act` with `true` for each affected host, and returns an undo action that calls it
     /// with `false`.
     pub fn for_each_host(
         &self,
-        stage: &mut ActionContext<'_>,
+        context: &mut ActionContext<'_>,
         act: impl Fn(HostRef, bool, &mut ActionContext<'_>) + 'static,
     ) -> Undo {
-        self.hosts.iter().for_each(|&host| act(host, true, stage));
-        Undo::by(move |hit, stage| hit.hosts.iter().for_each(|&host| act(host, false, stage)))
+        self.hosts.iter().for_each(|&host| act(host, true, context));
+        Undo::by(move |hit, context| hit.hosts.iter().for_each(|&host| act(host, false, context)))
     }
 
     /// Takes a link or router down until the occurrence ends.
-    pub fn take_down(&mut self, part: Carrier, stage: &mut ActionContext<'_>) {
+    pub fn take_down(&mut self, part: Carrier, context: &mut ActionContext<'_>) {
         if !self.broken.contains(&part) {
             self.broken.push(part);
-            stage.take_down(part, self.index);
+            context.take_down(part, self.index);
         }
     }
 
@@ -134,16 +134,14 @@ impl Occurrence {
     }
 
     /// Returns the occurrence's effect on packets, or `None` if the fault does not act on packets.
-    pub fn packets_hit(&self, lasting: &ActionState, world: &World) -> Option<PacketsHit> {
+    pub fn packets_hit(&self, state: &ActionState, world: &World) -> Option<PacketsHit> {
         let stopped = |count| PacketsHit { how: "stopped", count };
         let rules = self.rules.iter().map(|rule| {
             let (rule, counters) = world.net.rule(*rule);
             PacketsHit { how: describe_effect(&rule.effect), count: counters.acted }
         });
-        let parts = self
-            .broken
-            .iter()
-            .map(|&part| stopped(lasting.dropped_packets(part, self.index, world)));
+        let parts =
+            self.broken.iter().map(|&part| stopped(state.dropped_packets(part, self.index, world)));
         let both = rules.chain(parts).reduce(|a, b| PacketsHit { count: a.count + b.count, ..a });
         both.or_else(|| {
             let (from, until) = self.missed?;

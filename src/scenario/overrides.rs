@@ -43,17 +43,17 @@ pub fn vary_override(
     let parts =
         text.split_once('=').filter(|(path, values)| !path.is_empty() && !values.is_empty());
     let Some((path, values)) = parts else {
-        let mistake = Diagnostic::new(whole, "what varies needs a path and values");
-        return Err(mistake.hint("write path=value,value, such as link.wan.delay=5ms,50ms"));
+        let diagnostic = Diagnostic::new(whole, "what varies needs a path and values");
+        return Err(diagnostic.hint("write path=value,value, such as link.wan.delay=5ms,50ms"));
     };
     let mut nodes = Vec::new();
     for range in split_values(values) {
         let offset = path.len() + 1 + range.start;
         let value = &values[range];
         if value.trim().is_empty() {
-            let mistake =
+            let diagnostic =
                 Diagnostic::new(span_of(n, offset..offset + value.len()), "an empty value");
-            return Err(mistake.hint("a comma stands between two values"));
+            return Err(diagnostic.hint("a comma stands between two values"));
         }
         nodes.push(override_value(n, offset, value));
     }

@@ -40,8 +40,8 @@ impl WorkPace {
     ];
 
     /// Reads [`WorkPace::KEYS`] from `table`. Returns `None` if `every` is missing or invalid.
-    pub fn read(build: &mut PlanBuilder<'_>, table: &Table) -> Option<WorkPace> {
-        let (from, until) = build.window(table);
+    pub fn read(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<WorkPace> {
+        let (from, until) = builder.window(table);
         let law = match table.text("law") {
             Some("uniform") => GapDistribution::Uniform,
             Some("fixed") => GapDistribution::Fixed,

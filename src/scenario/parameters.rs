@@ -76,7 +76,7 @@ pub fn put<P, T: Setting>(profile: &mut P, node: &Item, place: fn(&mut P) -> &mu
 /// Panics with the message `unfit` if `T` cannot hold all values of `kind`. In a constant, this is
 /// a compile error.
 pub const fn row<P, T: Setting>(
-    (name, unfit): (&'static str, &'static str),
+    (name, error): (&'static str, &'static str),
     kind: &[Kind],
     doc: &'static str,
     _place: fn(&mut P) -> &mut T,
@@ -87,7 +87,7 @@ pub const fn row<P, T: Setting>(
         (ValueSyntax::Time, [kind @ (Kind::Duration | Kind::Interval)]) => *kind,
         (ValueSyntax::Number(most), [kind @ Kind::Number(_, high)]) if *high <= most => *kind,
         (ValueSyntax::Number(most), [Kind::Size]) if most >= u32::MAX as u64 => Kind::Size,
-        _ => panic!("{}", unfit),
+        _ => panic!("{}", error),
     };
     key(name, kind, doc)
 }
@@ -152,33 +152,33 @@ macro_rules! numbers {
 }
 numbers!(u8 u16 u32 u64 usize);
 
-/// An enum whose variants a scenario file writes by name. The [`words!`] macro implements this trait.
+/// An enum whose variants a scenario file writes by name. The [`keyword_enum!`] macro implements this trait.
 pub trait EnumKind: EnumNames {
     /// The kind of value that accepts exactly the names of the variants.
-    const KIND: Kind = Kind::Keyword(Self::WORDS);
+    const KIND: Kind = Kind::Keyword(Self::NAMES);
 }
 
 impl EnumKind for CallerKind {}
 impl EnumKind for NodeType {}
 
-/// Gives the variants of an enum their names in scenario files: `words! { Mode { "lazy" => Lazy } }`.
+/// Gives the variants of an enum their names in scenario files: `keyword_enum! { Mode { "lazy" => Lazy } }`.
 #[doc(hidden)]
 #[macro_export]
-macro_rules! __words {
+macro_rules! __keyword_enum {
     ($type:ident $variants:tt) => {
         $crate::parameters::enum_names! { $type $variants }
         impl $crate::parameters::EnumKind for $type {}
     };
 }
 #[doc(inline)]
-pub use __words as words;
+pub use __keyword_enum as keyword_enum;
 #[doc(hidden)]
 pub use winstorm_base::enum_names;
 
 impl<T: EnumKind> Setting for T {
     const WRITTEN: ValueSyntax = ValueSyntax::Only(T::KIND);
     fn read(node: &Item) -> Option<T> {
-        T::WORDS.iter().position(|word| Some(*word) == node.text()).map(|place| T::VALUES[place])
+        T::NAMES.iter().position(|word| Some(*word) == node.text()).map(|place| T::VALUES[place])
     }
 }
 
@@ -218,7 +218,7 @@ impl Table {
     }
 }
 
-words! { Figure { "count" => Count, "min" => Min, "p50" => P50, "p90" => P90, "p99" => P99, "max" => Max } }
+keyword_enum! { Figure { "count" => Count, "min" => Min, "p50" => P50, "p90" => P90, "p99" => P99, "max" => Max } }
 
 /// Declares the parameters of a profile.
 ///

@@ -15,8 +15,8 @@ type PathSegment = (String, Span);
 ///
 /// Returns a diagnostic at `span` if `text` has no `=`.
 pub fn split_assignment(text: &str, span: Span) -> Result<(&str, &str), Diagnostic> {
-    let mistake = Diagnostic::new(span, "an override needs a path and a value");
-    text.split_once('=').ok_or(mistake.hint("write path=value, such as link.wan.loss=1/100"))
+    let diagnostic = Diagnostic::new(span, "an override needs a path and a value");
+    text.split_once('=').ok_or(diagnostic.hint("write path=value, such as link.wan.loss=1/100"))
 }
 
 /// Sets the value at `path`, whose source location is `span`.
@@ -107,8 +107,8 @@ fn table_above<'n>(
     Ok(table)
 }
 
-fn with_known_keys(table: &Table, key: &str, mistake: Diagnostic) -> Diagnostic {
-    mistake.suggest_among(key, "there is", &Vec::from_iter(table.entries.iter().map(|e| &e.key)))
+fn with_known_keys(table: &Table, key: &str, diagnostic: Diagnostic) -> Diagnostic {
+    diagnostic.suggest_among(key, "there is", &Vec::from_iter(table.entries.iter().map(|e| &e.key)))
 }
 
 fn path_at(path: &str, span: Span) -> Vec<PathSegment> {
@@ -184,8 +184,8 @@ fn set_in(
     // Allow the first entry of its kind: `host.new` can be set even if there is no `host` table.
     let first = strict == 2 && rest.len() == 1;
     if table.get(key).is_none() && strict > 0 && !rest.is_empty() && !first {
-        let mistake = Diagnostic::new(*span, format!("the scenario has no `{key}` to change"));
-        return Err(with_known_keys(table, key, mistake));
+        let diagnostic = Diagnostic::new(*span, format!("the scenario has no `{key}` to change"));
+        return Err(with_known_keys(table, key, diagnostic));
     }
     let (target, left) =
         through_lists(table.or_insert(key, *span, Toml::Table(Table::default())), rest)?;

@@ -4,10 +4,10 @@
 //! order in which services are installed and keys are listed, so digests depend on it.
 
 use crate::grammar::{KeywordKind, Vocabulary};
+use crate::keyword::{Keyword, KeywordSelector, Plugin};
 use crate::metrics::catalogue::Catalogue;
 use crate::plan::Plan;
 use crate::setup::Setup;
-use crate::word::{Keyword, KeywordSelector, Plugin};
 use std::sync::Arc;
 
 /// An ordered list of plugins, with the scenario keys and metrics that they define. Cloning is cheap.

@@ -3,10 +3,10 @@
 
 use super::check::describe;
 use super::grammar::{Key, Kind, Spec};
+use super::keyword::KeywordSelector;
 use super::language::{
     EACH_OF, EXPECT, FAULT, HOST, PROBE, ROUTER, STEP, WORKLOAD, add_tables, tables_of,
 };
-use super::word::KeywordSelector;
 use crate::metrics::definition::slug;
 use crate::plugins::Plugins;
 
@@ -15,7 +15,7 @@ const HEAD: &str = "# Reference\n\n\
     [conditions](#conditions), [probes](#probes), [hosts](#hosts), [routers](#routers), \
     [tables within these](#tables-within-these) and [measures](#measures). How they are put together is in \
     [`scenarios/README.md`](../scenarios/README.md). This page is written by the program; to refresh it: \
-    `WINSTORM_REFRESH_REFERENCE=1 cargo test --test suite words::`.\n";
+    `WINSTORM_REFRESH_REFERENCE=1 cargo test --test suite keywords::`.\n";
 
 /// Returns the scenario reference as Markdown.
 pub fn reference(plugins: &Plugins) -> String {
@@ -37,9 +37,9 @@ pub fn reference(plugins: &Plugins) -> String {
     let mut text = page.with_inner_tables();
     text += "\n## Measures\n\nEvery run has them; `measure` makes conditions of them.\n\n\
              | measure | unit | what it says |\n|---|---|---|\n";
-    for measure in plugins.catalogue().metrics() {
-        let unit = if measure.unit == "1" { "" } else { measure.unit };
-        text += &format!("| `{}` | {unit} | {} |\n", measure.display_pattern(), measure.what);
+    for metric in plugins.catalogue().metrics() {
+        let unit = if metric.unit == "1" { "" } else { metric.unit };
+        text += &format!("| `{}` | {unit} | {} |\n", metric.display_pattern(), metric.what);
     }
     text
 }

@@ -45,10 +45,11 @@ pub trait Setup: Sync {
 
     /// Called when `host` is created from `entry`, in which `{n}` stands for `number`. Later hosts
     /// do not exist yet.
-    fn read_host(&self, build: &mut PlanBuilder<'_>, host: HostRef, entry: &Table, number: &str) {}
+    fn read_host(&self, builder: &mut PlanBuilder<'_>, host: HostRef, entry: &Table, number: &str) {
+    }
 
     /// Reads the part of the file that this protocol handles in `pass`.
-    fn read(&self, build: &mut PlanBuilder<'_>, pass: ReadPass) {}
+    fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {}
 
     /// Returns whether anything in `plan` may use this protocol.
     fn is_used_by(&self, plan: &Plan) -> bool {
@@ -64,7 +65,7 @@ pub trait Setup: Sync {
     /// Resolves one of this protocol's host selectors to its hosts.
     fn select(
         &self,
-        build: &mut PlanBuilder<'_>,
+        builder: &mut PlanBuilder<'_>,
         text: &str,
         span: Span,
     ) -> KeywordMatch<Vec<HostRef>> {
@@ -75,7 +76,7 @@ pub trait Setup: Sync {
     /// appears alone, never in a list.
     fn target(
         &self,
-        build: &mut PlanBuilder<'_>,
+        builder: &mut PlanBuilder<'_>,
         text: &str,
         span: Span,
     ) -> KeywordMatch<HostTarget> {
@@ -95,7 +96,7 @@ pub trait Setup: Sync {
     }
 
     /// Reports the `hosts` that cannot take part in the workload that names them at `span`.
-    fn check_workload_hosts(&self, build: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) {}
+    fn check_workload_hosts(&self, builder: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) {}
 
     /// Returns this protocol's services whose registry settings have no effect on `host`, each with
     /// the reason.
@@ -106,7 +107,7 @@ pub trait Setup: Sync {
     /// Reports registry values written by a step that have no effect, or a surprising one.
     fn check_edit(
         &self,
-        build: &mut PlanBuilder<'_>,
+        builder: &mut PlanBuilder<'_>,
         hosts: &[HostRef],
         written: &RegistryValues<'_>,
     ) {
@@ -135,7 +136,7 @@ pub trait Setup: Sync {
     }
 
     /// Adds this protocol's sections to the output of `explain`.
-    fn explain(&self, plan: &Plan, said: &mut ExplainSections) {}
+    fn explain(&self, plan: &Plan, text: &mut ExplainSections) {}
 
     /// Installs this protocol's services, after the services that obtain an address and before all
     /// others.

@@ -2,8 +2,8 @@
 //!
 //! The individual steps are defined with the built-in actions and in the protocols.
 
+use super::action_context::ActionContext;
 use super::facts::Facts;
-use super::stage::ActionContext;
 use super::types::{BundleRef, HostRef, StepRef};
 use std::any::Any;
 use std::sync::Arc;
@@ -30,14 +30,14 @@ pub struct StepPlan {
 impl StepPlan {
     /// Executes this step, whose index is `step`. Returns its description, followed by its
     /// immediate outcome.
-    pub fn execute(&self, step: StepRef, stage: &mut ActionContext<'_>) -> String {
-        self.describe() + &stage.execute_step(step, &self.action.act)
+    pub fn execute(&self, step: StepRef, context: &mut ActionContext<'_>) -> String {
+        self.describe() + &context.execute_step(step, &self.action.act)
     }
 
     /// Returns the description that `explain` prints, preceded by the label if the file gives one.
     pub fn describe(&self) -> String {
-        let says = &self.action.description;
-        if self.is_named { format!("{}: {says}", self.label) } else { says.clone() }
+        let description = &self.action.description;
+        if self.is_named { format!("{}: {description}", self.label) } else { description.clone() }
     }
 }
 
@@ -59,23 +59,26 @@ pub type EffectCheck = Arc<dyn Fn(&World) -> bool + Send + Sync>;
 
 impl Step {
     /// Creates a step that runs `act`.
-    pub fn new(says: String, act: impl Fn(&mut ActionContext<'_>) + Send + Sync + 'static) -> Step {
+    pub fn new(
+        description: String,
+        act: impl Fn(&mut ActionContext<'_>) + Send + Sync + 'static,
+    ) -> Step {
         let (by, facts) = (Vec::new(), Facts::default());
-        Step { description: says, performed_by: by, facts, act: Box::new(act), effect_check: None }
+        Step { description, performed_by: by, facts, act: Box::new(act), effect_check: None }
     }
 
     /// Creates a step that runs `act` on each of `hosts`. If `why_not` returns a reason why the
     /// step has no effect on a host, the reason is noted.
     pub fn at_each(
         hosts: &[HostRef],
-        says: String,
+        description: String,
         why_not: impl Fn(HostRef, &World) -> Option<&'static str> + Send + Sync + 'static,
         act: impl Fn(HostRef, &mut ActionContext<'_>) + Send + Sync + 'static,
     ) -> Step {
         let all = hosts.to_vec();
-        let step = Step::new(says, move |stage| {
-            stage.note_no_effect(&all, &why_not);
-            all.iter().for_each(|&host| act(host, stage));
+        let step = Step::new(description, move |context| {
+            context.note_no_effect(&all, &why_not);
+            all.iter().for_each(|&host| act(host, context));
         });
         Step { performed_by: hosts.to_vec(), ..step }
     }

@@ -403,10 +403,11 @@ mod tests {
 
     #[test]
     fn exactly_formatted_duration_round_trips() {
-        let said = [0, 1, 1_050, 250_000_001, 4_500_000_000, 90_061_000_000_250].map(SimDuration);
+        let description =
+            [0, 1, 1_050, 250_000_001, 4_500_000_000, 90_061_000_000_250].map(SimDuration);
         let texts = ["0s", "1ns", "1.05us", "250.000001ms", "4.5s", "1d 1h 1min 1.00000025s"];
-        assert_eq!(said.map(SimDuration::to_exact_string), texts);
-        for (text, time) in texts.into_iter().zip(said) {
+        assert_eq!(description.map(SimDuration::to_exact_string), texts);
+        for (text, time) in texts.into_iter().zip(description) {
             assert_eq!([duration(text), duration(&text.replace(' ', ""))], [Ok(time), Ok(time)]);
         }
     }

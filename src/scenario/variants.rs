@@ -2,10 +2,10 @@
 //! alternative of `vary`, each combination of them, the small size, and both sides of a reproduced
 //! failure.
 
+use super::cascading_errors::plan_of;
 use super::check::check_table;
 use super::diagnose::{Diagnostic, Diagnostics};
 use super::document::{Item, Span, Table, override_value};
-use super::followers::plan_of;
 use super::language::SCENARIO;
 use super::lower::ReadFile;
 use super::paths::{put, split_assignment};
@@ -70,11 +70,11 @@ pub fn check_vary(
         let span = axis.variants[*last].span;
         match combined(plugins.vocabulary(), &base, &axes, &choice) {
             Ok(changed) => {
-                for mistake in check.new_diagnostics(&changed) {
-                    out.add(Diagnostic { span, ..mistake }.note(with.clone()));
+                for diagnostic in check.new_diagnostics(&changed) {
+                    out.add(Diagnostic { span, ..diagnostic }.note(with.clone()));
                 }
             }
-            Err(mistake) => out.add(mistake.note(with)),
+            Err(diagnostic) => out.add(diagnostic.note(with)),
         }
     }
 }
@@ -125,10 +125,12 @@ pub fn check_kb(
                     Item { span, ..override_value(0, 0, value) },
                 )
             });
-            done.unwrap_or_else(|mistake| out.add(mistake));
+            done.unwrap_or_else(|diagnostic| out.add(diagnostic));
         }
         let found = if out.len() == before { check.new_diagnostics(&changed) } else { Vec::new() };
-        found.into_iter().for_each(|mistake| out.add(Diagnostic { span: list.span, ..mistake }));
+        found
+            .into_iter()
+            .for_each(|diagnostic| out.add(Diagnostic { span: list.span, ..diagnostic }));
     }
 }
 
@@ -166,8 +168,8 @@ impl<'a> VariantChecker<'a> {
         match apply(self.plugins.vocabulary(), root, variant)
             .map(|changed| self.new_diagnostics(&changed))
         {
-            Ok(all) => all.into_iter().for_each(|mistake| out.add(variant.locate(mistake))),
-            Err(mistake) => out.add(mistake),
+            Ok(all) => all.into_iter().for_each(|diagnostic| out.add(variant.locate(diagnostic))),
+            Err(diagnostic) => out.add(diagnostic),
         }
     }
 

@@ -192,20 +192,21 @@ fn alternative(
 impl Variant {
     /// Relocates or annotates a diagnostic caused by this variant, so that it points where a reader
     /// would look.
-    pub fn locate(&self, mistake: Diagnostic) -> Diagnostic {
+    pub fn locate(&self, diagnostic: Diagnostic) -> Diagnostic {
         let own = |(_, path, node): &(String, Span, Item)| {
             // An unknown key at the end of a path is reported once, not once per value.
             let within = node.span.start..node.span.end;
-            *path == mistake.span
-                || node.span.source == mistake.span.source && within.contains(&mistake.span.start)
+            *path == diagnostic.span
+                || node.span.source == diagnostic.span.source
+                    && within.contains(&diagnostic.span.start)
         };
         if self.set.iter().any(own) {
-            return mistake;
+            return diagnostic;
         }
         if self.pick.starts_with("vary.") {
-            return mistake.note(format!("so it is with the alternative `{}`", self.name));
+            return diagnostic.note(format!("so it is with the alternative `{}`", self.name));
         }
-        Diagnostic { span: self.span, ..mistake }
+        Diagnostic { span: self.span, ..diagnostic }
     }
 }
 
@@ -240,8 +241,8 @@ pub fn small(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Op
 /// Applies `--small`: reduces the document to the small size that it defines.
 fn choose_small(vocabulary: &Vocabulary, root: &mut Table, span: Span) -> Result<(), Diagnostic> {
     let Some(variant) = small(vocabulary, root, &mut Diagnostics::default()) else {
-        let mistake = Diagnostic::new(span, "the scenario names no small size of itself");
-        return Err(mistake.hint("give it a table [small] of paths and values"));
+        let diagnostic = Diagnostic::new(span, "the scenario names no small size of itself");
+        return Err(diagnostic.hint("give it a table [small] of paths and values"));
     };
     *root = apply(vocabulary, root, &variant)?;
     root.entries.retain(|entry| entry.key != SMALL);
@@ -265,8 +266,8 @@ pub fn choose(
     let Some(alternatives) = known.and_then(|table| table.get(axis)) else {
         let designs = known?.entries.iter().filter(|entry| entry.node.table().is_some());
         let near = nearest(axis, designs.map(|entry| entry.key.as_str()))?;
-        let mistake = Diagnostic::new(span, format!("nothing varies as `{axis}`"));
-        return Some(Err(mistake.suggest(Some(near))));
+        let diagnostic = Diagnostic::new(span, format!("nothing varies as `{axis}`"));
+        return Some(Err(diagnostic.suggest(Some(near))));
     };
     alternatives.table()?;
     // Structural errors are reported when the file itself is checked.

@@ -1,8 +1,8 @@
 //! The workloads and probes of a plan: the continuous activity of clients, and measurements beyond
 //! the standard metrics.
 
+use super::action_context::ActionContext;
 use super::facts::Facts;
-use super::stage::ActionContext;
 use super::types::HostRef;
 use super::world_plan::WorldPlan;
 use std::any::Any;
@@ -53,12 +53,12 @@ impl Workload {
     /// Creates a workload in which `hosts` perform `work`, each starting at a time drawn by
     /// `first`.
     pub fn new(
-        says: String,
+        description: String,
         hosts: Vec<HostRef>,
         first: impl Fn(&mut RngStream) -> SimTime + Send + Sync + 'static,
         work: Option<Work>,
     ) -> Workload {
-        Workload { description: says, hosts, facts: Facts::default(), first: Box::new(first), work }
+        Workload { description, hosts, facts: Facts::default(), first: Box::new(first), work }
     }
 
     /// Attaches `fact` to the workload's metadata.
@@ -106,7 +106,7 @@ pub enum ProbeSource {
 
 impl Probe {
     /// Creates a probe with a single series.
-    pub fn new(says: String, unit: &'static str, from: ProbeSource) -> Probe {
-        Probe { description: says, unit, lines: Vec::new(), facts: Facts::default(), source: from }
+    pub fn new(description: String, unit: &'static str, from: ProbeSource) -> Probe {
+        Probe { description, unit, lines: Vec::new(), facts: Facts::default(), source: from }
     }
 }

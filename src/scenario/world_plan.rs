@@ -4,7 +4,7 @@
 //! Settings shared by the hosts of one file entry are stored once, in a [`GroupPlan`]. A
 //! [`HostPlan`] holds only per-host data, so that a hundred thousand hosts remain affordable.
 
-use super::later::LaterWindows;
+use super::later_windows::LaterWindows;
 use super::registry_file::RegistryFile;
 use super::types::{DurationRange, GroupRef, HostRef, WorkloadRef};
 use std::any::Any;

@@ -78,13 +78,15 @@ impl Committer {
         let (report, done) = sync_channel(1);
         // At most two results are outstanding: a backup that is running when the service stops, and
         // the final one.
-        let (told, backed_up) = channel();
+        let (reported, backed_up) = channel();
         let thread = Builder::new().name("store".into()).spawn(move || {
             let mut writer =
                 StoreThread { store, running_checkpoint: None, operations: 0, backup_thread: None };
             while let Ok(order) = orders.recv() {
                 match order {
-                    StoreCommand::Backup(path) => writer.backup(path, told.clone(), waker.clone()),
+                    StoreCommand::Backup(path) => {
+                        writer.backup(path, reported.clone(), waker.clone())
+                    }
                     StoreCommand::Commit(mut group) => {
                         let outcome = writer.commit(&group);
                         group.clear();
@@ -188,8 +190,8 @@ impl StoreThread {
     }
 
     /// Starts a backup on a separate thread.
-    fn backup(&mut self, path: PathBuf, told: Sender<BackupResult>, waker: Arc<Waker>) {
-        let tell = told.clone();
+    fn backup(&mut self, path: PathBuf, reported: Sender<BackupResult>, waker: Arc<Waker>) {
+        let tell = reported.clone();
         let begun = self.store.begin_backup().map_err(|error| error.to_string());
         let earlier = self.backup_thread.take();
         let started = begun.and_then(|backup| {
@@ -202,7 +204,7 @@ impl StoreThread {
         });
         match started {
             Ok(copying) => self.backup_thread = Some(copying),
-            Err(why) => drop(told.send(Err(why))),
+            Err(why) => drop(reported.send(Err(why))),
         }
     }
 
@@ -255,7 +257,7 @@ fn thread_ended_error() -> StoreError {
 fn receive<T>(from: &Receiver<T>, wait: bool) -> Option<Result<T, StoreError>> {
     match if wait { from.recv().map_err(Into::into) } else { from.try_recv() } {
         Err(TryRecvError::Empty) => None,
-        told => Some(told.map_err(|_| thread_ended_error())),
+        reported => Some(reported.map_err(|_| thread_ended_error())),
     }
 }
 

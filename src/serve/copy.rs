@@ -1,6 +1,6 @@
 //! Pulls another server's database into a local database file.
 
-use super::ask::ClientError;
+use super::client::ClientError;
 use super::clock::time_of_day;
 use super::partner::{PullOptions, pull};
 use super::restore::sync_parent_dir;

@@ -32,12 +32,13 @@
 //! - After SIGTERM, all changes are durable.
 //! - No input stops the event loop.
 
-pub mod ask;
 mod browser;
+pub mod client;
 mod clock;
 mod commit;
 mod copy;
 mod counters;
+mod effects;
 mod flood;
 mod hook;
 mod input;
@@ -45,9 +46,7 @@ mod interfaces;
 mod live;
 mod log;
 mod metrics;
-mod opening;
 mod options;
-mod outside;
 pub mod partner;
 mod platform;
 mod record;
@@ -57,6 +56,7 @@ mod scrape;
 mod sessions;
 mod settings;
 mod sockets;
+mod startup;
 mod store_file;
 mod streams;
 pub mod survey;

@@ -9,18 +9,18 @@
 use super::clock::RealClock;
 use super::commit::{Committer, check_backup_path};
 use super::counters::LiveCounters;
+use super::effects::LiveEffects;
 use super::flood::RateLimiter;
 use super::hook::Hook;
 use super::input::{HostInput, served_host};
 use super::log::{EventLog, LogLimiter};
-use super::opening::{
-    SignalFlags, create_poll, finish_recording, is_imported, open_store, read_statics,
-};
 use super::options::{LiveOptions, ServeError};
-use super::outside::LiveEffects;
 use super::record::Recorder;
 use super::scrape::MetricsPort;
 use super::settings::Settings;
+use super::startup::{
+    SignalFlags, create_poll, finish_recording, is_imported, open_store, read_statics,
+};
 use super::streams::StreamTable;
 use super::{log, metrics, sockets, takeover};
 use mio::net::TcpListener;
@@ -407,8 +407,8 @@ impl LiveServer {
     /// Delivers pending stream events to the host. Handling one event may produce more.
     fn deliver_stream_events(&mut self) {
         while !self.effects.streams.pending_events.is_empty() {
-            for news in std::mem::take(&mut self.effects.streams.pending_events) {
-                self.input(news);
+            for event in std::mem::take(&mut self.effects.streams.pending_events) {
+                self.input(event);
             }
         }
     }

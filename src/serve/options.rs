@@ -1,6 +1,6 @@
 //! The startup options of a live server, and the errors that stop it or prevent it from starting.
 
-use super::ask::ClientError;
+use super::client::ClientError;
 use super::flood::DEFAULT_RATE;
 use super::log::LogFormat;
 use super::settings::Settings;

@@ -7,7 +7,7 @@
 
 #![allow(clippy::disallowed_types)] // A person waits in real time.
 
-use super::ask::{ClientError, duration, time_remaining};
+use super::client::{ClientError, duration, time_remaining};
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
 use std::fmt::Display;
 use std::io;

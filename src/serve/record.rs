@@ -18,9 +18,9 @@
 //! has done. Bit 7 of `kind` indicates that the wall clock was changed. If a recording is
 //! truncated, its complete entries remain valid.
 
-mod reading;
+mod reader;
 
-pub use reading::{Recording, RecordingEntry};
+pub use reader::{Recording, RecordingEntry};
 
 use super::input::HostInput;
 use super::settings::Settings;

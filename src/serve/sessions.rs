@@ -29,8 +29,8 @@ impl StreamTable {
 
     /// Reports the streams that have connected or closed to `hear`.
     pub(super) fn emit_events(&mut self, hear: SessionCallback<'_>) {
-        for news in self.pending_events.drain(..) {
-            match news {
+        for event in self.pending_events.drain(..) {
+            match event {
                 HostInput::StreamConnected { stream } => hear(stream.0, SessionEvent::Connected),
                 HostInput::StreamRefused { stream } | HostInput::StreamClosed { stream } => {
                     hear(stream.0, SessionEvent::Closed);

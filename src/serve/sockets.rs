@@ -144,7 +144,7 @@ mod tests {
             socket.bind(&SockAddr::from(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, port)))?;
             Ok::<_, io::Error>(std::net::UdpSocket::from(socket))
         };
-        let heard = |socket: socket2::SockRef<'_>| {
+        let received = |socket: socket2::SockRef<'_>| {
             socket.set_nonblocking(false).expect("a setting");
             socket.set_read_timeout(Some(Duration::from_secs(30))).expect("a setting");
             let mut bytes = [std::mem::MaybeUninit::uninit(); 9];
@@ -159,9 +159,9 @@ mod tests {
         drop(other);
         let other = everywhere(port).expect("beside us");
         client.send_to(b"ours", one).expect("sent");
-        assert!(heard((&ours).into()));
+        assert!(received((&ours).into()));
         client.send_to(b"others", (Ipv4Addr::new(127, 9, 137, 2), port)).expect("sent");
-        assert!(heard((&other).into()));
+        assert!(received((&other).into()));
         let error = name_socket(one).expect_err("the very same address");
         assert!(error.contains("is in use by another program"), "{error}");
     }

@@ -4,7 +4,7 @@
 //! any time. The file is either absent; or a complete copy, which a newer copy may replace; or a
 //! database that a server has claimed, which this module leaves untouched.
 
-use super::ask::{ClientError, duration};
+use super::client::{ClientError, duration};
 use super::clock::time_of_day;
 use super::copy::{DatabaseCopy, copy_database, put, reserve_above};
 use super::options::{LiveOptions, ServeError};

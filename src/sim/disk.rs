@@ -312,15 +312,10 @@ impl Disk {
     /// Applies a fault: pending operations are lost according to `how`, open handles become invalid
     /// and the device queue is emptied. Data that was durable at `now` survives unless the fault is
     /// a wipe.
-    pub fn apply_loss(
-        &self,
-        how: DiskLoss,
-        now: SimTime,
-        chance: &mut RngStream,
-    ) -> DiskLossReport {
+    pub fn apply_loss(&self, how: DiskLoss, now: SimTime, rng: &mut RngStream) -> DiskLossReport {
         let mut state = self.state();
         state.settle(now);
-        let report = state.roll_back(how, now, chance);
+        let report = state.roll_back(how, now, rng);
         if how == DiskLoss::Wipe {
             state.files.iter_mut().for_each(|image| *image = FileImage::default());
         }
@@ -520,7 +515,7 @@ impl DiskState {
     }
 
     /// Undoes every pending operation, then redoes those that survive the fault.
-    fn roll_back(&mut self, how: DiskLoss, now: SimTime, chance: &mut RngStream) -> DiskLossReport {
+    fn roll_back(&mut self, how: DiskLoss, now: SimTime, rng: &mut RngStream) -> DiskLossReport {
         for op in self.journal.iter_mut().rev() {
             op.undo(&mut self.files);
         }
@@ -530,17 +525,15 @@ impl DiskState {
         let mut reached = how != DiskLoss::Wipe;
         while let Some(segment) = segments.next() {
             // The sync that ends this segment may have completed without being acknowledged.
-            let synced = reached && segments.peek().is_some() && chance.below(2) == 0;
+            let synced = reached && segments.peek().is_some() && rng.below(2) == 0;
             for op in segment {
                 let issued = op.times.is_none_or(|(begin, _)| begin <= now);
                 let fate = match how {
                     _ if !reached || !issued => WriteFate::Dropped,
                     _ if synced => WriteFate::Kept,
-                    DiskLoss::Crash => {
-                        [WriteFate::Kept, WriteFate::Dropped][chance.below(2) as usize]
-                    }
+                    DiskLoss::Crash => [WriteFate::Kept, WriteFate::Dropped][rng.below(2) as usize],
                     _ => [WriteFate::Kept, WriteFate::Dropped, WriteFate::Torn]
-                        [chance.below(3) as usize],
+                        [rng.below(3) as usize],
                 };
                 if let DiskChange::Rename { from, .. } = op.change {
                     // A rename changes a single directory entry, so it cannot be torn.
@@ -549,7 +542,7 @@ impl DiskState {
                     }
                     continue;
                 }
-                op.redo(fate, &mut self.files[op.file], chance, &mut report);
+                op.redo(fate, &mut self.files[op.file], rng, &mut report);
             }
             reached = synced;
         }
@@ -585,7 +578,7 @@ impl DiskOperation {
         &self,
         fate: WriteFate,
         image: &mut FileImage,
-        chance: &mut RngStream,
+        rng: &mut RngStream,
         report: &mut DiskLossReport,
     ) {
         let mut kept_whole = fate == WriteFate::Kept;
@@ -593,16 +586,16 @@ impl DiskOperation {
             DiskChange::Write { offset, new, .. } => {
                 if fate == WriteFate::Torn && new.len() > SECTOR_BYTES {
                     let sectors = new.len().div_ceil(SECTOR_BYTES) as u64;
-                    let cut = chance.between(1, sectors - 1) as usize * SECTOR_BYTES;
+                    let cut = rng.between(1, sectors - 1) as usize * SECTOR_BYTES;
                     report.torn += 1;
-                    match chance.below(2) {
+                    match rng.below(2) {
                         0 => image.write(*offset, &new[..cut]),
                         _ => image.write(*offset + cut as u64, &new[cut..]),
                     }
                     return;
                 }
                 // A write inside one sector cannot be torn.
-                kept_whole |= fate == WriteFate::Torn && chance.below(2) == 0;
+                kept_whole |= fate == WriteFate::Torn && rng.below(2) == 0;
                 if kept_whole {
                     image.write(*offset, new);
                 }

@@ -130,10 +130,10 @@ fn losing_nothing_restores_exactly_the_durable_bytes() {
     file.write(5 * PAGE_BYTES as u64, b"far").unwrap();
     let mut restored = 0;
     for seed in 0..400 {
-        let mut chance = RngFactory::new(seed).stream("disk");
+        let mut rng = RngFactory::new(seed).stream("disk");
         // Every combination of outcomes for the four operations occurs, including all being
         // dropped.
-        let report = disk.state().roll_back_copy(done, &mut chance);
+        let report = disk.state().roll_back_copy(done, &mut rng);
         restored += u32::from(report.0.dropped == 4 && report.1 == before);
         assert!(report.0.dropped != 4 || report.1 == before);
     }
@@ -143,11 +143,7 @@ fn losing_nothing_restores_exactly_the_durable_bytes() {
 impl DiskState {
     /// Simulates a power cut on a copy of the disk, and returns the report and the remaining bytes
     /// of file 0.
-    fn roll_back_copy(
-        &mut self,
-        now: SimTime,
-        chance: &mut RngStream,
-    ) -> (DiskLossReport, Vec<u8>) {
+    fn roll_back_copy(&mut self, now: SimTime, rng: &mut RngStream) -> (DiskLossReport, Vec<u8>) {
         let journal = self
             .journal
             .iter()
@@ -175,7 +171,7 @@ impl DiskState {
             .collect();
         let files = self.files.clone();
         let kept = std::mem::replace(&mut self.journal, journal);
-        let report = self.roll_back(DiskLoss::PowerCut, now, chance);
+        let report = self.roll_back(DiskLoss::PowerCut, now, rng);
         let mut bytes = vec![0; self.files[0].len as usize];
         self.files[0].read(0, &mut bytes);
         self.files = files;

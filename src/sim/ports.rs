@@ -76,9 +76,11 @@ impl Ports {
             return;
         }
         there.has_others[topic] = true;
-        for (member, ear) in [(false, Subscription::Exclusive), (true, Subscription::Member)] {
+        for (member, subscription) in
+            [(false, Subscription::Exclusive), (true, Subscription::Member)]
+        {
             let (row, bit) = ((topic as u32, member, host / 64), 1 << (host % 64));
-            if how == ear {
+            if how == subscription {
                 *there.others.entry(row).or_default() |= bit;
             } else if let Some(bits) = there.others.get_mut(&row) {
                 *bits &= !bit;

@@ -1,13 +1,13 @@
 //! Runs a host's programs: starting, writing, stopping and crashing. Each step is an event of the
 //! host.
 
-use super::happening::HostEventKind;
 use super::host::{HostId, HostState, StopKind};
+use super::host_event::HostEventKind;
 use super::kernel::Kernel;
 use super::kind;
+use super::pending_steps::{PendingProgramStep, ProgramStep};
 use super::service::HostNotice;
 use super::system::{Program, ProgramState, SystemPart};
-use super::waiting::{PendingProgramStep, ProgramStep};
 use super::world::World;
 use winstorm_base::{ActorId, RngStream, Scheduler, SimDuration};
 use winstorm_registry::{KeyPath, Value};

@@ -40,15 +40,16 @@ pub trait Service: Any + Debug {
     ///
     /// Returning `Some` queues that work on the processor. [`Service::on_served`] is called when the
     /// work is done, or never if the queue is full.
-    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork>;
+    fn on_datagram(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>)
+    -> Option<CpuWork>;
 
     /// Handles a datagram after the processor has done the work requested by [`Service::on_datagram`].
-    fn on_served(&mut self, _heard: &Received<'_>, _desk: &mut HostContext<'_>) {}
+    fn on_served(&mut self, _received: &Received<'_>, _cx: &mut HostContext<'_>) {}
 
     /// Handles a broadcast on a subnet and port that the service [sniffs](HostContext::sniff), after
     /// the subscribers have received it. Use [`HostContext::reaches`] to check whether the broadcast
     /// reaches this host.
-    fn on_sniffed(&mut self, _heard: &Received<'_>, _desk: &mut HostContext<'_>) {}
+    fn on_sniffed(&mut self, _received: &Received<'_>, _cx: &mut HostContext<'_>) {}
 
     /// Returns `true` if TCP connections to the given port must be refused at the given address of
     /// the host.
@@ -61,7 +62,7 @@ pub trait Service: Any + Debug {
         &mut self,
         _stream: TcpStreamId,
         _event: &StreamEvent,
-        _desk: &mut HostContext<'_>,
+        _cx: &mut HostContext<'_>,
     ) {
     }
 
@@ -69,10 +70,10 @@ pub trait Service: Any + Debug {
     fn next_deadline(&self) -> Option<SimTime>;
 
     /// Called when the time returned by [`Service::next_deadline`] has been reached.
-    fn on_deadline(&mut self, desk: &mut HostContext<'_>);
+    fn on_deadline(&mut self, cx: &mut HostContext<'_>);
 
     /// Called after the host's registry has been set up, before the first boot.
-    fn set_up(&mut self, _desk: &mut HostContext<'_>) {}
+    fn set_up(&mut self, _cx: &mut HostContext<'_>) {}
 
     /// Returns `true` if the service supplies the host's address. Services installed after it start
     /// only once the host has an address.
@@ -82,35 +83,35 @@ pub trait Service: Any + Debug {
 
     /// Starts the service after the host has booted. The host has an address, unless a service has
     /// yet to supply it.
-    fn boot(&mut self, desk: &mut HostContext<'_>);
+    fn boot(&mut self, cx: &mut HostContext<'_>);
 
     /// Begins a graceful stop during the host's shutdown.
     ///
     /// Returns `true` if the service has already stopped. Otherwise the service must call
     /// [`HostContext::stopped`](super::HostContext::stopped) later.
-    fn stop(&mut self, _desk: &mut HostContext<'_>) -> bool {
+    fn stop(&mut self, _cx: &mut HostContext<'_>) -> bool {
         true
     }
 
     /// Called when the host has stopped or has lost the address that the service depends on. The
     /// service must discard its in-memory state.
-    fn on_host_down(&mut self, how: StopKind, desk: &mut HostContext<'_>);
+    fn on_host_down(&mut self, how: StopKind, cx: &mut HostContext<'_>);
 
     /// Called when the host resumes after a pause.
-    fn resumed(&mut self, _desk: &mut HostContext<'_>) {}
+    fn resumed(&mut self, _cx: &mut HostContext<'_>) {}
 
     /// Called when the host's disk is no longer full.
-    fn disk_has_room(&mut self, _desk: &mut HostContext<'_>) {}
+    fn disk_has_room(&mut self, _cx: &mut HostContext<'_>) {}
 
     /// Called when the host's address has changed. The previous subnet is passed in, and may be the
     /// same as the current one.
-    fn moved(&mut self, _from: SubnetId, _desk: &mut HostContext<'_>) {}
+    fn moved(&mut self, _from: SubnetId, _cx: &mut HostContext<'_>) {}
 
     /// Called after the registry has been modified, with the modified key if it is known.
-    fn registry_changed(&mut self, _key: Option<&KeyPath>, _desk: &mut HostContext<'_>) {}
+    fn registry_changed(&mut self, _key: Option<&KeyPath>, _cx: &mut HostContext<'_>) {}
 
     /// Handles a notice from another service or a program on the same host.
-    fn notice(&mut self, _notice: &HostNotice, _desk: &mut HostContext<'_>) {}
+    fn notice(&mut self, _notice: &HostNotice, _cx: &mut HostContext<'_>) {}
 }
 
 /// A datagram delivered to a service.

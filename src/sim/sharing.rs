@@ -4,10 +4,10 @@
 //! A shared bus is hardware, so the world updates it directly when a host's power state changes,
 //! without involving the host's services.
 
-use super::desk::HostContext;
 use super::disk::{Disk, DiskLease};
-use super::happening::{HostEventKind, LogEntry};
 use super::host::{HostId, HostState, StopKind};
+use super::host_context::HostContext;
+use super::host_event::{HostEventKind, LogEntry};
 use super::kernel::Kernel;
 use super::kind;
 use super::shared::{
@@ -77,14 +77,8 @@ impl World {
             }
         }
         let letters = spec.disks.iter().map(|(letter, disk)| (*letter, disk.signature)).collect();
-        let chance = SuspendedRngStream::new(&spec.path);
-        self.buses.push(AttachedBus {
-            bus,
-            hosts: spec.hosts.clone(),
-            letters,
-            timer,
-            rng: chance,
-        });
+        let rng = SuspendedRngStream::new(&spec.path);
+        self.buses.push(AttachedBus { bus, hosts: spec.hosts.clone(), letters, timer, rng });
         for host in spec.hosts {
             self.stop_bus_node(host.0 as usize, StopKind::ShutDown, sched);
         }
@@ -143,8 +137,7 @@ impl World {
     pub(super) fn stop_bus_node(&mut self, h: usize, how: StopKind, sched: &mut Kernel) {
         let Some((number, me)) = self.bus_of(h) else { return };
         let joined = &mut self.buses[number];
-        self.rng_factory
-            .draw(&mut joined.rng, |chance| joined.bus.stop(me, how, sched.now(), chance));
+        self.rng_factory.draw(&mut joined.rng, |rng| joined.bus.stop(me, how, sched.now(), rng));
         self.emit_bus_events(number, false, sched);
     }
 

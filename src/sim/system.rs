@@ -6,8 +6,8 @@
 //! crash.
 
 use super::disk::{Disk, DiskParams, LazyContent};
+use super::pending_steps::PendingProgramSteps;
 use super::shared::{Flush, Initiator};
-use super::waiting::PendingProgramSteps;
 use crate::net::{InterfaceId, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;

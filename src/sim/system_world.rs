@@ -1,7 +1,7 @@
 //! The `World` methods that manage a host's installed system.
 
-use super::happening::HostEventKind;
 use super::host::{HostId, HostState, StopKind};
+use super::host_event::HostEventKind;
 use super::kernel::Kernel;
 use super::system::{SystemPart, SystemSpec};
 use super::world::World;
@@ -32,7 +32,7 @@ impl World {
         }
         let system = SystemPart::new(spec, interfaces, name);
         self.hosts[id.0 as usize].system = Some(Box::new(system));
-        self.call_all(id.0 as usize, sched, |service, desk| service.set_up(desk));
+        self.call_all(id.0 as usize, sched, |service, cx| service.set_up(cx));
         Ok(())
     }
 
@@ -58,7 +58,7 @@ impl World {
     /// known.
     pub(super) fn registry_changed(&mut self, h: usize, key: Option<&KeyPath>, sched: &mut Kernel) {
         self.record_registry_change(h, sched);
-        self.call_all(h, sched, |service, desk| service.registry_changed(key, desk));
+        self.call_all(h, sched, |service, cx| service.registry_changed(key, cx));
     }
 
     /// Schedules a flush of dirty hives and emits a registry event.
@@ -86,8 +86,8 @@ impl World {
         system.waiting.overdue.clear();
         system.hives.flush_at = SimTime::MAX;
         if let Some(loss) = how.disk_loss() {
-            self.rng_factory.draw(&mut system.disk_rng, |chance| {
-                system.hives.disk.apply_loss(loss, sched.now(), chance)
+            self.rng_factory.draw(&mut system.disk_rng, |rng| {
+                system.hives.disk.apply_loss(loss, sched.now(), rng)
             });
         }
         if how == StopKind::Wipe {

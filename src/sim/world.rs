@@ -5,10 +5,10 @@
 //! the metric collectors, and never reads them back. Protocols are left to the hosts' services.
 
 use super::cpu::CpuWork;
-use super::desk::{Adapter, HostContext};
-use super::happening::{HostEventKind, HostEvents};
 use super::hardware::{Hardware, HardwareSpec, QueuedPacket};
 use super::host::{Host, HostId, HostState, PARKED_MAX, ServiceSlot};
+use super::host_context::{Adapter, HostContext};
+use super::host_event::{HostEventKind, HostEvents};
 use super::kernel::Kernel;
 use super::kind;
 use super::ports::{Ports, TopicReader};
@@ -265,9 +265,9 @@ impl World {
     ) -> Option<R> {
         let h = id.0 as usize;
         let slot = self.hosts[h].slot_of::<T>()?;
-        let done = self.call(h, slot, sched, |service, desk| {
+        let done = self.call(h, slot, sched, |service, cx| {
             let service: &mut dyn Any = service;
-            service.downcast_mut().map(|service| act(service, desk))
+            service.downcast_mut().map(|service| act(service, cx))
         });
         self.rearm(h, sched);
         done.flatten()
@@ -289,15 +289,13 @@ impl World {
             match pending {
                 PendingNotification::Notice(from, notice) => {
                     for slot in (0..self.hosts[h].services.len()).filter(|&slot| slot != from) {
-                        self.call(h, slot, sched, |service, desk| service.notice(&notice, desk));
+                        self.call(h, slot, sched, |service, cx| service.notice(&notice, cx));
                     }
                     self.apply_notice(h, &notice, sched);
                 }
                 PendingNotification::Registry(by) => {
                     for slot in (0..self.hosts[h].services.len()).filter(|&slot| slot != by) {
-                        self.call(h, slot, sched, |service, desk| {
-                            service.registry_changed(None, desk)
-                        });
+                        self.call(h, slot, sched, |service, cx| service.registry_changed(None, cx));
                     }
                 }
                 PendingNotification::Address(by) => self.address_changed(h, by, sched),
@@ -305,8 +303,8 @@ impl World {
                 PendingNotification::Stream(id, event) => {
                     let sockets = self.hosts[h].sockets.as_mut();
                     if let Some(slot) = sockets.and_then(|sockets| sockets.user_of(id, &event)) {
-                        self.call(h, slot, sched, |service, desk| {
-                            service.on_stream_event(id, &event, desk)
+                        self.call(h, slot, sched, |service, cx| {
+                            service.on_stream_event(id, &event, cx)
                         });
                     }
                 }
@@ -369,13 +367,18 @@ impl World {
             if matches!(host.state, HostState::On | HostState::ShuttingDown)
                 && let Some(slot) = host.slot_for_datagram(port, self.net.packet(packet).payload)
             {
-                self.deliver_datagram((h as usize, slot), packet, sched, |service, heard, desk| {
-                    let heard = &Received { broadcast: true, ..*heard };
-                    // Broadcasts are served immediately and take no processor time.
-                    if service.on_datagram(heard, desk).is_some() {
-                        service.on_served(heard, desk);
-                    }
-                });
+                self.deliver_datagram(
+                    (h as usize, slot),
+                    packet,
+                    sched,
+                    |service, received, cx| {
+                        let received = &Received { broadcast: true, ..*received };
+                        // Broadcasts are served immediately and take no processor time.
+                        if service.on_datagram(received, cx).is_some() {
+                            service.on_served(received, cx);
+                        }
+                    },
+                );
                 self.rearm(h as usize, sched);
             }
         }
@@ -395,8 +398,8 @@ impl World {
         for (h, slot) in self.ports.sniffers(at) {
             if self.hosts[h].state == HostState::On {
                 self.wake_ups += 1;
-                self.deliver_datagram((h, slot), packet, sched, |service, heard, desk| {
-                    service.on_sniffed(&Received { broadcast: true, ..*heard }, desk);
+                self.deliver_datagram((h, slot), packet, sched, |service, received, cx| {
+                    service.on_sniffed(&Received { broadcast: true, ..*received }, cx);
                 });
                 self.rearm(h, sched);
             }
@@ -482,8 +485,8 @@ impl World {
         let mut bytes = std::mem::take(&mut self.payload);
         bytes.clear();
         bytes.extend_from_slice(view.payload);
-        let heard = Received { from, to, broadcast: false, bytes: &bytes, packet };
-        let done = self.call(h, slot, sched, |service, desk| act(service, &heard, desk));
+        let received = Received { from, to, broadcast: false, bytes: &bytes, packet };
+        let done = self.call(h, slot, sched, |service, cx| act(service, &received, cx));
         self.payload = bytes;
         done
     }
@@ -502,7 +505,7 @@ impl World {
                 }
                 for slot in 0..self.hosts[h].services.len() {
                     if self.hosts[h].services[slot].next <= sched.now() {
-                        self.call(h, slot, sched, |service, desk| service.on_deadline(desk));
+                        self.call(h, slot, sched, |service, cx| service.on_deadline(cx));
                     }
                 }
                 self.system_deadlines(h, sched);

@@ -9,10 +9,10 @@ mod code_page;
 pub mod name;
 pub mod name_calls;
 pub mod name_service;
-mod written_name;
+mod name_syntax;
 
 pub use address::is_host_address;
 pub use captured::SniffedPacket;
 pub use code_page::{CodePage, UnknownCodePage};
 pub use name::{NameError, NetbiosName, ScopeId, Suffix, first_level};
-pub use written_name::ParsedName;
+pub use name_syntax::ParsedName;

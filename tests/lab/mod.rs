@@ -112,7 +112,7 @@ pub fn plan(text: &str) -> Arc<Plan> {
         other => Err(format!("no file {other} in the laboratory")),
     };
     let plan = load(&winstorm::plugins(), "laboratory", text, &[], &read);
-    Arc::new(plan.unwrap_or_else(|mistakes| panic!("\n{text}\n{mistakes}\n")))
+    Arc::new(plan.unwrap_or_else(|errors| panic!("\n{text}\n{errors}\n")))
 }
 
 /// Runs a scenario text with seed 1.
@@ -190,6 +190,6 @@ pub fn holds(result: &RunResult, name: &str) -> bool {
     match expectation.verdict {
         Verdict::Pass => true,
         Verdict::Fail => false,
-        Verdict::NotJudged => panic!("`{name}` was not judged: {}", expectation.detail),
+        Verdict::Inconclusive => panic!("`{name}` was not judged: {}", expectation.detail),
     }
 }

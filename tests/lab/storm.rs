@@ -6,8 +6,8 @@
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Event, Prefix, RngFactory, Scheduler, SimDuration, SimTime};
 use winstorm_netbios::nameserver::WinsInstall;
-use winstorm_netbios::nameserver::model::asked::{NetbiosHostExt, NetbiosWorldExt};
 use winstorm_netbios::nameserver::model::install_names;
+use winstorm_netbios::nameserver::model::operations::{NetbiosHostExt, NetbiosWorldExt};
 use winstorm_netbios::wins::model::WinsProtocolEvent;
 use winstorm_netbios::wins::{
     CommitMode, Observation, OperatorAction, WinsConfig, WinsProfile, WinsServer, WinsVersion,
@@ -135,8 +135,8 @@ impl kernel::Actors for Rig {
         if self.world.on_event(event, kernel).is_some() {
             self.volley(kernel);
         }
-        for happening in self.world.events.iter() {
-            match happening.kind.protocol_event() {
+        for host_event in self.world.events.iter() {
+            match host_event.kind.protocol_event() {
                 Some(&WinsProtocolEvent::Observed(Observation::Answered { positive, .. })) => {
                     self.answered += 1;
                     self.positive += u64::from(positive);

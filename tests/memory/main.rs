@@ -5,13 +5,13 @@ mod counting;
 mod hosts;
 #[path = "../lab/mod.rs"]
 mod lab;
-#[path = "../lab/made_up.rs"]
-mod made_up;
 mod records;
 mod replicas;
 #[path = "../lab/storm.rs"]
 #[allow(dead_code, reason = "the bench uses the rest")]
 mod storm;
+#[path = "../lab/synthetic.rs"]
+mod synthetic;
 mod traffic;
 
 use std::sync::{Mutex, MutexGuard};

@@ -2,7 +2,7 @@
 
 use crate::{counting, exclusive, lab};
 use winstorm_explore::{RunOptions, run};
-use winstorm_netbios::nameserver::model::asked::NetbiosHostExt;
+use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_sim::World;
 
 /// Maximum number of bytes per replica, including its indexes and all instrumentation. A record
@@ -36,11 +36,11 @@ host."desk-{{1..{desks}}}" = {{ on = "lan", boot = "1min..41min", nbt.servers = 
 fn a_replica_costs_less_than_a_record() {
     let _turn = exclusive();
     // Double the number of clients, so that a server's fixed cost cancels out.
-    let of_more_desks = |replicas| {
+    let of_more_clients = |replicas| {
         let (few, many) = (cost(replicas, 1800), cost(replicas, 3600));
         (many.0 - few.0, many.1 - few.1)
     };
-    let (few, many) = (of_more_desks(1), of_more_desks(4));
+    let (few, many) = (of_more_clients(1), of_more_clients(4));
     assert_eq!(many.1 - few.1, 3 * 3 * 1800);
     let each = (many.0 - few.0) / (many.1 - few.1);
     println!("a replica: {each} bytes");

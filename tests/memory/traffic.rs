@@ -1,6 +1,6 @@
 //! Checks that reading a capture uses memory per host and name, but not per packet.
 
-use crate::made_up::SyntheticCapture;
+use crate::synthetic::SyntheticCapture;
 use crate::{counting, exclusive};
 use std::io::{Cursor, Read};
 use winstorm_import::traffic::TrafficDigest;

@@ -1,6 +1,6 @@
 //! Tests the verdicts of `winstorm audit` on synthetic captures.
 
-use crate::made_up::{ALL, DNS, SyntheticCapture, WINS, ip};
+use crate::synthetic::{ALL, DNS, SyntheticCapture, WINS, ip};
 use serde_json::{Value, json};
 use winstorm_dhcp::{DhcpMessage, HardwareAddress, MessageType, OptionCode};
 use winstorm_import::audit::WinsAudit;

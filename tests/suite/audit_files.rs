@@ -3,7 +3,7 @@
 
 use crate::audit::{audit, office, seen};
 use crate::loopback_support::{Client, Folder, Server, address, expect_exit};
-use crate::made_up::{SyntheticCapture, WINS, ip};
+use crate::synthetic::{SyntheticCapture, WINS, ip};
 use pcap_file::DataLink;
 use pcap_file::pcapng::PcapNgWriter;
 use pcap_file::pcapng::blocks::enhanced_packet::EnhancedPacketBlock;

@@ -35,11 +35,11 @@ fn office(more: &str, sets: &[&str]) -> Result<Plan, String> {
         &texts(sets),
         &|_| Err("no file".into()),
     );
-    plan.map_err(|mistakes| mistakes.to_string())
+    plan.map_err(|bugs| bugs.to_string())
 }
 
 fn run(more: &str, sets: &[&str]) -> RunResult {
-    let plan = Arc::new(office(more, sets).unwrap_or_else(|mistakes| panic!("{mistakes}")));
+    let plan = Arc::new(office(more, sets).unwrap_or_else(|bugs| panic!("{bugs}")));
     winstorm_explore::run("office", &plan, RunOptions::default()).expect("a world")
 }
 
@@ -67,7 +67,7 @@ fn shipped(name: &str, sets: &[&str]) -> (RunResult, u64) {
         Path::new(&format!("scenarios/browser/{name}.toml")),
         &texts(sets),
     );
-    let (plan, mut wake_ups) = (Arc::new(plan.unwrap_or_else(|mistakes| panic!("{mistakes}"))), 0);
+    let (plan, mut wake_ups) = (Arc::new(plan.unwrap_or_else(|bugs| panic!("{bugs}"))), 0);
     let mut look = |world: &World| wake_ups = world.wake_ups();
     let options = RunOptions { at_end: Some(&mut look), ..RunOptions::default() };
     (winstorm_explore::run(name, &plan, options).expect("a world"), wake_ups)
@@ -224,10 +224,10 @@ fn two_masters_violate_the_invariant_only_if_they_persist_after_meeting() {
     let cut = |lasts| {
         format!(r#"fault.cut={{ at = "1min", lasts = "{lasts}", partition = ["files", "desk"] }}"#)
     };
-    let (healed, lasting) = (cut("20min"), cut("59min"));
+    let (healed, state) = (cut("20min"), cut("59min"));
     let stubborn = ["files", "desk"]
         .map(|host| format!("host.{host}.browser.planted=['ignores-other-masters']"));
-    for sets in [&[&*healed][..], &[&lasting, &stubborn[0], &stubborn[1]]] {
+    for sets in [&[&*healed][..], &[&state, &stubborn[0], &stubborn[1]]] {
         let result = run("", sets);
         assert!(figure(&result, "browser.time_with_several_masters") > 1000.0);
         assert_eq!((result.verdict(), figure(&result, "browser.breaches")), (Verdict::Pass, 0.0));
@@ -351,7 +351,7 @@ fn random_faults_never_leave_two_masters_or_an_incomplete_list() {
 #[test]
 fn invalid_settings_are_rejected() {
     let (samba, master) = ("host.desk.profile=samba", "host.desk.browser.domain_master=true");
-    for (sets, says) in [
+    for (sets, description) in [
         (
             &["host.files.nbt.role=pdc", "host.desk.nbt.role=pdc"][..],
             "`files` and `desk` are both the PDC of CORP",
@@ -369,7 +369,10 @@ fn invalid_settings_are_rejected() {
         (&[r#"fault.a={ at = "5min", crash = "master-browser of nrth" }"#], "did you mean `north`"),
     ] {
         let told = office("", sets).err().unwrap_or_default();
-        assert!(told.contains(says) && told.matches("error:").count() == 1, "{sets:?}: {told}");
+        assert!(
+            told.contains(description) && told.matches("error:").count() == 1,
+            "{sets:?}: {told}"
+        );
     }
 }
 
@@ -378,7 +381,7 @@ fn ineffective_settings_cause_warnings() {
     let (plain, short) =
         ("host.desk.browser=false", registry("Browser", r#""BackupPeriodicity"=dword:0000003c"#));
     assert_eq!(office("", &[]).unwrap().notes, []);
-    for (sets, says) in [
+    for (sets, description) in [
         (&["host.desk.browser.master_check=1min"][..], "only Samba has it"),
         (&["host.desk.profile=samba", "host.desk.browser.backup_delay=1s"], "timers of its own"),
         (
@@ -391,8 +394,11 @@ fn ineffective_settings_cause_warnings() {
         (&[&short, plain], "takes no part in browsing"),
         (&[&registry("Browser", r#""IsDomainMasterBrowser"="True""#)], "is not modelled"),
     ] {
-        let notes = office("", sets).unwrap_or_else(|mistakes| panic!("{mistakes}")).notes;
-        assert!(matches!(&notes[..], [one] if one.rendered.contains(says)), "{sets:?}: {notes:?}");
+        let notes = office("", sets).unwrap_or_else(|bugs| panic!("{bugs}")).notes;
+        assert!(
+            matches!(&notes[..], [one] if one.rendered.contains(description)),
+            "{sets:?}: {notes:?}"
+        );
     }
 }
 

@@ -25,7 +25,7 @@ fn loaded(path: &Path, overrides: &[&str]) -> Arc<Plan> {
     let overrides: Vec<String> = overrides.iter().map(|text| text.to_string()).collect();
     Arc::new(
         load_file(&winstorm::plugins(), path, &overrides)
-            .unwrap_or_else(|mistakes| panic!("\n{mistakes}\n")),
+            .unwrap_or_else(|errors| panic!("\n{errors}\n")),
     )
 }
 
@@ -132,7 +132,7 @@ fn load_scenario(text: &str, overrides: &[&str]) -> Result<Arc<Plan>, String> {
             &overrides,
             &|_| Err("no files here".into()),
         );
-    plan.map(Arc::new).map_err(|mistakes| mistakes.to_string())
+    plan.map(Arc::new).map_err(|errors| errors.to_string())
 }
 
 #[test]
@@ -151,7 +151,7 @@ fn a_removed_entry_keeps_its_times_and_leaves_other_rng_streams_unchanged() {
     assert_eq!(whole[1], Verdict::Pass);
     assert_eq!(calm, [Verdict::Fail, Verdict::Pass], "the heal still has its time");
     assert_eq!(idle[0], Verdict::Fail, "too few look-ups");
-    assert_eq!(idle[1], Verdict::NotJudged);
+    assert_eq!(idle[1], Verdict::Inconclusive);
 }
 
 #[test]

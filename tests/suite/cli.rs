@@ -380,9 +380,9 @@ fn json_has_exactly_its_keys() {
         found.sort_unstable();
         assert_eq!(found, ["detail", "kind", "name", "verdict"]);
     }
-    let measures = result["measures"].as_object().expect("an object");
-    assert!(measures.contains_key("lookup.time"));
-    for (name, measure) in measures {
+    let metrics = result["measures"].as_object().expect("an object");
+    assert!(metrics.contains_key("lookup.time"));
+    for (name, measure) in metrics {
         let mut found = keys(measure);
         found.sort_unstable();
         assert_eq!(found, ["max", "min", "n", "p50", "p90", "p99", "unit"], "{name}");

@@ -119,7 +119,7 @@ fn errors_are_reported() {
     let write = |name, text: &str| std::fs::write(folder.path().join(name), text).expect("written");
     write("one", "#INCLUDE C:\\ETC\\TWO");
     write("two", "10.2.0.20 FILES\n#INCLUDE one");
-    for (keys, says) in [
+    for (keys, description) in [
         ("nbt.lmhosts = 'one'", "the includes loop: `one` includes `two` includes `one`"),
         ("nbt.lmhosts = 'one'", "two:2"),
         (r"nbt.lmhosts = ['#INCLUDE etc\three']", "there is no `etc/three` or `three`"),
@@ -131,13 +131,13 @@ fn errors_are_reported() {
         let said = load_file(&winstorm::plugins(), &folder.path().join("case.toml"), &[])
             .err()
             .map(|all| all.to_string());
-        assert!(said.as_ref().is_some_and(|said| said.contains(says)), "{keys}: {said:?}");
+        assert!(said.as_ref().is_some_and(|said| said.contains(description)), "{keys}: {said:?}");
     }
 }
 
 #[test]
 fn ineffective_settings_cause_warnings() {
-    for (keys, says) in [
+    for (keys, description) in [
         ("lmhosts = ['10.2.0.20 FILES #pre']", "`#pre` begins a comment: the keyword is `#PRE`"),
         (
             r#"lmhosts = ['10.2.0.20 "CORP  \0x1b"']"#,
@@ -149,7 +149,7 @@ fn ineffective_settings_cause_warnings() {
         ("preloads_max = 3", "`preloads_max` has no effect: it has no `lmhosts`"),
     ] {
         let plan = plan(&format!("{SITE}host.desk = {{ on = 'office', nbt = {{ {keys} }} }}"));
-        assert!(plan.notes.iter().any(|note| note.message == says), "{keys}");
+        assert!(plan.notes.iter().any(|note| note.message == description), "{keys}");
     }
 }
 

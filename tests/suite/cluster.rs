@@ -9,25 +9,25 @@ use winstorm_cluster::model::{ClusterProtocolEvent, ClusterWorld, ClusteredHost}
 use winstorm_cluster::{
     ClusterObservation, ClusterProfile, Control, GroupId, NodeId, ResourceId, ResourceState,
 };
-use winstorm_netbios::nameserver::model::asked::NetbiosHostExt;
+use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_sim::shared::{BusFault, MediaError, SharedBus, SharedDiskSpec, Signature};
 use winstorm_sim::{HostEventKind, HostId, StopKind};
 
 /// Returns the longest time for which a resource that had been online was not online.
 fn downtime(lab: &HandmadeWorld, resource: ResourceId) -> SimDuration {
     let (mut down, mut longest) = (None, SimDuration::ZERO);
-    for happening in lab.inner.world.events.iter() {
-        let Some(news) = happening.kind.protocol_event() else { continue };
-        match *news {
+    for host_event in lab.inner.world.events.iter() {
+        let Some(event) = host_event.kind.protocol_event() else { continue };
+        match *event {
             ClusterProtocolEvent::ResourceRuns { resource: r, runs: false } if r == resource => {
-                down = down.or(Some(happening.at));
+                down = down.or(Some(host_event.at));
             }
             ClusterProtocolEvent::Observed(ClusterObservation::Resource {
                 resource: r,
                 state: ResourceState::Online,
             }) if r == resource => {
                 if let Some(since) = down.take() {
-                    longest = longest.max(happening.at.since(since));
+                    longest = longest.max(host_event.at.since(since));
                 }
             }
             _ => {}
@@ -199,9 +199,9 @@ fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
         lab.ask(asked, Control::DeleteResource(APP));
         lab.run_for(10);
         assert_eq!((listed(&lab, 0), checkpoint_files(&lab).len()), (1, 1));
-        let refused = lab.inner.world.events.iter().skip(from).any(|happening| {
+        let refused = lab.inner.world.events.iter().skip(from).any(|host_event| {
             matches!(
-                happening.kind.protocol_event(),
+                host_event.kind.protocol_event(),
                 Some(ClusterProtocolEvent::Answer { error: Some(5019), .. })
             )
         });
@@ -228,7 +228,7 @@ fn logged(lab: &HandmadeWorld, from: usize) -> Vec<u16> {
         HostEventKind::Logged(entry) => Some(entry.id),
         _ => None,
     };
-    lab.inner.world.events.iter().skip(from).filter_map(|happening| of(&happening.kind)).collect()
+    lab.inner.world.events.iter().skip(from).filter_map(|host_event| of(&host_event.kind)).collect()
 }
 
 /// Applies `harm` to a data disk while its group is offline, then brings the group online. Returns

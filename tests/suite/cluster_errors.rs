@@ -52,7 +52,7 @@ fn expect_changed(changes: &[(&str, &str)], added: &str, expected: &str) {
     text.push_str(added);
     let found = match load(&winstorm::plugins(), "case.toml", &text, &[], &read_file) {
         Ok(_) => "no mistake".to_string(),
-        Err(mistakes) => mistakes.to_string(),
+        Err(bugs) => bugs.to_string(),
     };
     assert!(found.trim() == expected.trim(), "found:\n{found}\nexpected:\n{expected}");
 }

@@ -16,7 +16,7 @@ const DESIGN_NAMES: [&str; 3] = ["pair", "cluster", "both"];
 /// Returns the values of a scenario's only `vary` axis.
 fn values(file: &str) -> Vec<VaryValue> {
     let plan = load_file(&winstorm::plugins(), Path::new(file), &[])
-        .unwrap_or_else(|mistakes| panic!("{mistakes}"));
+        .unwrap_or_else(|errors| panic!("{errors}"));
     let [axis] = plan.vary.as_slice() else { panic!("{file} varies one thing") };
     axis.values.clone()
 }

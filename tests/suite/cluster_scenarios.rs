@@ -10,7 +10,7 @@ use winstorm_scenario::{load, load_file};
 fn run_file(overrides: &[String]) -> RunResult {
     let plan =
         load_file(&winstorm::plugins(), Path::new("scenarios/cluster/failover.toml"), overrides)
-            .unwrap_or_else(|mistakes| panic!("{mistakes}"));
+            .unwrap_or_else(|errors| panic!("{errors}"));
     run("failover.toml", &Arc::new(plan), RunOptions::default()).expect("it holds together")
 }
 
@@ -45,7 +45,7 @@ fn the_same_seed_gives_the_same_cluster_twice() {
 fn a_quorum_that_is_moved_in_the_middle_of_a_regroup_has_one_owner() {
     let file = Path::new("scenarios/cluster/swarm-four-nodes.toml");
     let plan =
-        load_file(&winstorm::plugins(), file, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+        load_file(&winstorm::plugins(), file, &[]).unwrap_or_else(|errors| panic!("{errors}"));
     let until = Some(SimTime::ZERO + SimDuration::from_mins(16));
     let options = RunOptions { seed: Some(5), until, ..RunOptions::default() };
     let result = run("swarm-four-nodes.toml", &Arc::new(plan), options).expect("it holds together");
@@ -59,7 +59,7 @@ fn a_quorum_that_is_moved_in_the_middle_of_a_regroup_has_one_owner() {
 fn violations_and_documented_faults_are_counted_individually() {
     let file = Path::new("scenarios/cluster/split-brain-nt40.toml");
     let plan =
-        load_file(&winstorm::plugins(), file, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+        load_file(&winstorm::plugins(), file, &[]).unwrap_or_else(|errors| panic!("{errors}"));
     let options = RunOptions { seed: Some(1), ..RunOptions::default() };
     let result = run("split-brain-nt40.toml", &Arc::new(plan), options).expect("it runs");
     let counted = |prefix: &str| -> Vec<(String, f64)> {
@@ -73,8 +73,8 @@ fn violations_and_documented_faults_are_counted_individually() {
     assert!(broken.iter().any(|(name, _)| name == "cluster.broken.one-writer"), "{broken:?}");
     assert_eq!(quirks, [("cluster.quirk.Q289863".to_string(), all)]);
 
-    let measures = run_file(&[]).metrics;
-    let named = |part: &str| measures.iter().any(|m| m.name.contains(part));
+    let metrics = run_file(&[]).metrics;
+    let named = |part: &str| metrics.iter().any(|m| m.name.contains(part));
     assert!(!named(".broken.") && !named(".quirk."), "what never happened is not measured");
 }
 

@@ -391,7 +391,7 @@ impl HandmadeWorld {
         let mut lines = String::new();
         for HostEvent { at, host, kind: what } in self.inner.world.events.iter() {
             let told = match what {
-                HostEventKind::Protocol(_, news) => format!("{news:?}"),
+                HostEventKind::Protocol(_, event) => format!("{event:?}"),
                 what => format!("{what:?}"),
             };
             lines += &format!("{at} node {} {told}\n", host.0 + 1);

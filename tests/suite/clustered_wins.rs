@@ -58,7 +58,7 @@ const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 1, 0, 50);
 fn read(text: &str) -> Result<Plan, String> {
     let no_files = |_: &str| Err("there are no files here".to_string());
     load(&winstorm::plugins(), "case.toml", text, &[], &no_files)
-        .map_err(|mistakes| mistakes.to_string())
+        .map_err(|errors| errors.to_string())
 }
 
 fn scenario_text(server: &str, added: &str) -> String {
@@ -93,19 +93,19 @@ fn it_is_named_by_address_network_name_group_and_resource() {
         let desk = plan.nbt_of(plan.host("desk").expect("it is in the file"));
         assert_eq!(desk.expect("it has NetBT").server_addresses, [ADDRESS], "{name}");
     }
-    let mistakes = read(&scenario_text("naminq", "")).expect_err("nobody is called that");
-    assert!(mistakes.contains("unknown host `naminq`"), "{mistakes}");
+    let errors = read(&scenario_text("naminq", "")).expect_err("nobody is called that");
+    assert!(errors.contains("unknown host `naminq`"), "{errors}");
 }
 
 #[test]
 fn it_is_no_partner_of_itself_and_its_nodes_run_no_other() {
     let own =
         scenario_text("names", "").replace("server = {}", "server = { partners = [\"naming\"] }");
-    let mistakes = read(&own).expect_err("a server is its own partner");
-    assert!(mistakes.contains("`names` cannot be its own partner"), "{mistakes}");
+    let errors = read(&own).expect_err("a server is its own partner");
+    assert!(errors.contains("`names` cannot be its own partner"), "{errors}");
     let second = scenario_text("names", "").replace("nbt = { servers = [\"far\"] }", "wins = true");
-    let mistakes = read(&second).expect_err("a machine runs one WINS server");
-    assert!(mistakes.contains("node `node-1` runs a WINS server of its own"), "{mistakes}");
+    let errors = read(&second).expect_err("a machine runs one WINS server");
+    assert!(errors.contains("node `node-1` runs a WINS server of its own"), "{errors}");
 }
 
 /// Partners are stored under a checkpointed registry key, so a change on one node takes effect on

@@ -26,7 +26,7 @@ const STOP: &str = "10:00";
 
 fn main_job() -> Arc<Plan> {
     let loaded = load_file(&winstorm::plugins(), Path::new(MAIN_JOB), &[]);
-    Arc::new(loaded.unwrap_or_else(|mistakes| panic!("\n{mistakes}\n")))
+    Arc::new(loaded.unwrap_or_else(|bugs| panic!("\n{bugs}\n")))
 }
 
 fn at_stop() -> SimTime {
@@ -202,7 +202,7 @@ fn injected_external_state_is_found_with_its_cause() {
     assert_ne!(first_digest, second_digest);
     let difference = first.difference(&second).expect("they differ");
     assert_eq!(difference.ordinal, 10, "what the tenth dispatch scheduled");
-    let cause = difference.second.and_then(|happening| happening.cause).expect("a cause");
+    let cause = difference.second.and_then(|host_event| host_event.cause).expect("a cause");
     assert_eq!(cause.ordinal, 9, "the tenth dispatch, counted from 0");
     assert_eq!(cause.event.target, ActorId(1));
 }

@@ -192,7 +192,7 @@ fn diagnostics(text: &str) -> String {
     match load(&winstorm::plugins(), "case.toml", text, &[], &|file| Err(format!("no file {file}")))
     {
         Ok(plan) => plan.notes.iter().map(|note| format!("{}\n", note.message)).collect(),
-        Err(mistakes) => mistakes.to_string(),
+        Err(errors) => errors.to_string(),
     }
 }
 
@@ -487,12 +487,12 @@ fn unused_or_duplicate_service_is_reported() {
     let told =
         |text: &str| match load(&winstorm::plugins(), "told", text, &[], &|_| Err(String::new())) {
             Ok(plan) => plan.notes.iter().map(|note| &*note.rendered).collect(),
-            Err(mistakes) => mistakes.to_string(),
+            Err(errors) => errors.to_string(),
         };
     let range = "range = \"10.1.0.50..10.1.0.149\"";
     let pair = "[host.\"d{1..2}\"]\non = \"north\"\n\
         dhcp_server.scopes = [{ subnet = \"north\", range = \"10.1.0.200..10.1.0.210\" }]\n[host.wins]";
-    for (text, old, new, says) in [
+    for (text, old, new, description) in [
         (CLUSTERED, "clustered = true", "", "the cluster of `node-1` has a DHCP resource"),
         (CLUSTERED, "dhcp = { type", "# ", "`node-1` is in no cluster with a DHCP resource"),
         (SITES, "lease = \"1h\"", "clustered = true", "`dhcp` is in no cluster"),
@@ -502,7 +502,10 @@ fn unused_or_duplicate_service_is_reported() {
         (SITES, "[host.wins]", pair, "`d1` and `d2` both give out 10.1.0.200"),
     ] {
         let said = told(&text.replace(old, new));
-        assert!(said.contains(says) && !told(text).contains(says), "{says}: {said}");
+        assert!(
+            said.contains(description) && !told(text).contains(description),
+            "{description}: {said}"
+        );
     }
 }
 

@@ -42,7 +42,7 @@ fn asks(at: &str, name: &str) -> String {
     step(at, &format!("lookup = {{ host = 'desk', name = '{name}' }}"))
 }
 
-fn with_desk(profile: &str, more: &str) -> String {
+fn with_context(profile: &str, more: &str) -> String {
     format!("{NETWORK}[host.desk]\non = 'office'\nprofile = '{profile}'\n{more}")
 }
 
@@ -57,7 +57,8 @@ fn found(result: &RunResult) -> String {
 
 /// Returns the result of one lookup at 15 minutes, and its duration in seconds.
 fn look_up(profile: &str, more: &str, name: &str) -> (String, f64) {
-    let result = run(&(with_desk(profile, more) + &asks("15min", name)).replace("'2h'", "'20min'"));
+    let result =
+        run(&(with_context(profile, more) + &asks("15min", name)).replace("'2h'", "'20min'"));
     (found(&result), figure(&result, "lookup.time"))
 }
 
@@ -123,7 +124,10 @@ fn a_samba_host_takes_the_times_that_were_measured() {
 fn two_seconds_without_wins_cost_samba_ten_minutes() {
     let outage = step("299s", "stop_wins = 'wins'") + &step("312s", "start_wins = 'wins'");
     let lookups = ["5min", "14min", "16min"].map(|at| asks(at, "WONLY#20")).concat();
-    assert_eq!(found(&run(&with_desk("samba", &format!("{WINS}{DNS}{outage}{lookups}")))), "- - 1");
+    assert_eq!(
+        found(&run(&with_context("samba", &format!("{WINS}{DNS}{outage}{lookups}")))),
+        "- - 1"
+    );
 }
 
 #[test]
@@ -225,8 +229,8 @@ fn a_yes_is_kept_for_its_time_and_a_no_for_a_quarter_of_an_hour() {
     let lookups =
         ["5min", "19min", "21min", "80min", "82min"].map(|at| asks(at, "NEW#00")).concat();
     let story = [DNS, &set("6min", "'10.9.0.6'"), &set("22min", "[]"), &lookups].concat();
-    assert_eq!(found(&run(&with_desk("w11", &story))), "- - 6 6 -");
-    assert_eq!(found(&run(&with_desk("samba", &story))), "- 6 6 - -");
+    assert_eq!(found(&run(&with_context("w11", &story))), "- - 6 6 -");
+    assert_eq!(found(&run(&with_context("samba", &story))), "- 6 6 - -");
 }
 
 #[test]
@@ -246,9 +250,9 @@ fn a_lease_switches_netbios_off_and_on_but_not_at_nt() {
         + &role("always", "20min", "30min")
         + &role("never", "40min", "2h");
     let story = [server, &set("10min", true), &set("30min", false), &lookups, &roles].concat();
-    let result = run(&with_desk("xp", &story));
+    let result = run(&with_context("xp", &story));
     assert_eq!((&*found(&result), result.first_failure()), ("- 1 -", None));
-    assert_eq!(found(&run(&with_desk("nt40", &story))), "1 1 1");
+    assert_eq!(found(&run(&with_context("nt40", &story))), "1 1 1");
 }
 
 #[test]
@@ -306,7 +310,7 @@ fn an_alias_follows_its_host_and_dns_locates_only_the_own_domain() {
          nbt = {{ domain = 'other', role = 'pdc', servers = ['wins'] }}"
     );
     let text =
-        with_desk("w11", &more).replace("a = 'b'", "a = 'dc', '_ldap._tcp.dc._msdcs' = 'dc'");
+        with_context("w11", &more).replace("a = 'b'", "a = 'dc', '_ldap._tcp.dc._msdcs' = 'dc'");
     let moves = step("2min", "roam = { host = 'dc', to = 'servers', address = '10.1.0.77' }");
     let locates =
         (asks("6min", "CORP#1C") + &asks("7min", "OTHER#1C")).replace(" }", ", by = 'locator' }");
@@ -317,7 +321,7 @@ fn an_alias_follows_its_host_and_dns_locates_only_the_own_domain() {
 #[test]
 fn global_names_go_first_unless_told_otherwise_and_a_loop_of_aliases_ends() {
     assert_lookup("3 0", "w11", DNS, "CLASH#20");
-    let text = with_desk("w11", DNS)
+    let text = with_context("w11", DNS)
         .replace("dns_server.global", "dns_server.global_names_first = false\ndns_server.global");
     assert_eq!(found(&run(&(text + &asks("5min", "CLASH#20")))), "2");
     assert_lookup("- 2.25", "w11", DNS, "A#20");
@@ -325,7 +329,7 @@ fn global_names_go_first_unless_told_otherwise_and_a_loop_of_aliases_ends() {
 
 #[test]
 fn a_zone_asks_its_wins_servers_in_turn_for_the_workstations_name() {
-    let text = with_desk("samba", &format!("nbt = false\n{DNS}"));
+    let text = with_context("samba", &format!("nbt = false\n{DNS}"));
     let text = text.replace("records =", "wins = ['10.1.0.201', 'wins']\nrecords =");
     let lookups =
         asks("5min", "WONLY#20") + &asks("6min", "BOTH#20") + &step("7min", "stop_wins = 'wins'");

@@ -63,7 +63,7 @@ fn loaded(added: &str, overrides: &[&str]) -> Result<Arc<Plan>, String> {
             &overrides,
             &|_| Err("no files here".into()),
         );
-    plan.map(Arc::new).map_err(|mistakes| mistakes.to_string())
+    plan.map(Arc::new).map_err(|errors| errors.to_string())
 }
 
 /// Asserts that the scenario is rejected with `message`, and with `hint` next to the underline.

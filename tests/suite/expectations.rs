@@ -48,7 +48,7 @@ lookup = { host = "desk-n2", name = "NOBODY#20" }
 
 /// The test cases: the required verdict, the period, and the condition.
 const EXPECTATIONS: &[(Verdict, &str, &str)] = {
-    use Verdict::{Fail, NotJudged, Pass};
+    use Verdict::{Fail, Inconclusive, Pass};
     &[
         // A share of 0% is reached even before any host exists.
         (Pass, "always|until = \"1h\"", "registered = { at_least = \"0%\" }"),
@@ -84,7 +84,7 @@ const EXPECTATIONS: &[(Verdict, &str, &str)] = {
         (Fail, "goal|after = \"1h\"\nwithin = \"30min\"", AWAY),
         (Pass, "goal|after = \"20min\"\nwithin = \"30min\"\nstays = \"1h\"", HOME),
         (Fail, "goal|after = \"1h\"\nwithin = \"30min\"\nstays = \"1h\"", HOME),
-        (NotJudged, "always|until = \"5min\"", HOME),
+        (Inconclusive, "always|until = \"5min\"", HOME),
         (Fail, "always|until = \"5min\"\nlookups_min = 1", HOME),
         (Pass, "always|from = \"20min\"\nuntil = \"34min\"\nlookups_min = 10", HOME),
         (Fail, "always|from = \"20min\"\nuntil = \"34min\"\nlookups_min = 100000", HOME),
@@ -232,7 +232,7 @@ const EXPECTATIONS: &[(Verdict, &str, &str)] = {
         (Pass, "always", "measure = { name = \"events.4164\", at_most = 0 }"),
         (Fail, "always", "measure = { name = \"events.4164\", at_least = 1 }"),
         (
-            NotJudged,
+            Inconclusive,
             "always",
             "measure = { name = \"fault.alone.recover_time\", at_most = \"1s\" }",
         ),
@@ -257,9 +257,9 @@ fn check(base: &str, cases: &[(Verdict, &str, &str)]) {
     let result = run(&text);
     assert_eq!(result.expectations.len(), cases.len());
     let mut wrong = Vec::new();
-    for (judged, (wanted, when, condition)) in result.expectations.iter().zip(cases) {
-        if judged.verdict != *wanted {
-            let (verdict, detail) = (judged.verdict, &judged.detail);
+    for (evaluated, (wanted, when, condition)) in result.expectations.iter().zip(cases) {
+        if evaluated.verdict != *wanted {
+            let (verdict, detail) = (evaluated.verdict, &evaluated.detail);
             wrong.push(format!(
                 "{wanted:?} expected, {verdict:?} found ({detail})\n    {when}\n    {condition}"
             ));
@@ -292,13 +292,13 @@ register = { host = "desk-s1", name = "KIOSK#20" }
 
 #[test]
 fn two_holders_and_their_end_are_seen() {
-    use Verdict::{Fail, NotJudged, Pass};
+    use Verdict::{Fail, Inconclusive, Pass};
     check(
         &format!("{SITES}\n{CLAIMED_TWICE}"),
         &[
             (Pass, "always|until = \"1h\"", "one_holder = true"),
             (Fail, "always", "one_holder = true"),
-            (NotJudged, "always|until = \"1h\"", "one_holder = \"KIOSK#20\""),
+            (Inconclusive, "always|until = \"1h\"", "one_holder = \"KIOSK#20\""),
             (Fail, "always", "one_holder = \"KIOSK#20\""),
             (
                 Pass,
@@ -339,9 +339,9 @@ fn answers_that_never_were_right_are_wrong() {
 #[test]
 fn invariants_hold_or_are_violated_individually() {
     use Verdict::{Fail, Pass};
-    let planted = include_str!("../../scenarios/regressions/replica-overwrites-owner.toml");
+    let injected = include_str!("../../scenarios/regressions/replica-overwrites-owner.toml");
     check(
-        planted.split_once("expect = ").expect("its own expectation").0,
+        injected.split_once("expect = ").expect("its own expectation").0,
         &[(Fail, "always", "rules_hold = true"), (Pass, "always", "rules_hold = ['granted-only']")],
     );
 }

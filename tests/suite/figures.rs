@@ -79,7 +79,7 @@ fn names_that_steps_and_mappings_bring_are_found_while_they_are_held() {
 /// Returns the loader's warnings for a valid scenario.
 fn warnings(text: &str) -> String {
     let plan = load(&winstorm::plugins(), "figures", text, &[], &|_| Err("no file".into()));
-    plan.unwrap_or_else(|mistakes| panic!("\n{mistakes}\n"))
+    plan.unwrap_or_else(|errors| panic!("\n{errors}\n"))
         .notes
         .into_iter()
         .map(|note| note.rendered)

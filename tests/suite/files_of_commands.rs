@@ -7,11 +7,11 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-/// Runs the program and asserts that it exits with `code` and that its output contains `says`.
-fn refused(code: i32, arguments: &[&str], says: &str) {
+/// Runs the program and asserts that it exits with `code` and that its output contains `description`.
+fn refused(code: i32, arguments: &[&str], description: &str) {
     let arguments: Vec<String> = arguments.iter().map(ToString::to_string).collect();
     let said = expect_exit(code, &arguments);
-    assert!(said.contains(says), "{arguments:?}: {said}");
+    assert!(said.contains(description), "{arguments:?}: {said}");
 }
 
 fn text(path: &Path) -> String {
@@ -136,10 +136,10 @@ fn what_the_scenario_is_read_from_is_not_replaced() {
     let before = fs::read(&exported).expect("exported");
     let host = "host.wins = { on = \"a\", wins = true, registry = \"out/registry/wins.reg\" }\n";
     fs::write(&scenario, format!("{head}{host}")).expect("written");
-    let says = "which the scenario is read from";
-    refused(2, &["run", &scenario, "--out", &shown], says);
-    refused(2, &["sweep", &scenario, "--seeds", "1..2", "--out", &shown], says);
-    refused(2, &["run", &scenario, "--out", &scenario], says);
+    let description = "which the scenario is read from";
+    refused(2, &["run", &scenario, "--out", &shown], description);
+    refused(2, &["sweep", &scenario, "--seeds", "1..2", "--out", &shown], description);
+    refused(2, &["run", &scenario, "--out", &scenario], description);
     assert!(fs::read(&exported).expect("still there") == before, "the registry is as it was");
     refused(0, &["run", &scenario, "--out", &text(&folder.path().join("other"))], "PASS");
 }

@@ -54,7 +54,7 @@ fn secs(count: u64) -> SimDuration {
 }
 
 fn warning_lines(export: &Export, kind: ExportWarningKind) -> Vec<u32> {
-    export.warnings.iter().filter(|remark| remark.kind == kind).map(|r| r.at.line).collect()
+    export.warnings.iter().filter(|warning| warning.kind == kind).map(|r| r.at.line).collect()
 }
 
 fn records(export: &Export) -> Vec<String> {
@@ -251,7 +251,7 @@ fn four_dhcp_servers_say_the_same() {
         let reserved = &server.reservations[0];
         assert_eq!((reserved.address, reserved.name.as_deref()), (ip(3, 110), Some("WHEEL7")));
         assert_eq!(reserved.options.node_type, Some(NodeType::P), "{name}");
-        let of_class = export.warnings.iter().filter(|remark| remark.why.contains("a class of"));
+        let of_class = export.warnings.iter().filter(|warning| warning.why.contains("a class of"));
         assert_eq!(of_class.count(), 1, "{name}");
         if !name.ends_with(".conf") {
             assert_eq!(scopes[0].excluded, [(ip(3, 120), ip(3, 129))], "{name}");
@@ -388,7 +388,7 @@ fn every_encoding_gives_the_same_facts() {
         }
         for (encoding, bytes) in all.iter().enumerate() {
             let mut export = read("file", bytes).unwrap();
-            export.warnings.retain(|remark| !remark.why.contains("not Unicode"));
+            export.warnings.retain(|warning| !warning.why.contains("not Unicode"));
             assert_eq!(export, wanted, "{name} in encoding {encoding}");
         }
     }
@@ -409,7 +409,7 @@ fn an_unknown_line_is_reported_at_any_position() {
                 warning_lines(&export, NotUnderstood).contains(&(at as u32 + 1)),
                 "{name}:{at}"
             );
-            assert!(export.warnings.iter().all(|remark| !remark.text.contains('\x1b')));
+            assert!(export.warnings.iter().all(|warning| !warning.text.contains('\x1b')));
             assert_eq!(export.format, whole.format);
         }
     }
@@ -426,7 +426,7 @@ fn a_cut_file_keeps_its_beginning_and_says_so() {
     ] {
         let text = text_of(name);
         let export = read_text(&text[..text.find(end).unwrap() + end.len()]);
-        assert!(export.warnings.iter().any(|remark| remark.why.contains(" cut")), "{name}");
+        assert!(export.warnings.iter().any(|warning| warning.why.contains(" cut")), "{name}");
         let scopes = export.dhcp.iter().flat_map(|server| &server.scopes).count();
         assert_eq!(export.records.len() + scopes + export.zones.len(), 1, "{name}");
     }
@@ -436,7 +436,7 @@ fn a_cut_file_keeps_its_beginning_and_says_so() {
 fn nesting_has_a_bound() {
     for (first, more) in [("<DHCPServer>", "<a b='/>'>"), ("option a 1;", "group {")] {
         let export = read_text(&(first.to_string() + &more.repeat(40)));
-        assert!(export.warnings.iter().any(|remark| remark.why.contains("nested")), "{first}");
+        assert!(export.warnings.iter().any(|warning| warning.why.contains("nested")), "{first}");
     }
 }
 

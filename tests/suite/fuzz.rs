@@ -62,7 +62,7 @@ impl Budget {
 
 /// Fuzzes a target. Returns the number of inputs run, the number kept, and the first failing input.
 fn fuzz(target: &Target, seed: u64, budget: &Budget) -> (u32, usize, Option<Vec<u8>>) {
-    let mut chance = RngFactory::new(seed).stream(&format!("fuzz/{}", target.name));
+    let mut rng = RngFactory::new(seed).stream(&format!("fuzz/{}", target.name));
     let mut corpus: Vec<Vec<u8>> = Vec::new();
     let mut known = BTreeSet::new();
     let mut inputs = 0;
@@ -77,15 +77,15 @@ fn fuzz(target: &Target, seed: u64, budget: &Budget) -> (u32, usize, Option<Vec<
     }
     while !budget.is_spent(inputs) {
         inputs += 1;
-        let pick = |chance: &mut RngStream| {
+        let pick = |rng: &mut RngStream| {
             // Pick a recent input half of the time, because newly reached features may lead to
             // more.
             let all = corpus.len() as u64;
-            let from = if chance.below(2) == 0 { all.saturating_sub(30) } else { 0 };
-            chance.between(from, all - 1) as usize
+            let from = if rng.below(2) == 0 { all.saturating_sub(30) } else { 0 };
+            rng.between(from, all - 1) as usize
         };
-        let (one, other) = (pick(&mut chance), pick(&mut chance));
-        let input = mutate::mutate(&corpus[one], &corpus[other], target.script, &mut chance);
+        let (one, other) = (pick(&mut rng), pick(&mut rng));
+        let input = mutate::mutate(&corpus[one], &corpus[other], target.script, &mut rng);
         let mut features = Features::default();
         if attempt(target, &input, &mut features).is_err() {
             return (inputs, corpus.len(), Some(input));
@@ -279,9 +279,9 @@ fn the_same_seed_makes_the_same_inputs() {
     let target = &TARGETS[0];
     let runs = [5, 5, 6].map(|seed| {
         let (_, kept, _) = fuzz(target, seed, &Budget::Inputs(1_500));
-        let mut chance = RngFactory::new(seed).stream("x");
+        let mut rng = RngFactory::new(seed).stream("x");
         let input = (target.seeds)().remove(0);
-        (kept, mutate::mutate(&input, &input, false, &mut chance))
+        (kept, mutate::mutate(&input, &input, false, &mut rng))
     });
     assert_eq!(runs[0], runs[1]);
     assert_ne!(runs[0].1, runs[2].1);

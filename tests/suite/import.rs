@@ -6,7 +6,7 @@ mod evidence;
 mod templates;
 
 use crate::lab;
-use crate::made_up::SyntheticCapture;
+use crate::synthetic::SyntheticCapture;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use winstorm_explore::{RunOptions, run};
 use winstorm_import::facts::Export;
 use winstorm_import::traffic::TrafficDigest;
 use winstorm_import::{ImportedScenario, formats};
-use winstorm_netbios::nameserver::model::asked::NetbiosHostExt;
+use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_scenario::load;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_sim::World;
@@ -256,7 +256,7 @@ fn that_a_server_runs_which_never_answered_is_a_guess() {
     };
     assert!(is_doubted(SyntheticCapture::default().query(
         (10, 137),
-        crate::made_up::WINS,
+        crate::synthetic::WINS,
         "ERP#20"
     )));
     assert!(!is_doubted(SyntheticCapture::default().wins(10, "ERP#20", &[5])));

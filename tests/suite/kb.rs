@@ -55,7 +55,7 @@ fn stem(path: &Path) -> String {
 
 fn kb_of(path: &Path) -> Result<KbPlan, String> {
     let plan =
-        load_file(&winstorm::plugins(), path, &[]).map_err(|mistakes| format!("\n{mistakes}"))?;
+        load_file(&winstorm::plugins(), path, &[]).map_err(|errors| format!("\n{errors}"))?;
     plan.kb.ok_or_else(|| format!("{} has no [kb] table", path.display()))
 }
 
@@ -63,8 +63,8 @@ fn kb_of(path: &Path) -> Result<KbPlan, String> {
 /// any other problem.
 fn failing(path: &Path, overrides: &[String]) -> Result<BTreeSet<String>, String> {
     let name = path.display().to_string();
-    let plan = load_file(&winstorm::plugins(), path, overrides)
-        .map_err(|mistakes| format!("\n{mistakes}"))?;
+    let plan =
+        load_file(&winstorm::plugins(), path, overrides).map_err(|errors| format!("\n{errors}"))?;
     let result = run(&name, &Arc::new(plan), RunOptions::default()).expect("a world");
     if result.events > EVENTS_MAX {
         return Err(format!("{name} takes {} events, more than {EVENTS_MAX}", result.events));

@@ -148,14 +148,14 @@ fn every_event_that_can_be_logged_has_a_sentence() {
     let plugins = plugins();
     let catalogue = plugins.catalogue();
     let all = catalogue.events();
-    let event_in_words = |id| describe_event(id, all);
+    let describe_event = |id| describe_event(id, all);
     for &LogEntry { id, message: words, .. } in all {
-        assert!(words.len() > 10 && event_in_words(id.into()).contains(words), "{id}");
+        assert!(words.len() > 10 && describe_event(id.into()).contains(words), "{id}");
     }
     for id in [26, 1024, 4224, 4319, 4320, 7023] {
-        assert!(event_in_words(id).ends_with(')'), "{id}");
+        assert!(describe_event(id).ends_with(')'), "{id}");
     }
-    assert_eq!(event_in_words(9999), "event 9999");
+    assert_eq!(describe_event(9999), "event 9999");
 }
 
 #[test]

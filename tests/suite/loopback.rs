@@ -323,15 +323,15 @@ fn a_lost_database_comes_back_from_a_partner_and_what_was_entered_meanwhile_reac
 #[test]
 fn the_hook_runs_for_every_change() {
     let folder = Folder::new();
-    let heard = folder.path().join("heard");
-    let script = folder.script(&format!("echo \"$@\" >> {}", heard.display()));
+    let received = folder.path().join("heard");
+    let script = folder.script(&format!("echo \"$@\" >> {}", received.display()));
     let server = Server::start(address(27), &folder, &["--name", "OURSRV", "--on-change", &script]);
     let client = Client::new(address(28), &server);
     assert_eq!(client.register("FILES-1", 0x20), Rcode::Ok);
     assert_eq!(client.register("$(BAD)", 0x20), Rcode::Ok);
     assert_eq!(client.refresh("FILES-1", 0x20), Rcode::Ok);
     assert_eq!(client.release("FILES-1", 0x20), Rcode::Ok);
-    let lines = || fs::read_to_string(&heard).unwrap_or_default();
+    let lines = || fs::read_to_string(&received).unwrap_or_default();
     wait_for("the last change", || lines().contains("delete FILES-1 20 0"));
     let address = client.address();
     assert!(lines().contains(&format!("add FILES-1 20 518400 {address}")), "{}", lines());

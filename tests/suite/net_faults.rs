@@ -71,7 +71,8 @@ fn loss_on_a_subnet_and_on_everything() {
 fn loss_on_one_host_spares_the_others() {
     let mut net = TwoSites::new(1, wan());
     let host = net.lab.world.network.interface(net.hosts[3]).2;
-    let effect = RuleEffect::Impair { scope: RuleScope::Host(host), impairment: Impairment::Loss(ALWAYS) };
+    let effect =
+        RuleEffect::Impair { scope: RuleScope::Host(host), impairment: Impairment::Loss(ALWAYS) };
     let (begin, end) = (SimTime::ZERO, SimTime::MAX);
     net.lab.world.network.add_rule(Rule { name: "deaf".into(), begin, end, effect });
     net.send_hundred();
@@ -144,15 +145,16 @@ fn a_partition_of_hosts_cuts_unicast_and_broadcast() {
     }
     net.lab.send(at_ms(2), net.hosts[0], [255; 4].into(), 9);
     net.lab.run();
-    let heard: Vec<_> = (0..4).map(|i| net.lab.numbers(net.hosts[i])).collect();
-    assert_eq!(heard, [vec![3, 4], vec![], vec![1, 9], vec![]]);
+    let received: Vec<_> = (0..4).map(|i| net.lab.numbers(net.hosts[i])).collect();
+    assert_eq!(received, [vec![3, 4], vec![], vec![1, 9], vec![]]);
     assert_eq!(net.lab.world.network.rule(id).1.acted, 3);
 }
 
 #[test]
 fn a_rule_can_be_ended_early() {
     let mut net = TwoSites::new(1, wan());
-    let effect = RuleEffect::Impair { scope: RuleScope::Everything, impairment: Impairment::Loss(ALWAYS) };
+    let effect =
+        RuleEffect::Impair { scope: RuleScope::Everything, impairment: Impairment::Loss(ALWAYS) };
     let (begin, end) = (SimTime::ZERO, SimTime::MAX);
     let id = net.lab.world.network.add_rule(Rule { name: "rule".into(), begin, end, effect });
     net.lab.at(at_ms(50), move |network, _| network.end_rule(id, at_ms(50)));

@@ -78,9 +78,9 @@ fn number(payload: &[u8]) -> u32 {
 impl Lab {
     pub fn new(seed: u64) -> Lab {
         let mut kernel = Kernel::new();
-        let director = kernel.add_actor();
+        let driver = kernel.add_actor();
         let network = Network::new(RngFactory::new(seed));
-        let world = Net { network, received: Vec::new(), actions: Vec::new(), director };
+        let world = Net { network, received: Vec::new(), actions: Vec::new(), director: driver };
         Lab { world, kernel }
     }
 

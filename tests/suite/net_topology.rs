@@ -79,8 +79,8 @@ fn broadcasts_stay_in_their_subnet() {
     // The last router drops a directed broadcast to another subnet.
     net.lab.send(at_ms(2), net.hosts[1], [10, 2, 0, 255].into(), 3);
     net.lab.run();
-    let heard: Vec<_> = net.hosts.iter().map(|&h| net.lab.numbers(h)).collect();
-    assert_eq!(heard, [vec![2], vec![1], vec![1, 2], vec![], vec![]], "all but the sender");
+    let received: Vec<_> = net.hosts.iter().map(|&h| net.lab.numbers(h)).collect();
+    assert_eq!(received, [vec![2], vec![1], vec![1, 2], vec![], vec![]], "all but the sender");
     assert_eq!(net.dropped(DropCause::BroadcastRefused), 1);
 }
 
@@ -92,8 +92,8 @@ fn routers_forward_broadcasts_when_configured_to() {
     net.lab.send(at_ms(0), net.hosts[0], Ipv4Addr::BROADCAST, 1);
     net.lab.send(at_ms(50), net.hosts[0], [10, 2, 0, 255].into(), 2);
     net.lab.run();
-    let heard: Vec<_> = net.hosts.iter().map(|&h| net.lab.numbers(h)).collect();
-    assert_eq!(heard, [vec![], vec![1], vec![1], vec![1, 2], vec![1, 2]]);
+    let received: Vec<_> = net.hosts.iter().map(|&h| net.lab.numbers(h)).collect();
+    assert_eq!(received, [vec![], vec![1], vec![1], vec![1, 2], vec![1, 2]]);
 }
 
 #[test]

@@ -23,7 +23,7 @@ fn office_with(more: &str, overrides: &[&str], lmhosts: &str) -> Result<Plan, St
 }
 
 fn plan(more: &str, overrides: &[&str]) -> Plan {
-    office_with(more, overrides, "").unwrap_or_else(|mistakes| panic!("{mistakes}"))
+    office_with(more, overrides, "").unwrap_or_else(|errors| panic!("{errors}"))
 }
 
 #[track_caller]

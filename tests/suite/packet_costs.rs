@@ -24,7 +24,7 @@ step = [{{ at = "4min", lookup = {{ host = "desk-*", name = "files" }} }}]
     let plan = winstorm_scenario::load(&winstorm::plugins(), "counts", &text, &[], &|_: &str| {
         Err("no files".into())
     });
-    let plan = Arc::new(plan.unwrap_or_else(|mistakes| panic!("{mistakes}")));
+    let plan = Arc::new(plan.unwrap_or_else(|errors| panic!("{errors}")));
     let (before, mut events) = (DECODED.get(), 0);
     let mut count = |line: &TraceLine<'_>| {
         events += u64::from(line.dispatched.event.payload & NETWORK_EVENT != 0);

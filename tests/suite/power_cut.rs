@@ -104,8 +104,8 @@ fn every_write_and_sync_of_a_scripted_run() {
             let disk = Disk::new(DiskParams::default());
             disk.stop_after(stop);
             let (models, acknowledged, now) = run(&disk, COMMITS);
-            let mut chance = RngFactory::new(seed).stream(&format!("cut/{stop}"));
-            let report = disk.apply_loss(how, now, &mut chance);
+            let mut rng = RngFactory::new(seed).stream(&format!("cut/{stop}"));
+            let report = disk.apply_loss(how, now, &mut rng);
             torn += report.torn;
             let store = WinsStore::open(disk.open(FILE)).unwrap_or_else(|error| {
                 panic!("stopped after {stop}, seed {seed}, {report:?}: {error}")
@@ -292,8 +292,8 @@ fn every_write_and_sync_of_a_real_server() {
                 let disk = Disk::new(DiskParams::default());
                 disk.stop_after(stop);
                 let (answered, last, now) = serve(&disk, mode);
-                let mut chance = RngFactory::new(seed).stream(&format!("cut/{stop}"));
-                disk.apply_loss(DiskLoss::PowerCut, now, &mut chance);
+                let mut rng = RngFactory::new(seed).stream(&format!("cut/{stop}"));
+                disk.apply_loss(DiskLoss::PowerCut, now, &mut rng);
                 let mut host = Host::boot(&disk, mode, now).expect("the database opens");
                 let names = &host.server.core().names;
                 let missing = answered

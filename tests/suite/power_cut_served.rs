@@ -13,10 +13,10 @@
 //! The same checks must detect two injected bugs: a response sent before its commit, and a version
 //! reservation that is treated as durable but never written.
 
-mod judge;
+mod checks;
 mod short_journal;
 
-use judge::{check_power_cut, check_recovery};
+use checks::{check_power_cut, check_recovery};
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -562,15 +562,15 @@ fn every_write_and_sync_of_a_simulated_servers_day() {
 
 #[test]
 fn injected_bugs_are_found() {
-    for (planted, complaint) in [
+    for (injected, complaint) in [
         (InjectedBug::AnswerFirst, "was promised as"),
         (InjectedBug::ReserveForgotten, "is used again"),
     ] {
-        let setup = Setup { injected_bug: planted, ..Setup::served(CommitMode::Strict) };
+        let setup = Setup { injected_bug: injected, ..Setup::served(CommitMode::Strict) };
         let found = (0..operations(setup))
             .step_by(3)
             .find_map(|stop| check_power_cut(setup, stop, 1).err());
         let found = found.unwrap_or_default();
-        assert!(found.contains(complaint), "{planted:?}: {found:?}");
+        assert!(found.contains(complaint), "{injected:?}: {found:?}");
     }
 }

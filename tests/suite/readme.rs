@@ -4,7 +4,7 @@
 //! - A block below `<!-- printed: FILE; SECTIONS -->` is the output of `winstorm run FILE`: the
 //!   first lines and the named sections, without the elapsed time.
 //! - A block below `<!-- file: FILE -->` is that file.
-//! - A block below `<!-- swept: NAME; SECTION; MEASURES -->` is a section of the output of the
+//! - A block below `<!-- swept: NAME; SECTION; METRICS -->` is a section of the output of the
 //!   sweep into `out/NAME`. `results/sweeps.sh` saves that output, because the sweep takes minutes.
 //!
 //! `WINSTORM_REFRESH_README=1 cargo test readme` regenerates all blocks and the chart of the first
@@ -25,7 +25,7 @@ const COMMANDS: [&str; 4] = ["cargo ", "winstorm ", "sudo ", "    "];
 /// Returns the program's output for a scenario: the verdict and the given sections.
 fn printed(file: &str, sections: &[&str]) -> String {
     let plan = load_file(&winstorm::plugins(), Path::new(file), &[])
-        .unwrap_or_else(|mistakes| panic!("{mistakes}"));
+        .unwrap_or_else(|errors| panic!("{errors}"));
     let result = run(file, &Arc::new(plan), RunOptions::default()).expect("a world");
     check_images(Path::new(file).file_stem().expect("a name").to_str().expect("text"), &result);
     let all = text(&result, &SummaryExtras::default(), Style::PLAIN);

@@ -55,7 +55,7 @@ fn packets_of(path: &Path) -> Vec<SniffedPacket<'static>> {
 }
 
 /// Decodes a capture and compares the result with tshark's. Returns the problems found.
-fn check(path: &Path, remarks: &mut NoteCounts) -> Vec<String> {
+fn check(path: &Path, warnings: &mut NoteCounts) -> Vec<String> {
     let (mut wrong, mut meanings) = (Vec::new(), BTreeMap::new());
     let mut streams: BTreeMap<_, (TcpFlow, FrameReader)> = BTreeMap::new();
     for packet in packets_of(path) {
@@ -81,8 +81,8 @@ fn check(path: &Path, remarks: &mut NoteCounts) -> Vec<String> {
             Err(error) => wrong.push(format!("packet {}: {error}", packet.number)),
             Ok(()) => {}
         }
-        for remark in meaning.notes.drain(..).chain(["all packets".into()]) {
-            *remarks.entry((port, remark)).or_default() += 1;
+        for warning in meaning.notes.drain(..).chain(["all packets".into()]) {
+            *warnings.entry((port, warning)).or_default() += 1;
         }
         meanings.insert(packet.number, meaning);
     }
@@ -146,11 +146,11 @@ fn normalize(value: &str) -> String {
 #[test]
 fn every_packet_decodes_to_its_meaning_and_encodes_to_the_same_bytes() {
     let files = captures();
-    let mut remarks = NoteCounts::new();
-    let wrong: Vec<String> = files.iter().flat_map(|file| check(file, &mut remarks)).collect();
-    assert_eq!(remarks.is_empty(), files.is_empty(), "no packet of these ports");
+    let mut warnings = NoteCounts::new();
+    let wrong: Vec<String> = files.iter().flat_map(|file| check(file, &mut warnings)).collect();
+    assert_eq!(warnings.is_empty(), files.is_empty(), "no packet of these ports");
     println!("\n| port | in {} captures | count |\n| --- | --- | --- |", files.len());
-    for ((port, what), count) in remarks {
+    for ((port, what), count) in warnings {
         println!("| {port} | {what} | {count} |");
     }
     assert!(

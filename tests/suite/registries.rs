@@ -54,7 +54,7 @@ impl Folder {
 
     fn plan(&self) -> Arc<Plan> {
         let plan = load_file(&winstorm::plugins(), &self.0.path().join("case.toml"), &[]);
-        Arc::new(plan.unwrap_or_else(|mistakes| panic!("{mistakes}")))
+        Arc::new(plan.unwrap_or_else(|errors| panic!("{errors}")))
     }
 
     fn errors(&self) -> String {
@@ -171,10 +171,8 @@ fn unusable_values_are_reported_with_their_line() {
     // Values in the file have the same limits as the scenario's own keys.
     let text = format!("REGEDIT4\n[{PARAMETERS}]\n\"RefreshInterval\"=dword:00000001\n");
     let folder = Folder::new(&server("a.reg", ""), &[("a.reg", text.as_bytes())]);
-    let mistakes = folder.errors();
-    assert!(
-        mistakes.contains("`RefreshInterval` is 1s, below its minimum of 40min\n  a.reg:3:1\n")
-    );
+    let errors = folder.errors();
+    assert!(errors.contains("`RefreshInterval` is 1s, below its minimum of 40min\n  a.reg:3:1\n"));
     // A scenario key takes precedence over the file, and this is reported.
     let more = "renewal_interval = '2h'";
     let text = format!("REGEDIT4\n[{PARAMETERS}]\n\"RefreshInterval\"=dword:00000960\n");

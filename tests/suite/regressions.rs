@@ -12,7 +12,7 @@ use winstorm_scenario::{Plan, load, load_file};
 pub fn failure_of(plan: &Arc<Plan>, seed: u64) -> Option<String> {
     let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
     let result = run("", plan, options).expect("the plan makes a world");
-    assert_ne!(result.verdict(), Verdict::NotJudged, "{}", plan.title);
+    assert_ne!(result.verdict(), Verdict::Inconclusive, "{}", plan.title);
     result.first_failure().map(|failure| Fingerprint::of(plan, &result, failure).to_string())
 }
 

@@ -89,8 +89,8 @@ impl Lan {
                 profile: profile.clone(),
                 partners: partners.collect(),
             };
-            let chance = RngFactory::new(1).stream(&format!("host/{server}/wins"));
-            lan.servers.push(WinsServer::new(config, chance));
+            let rng = RngFactory::new(1).stream(&format!("host/{server}/wins"));
+            lan.servers.push(WinsServer::new(config, rng));
         }
         // Stagger the starts, as in reality: servers that pull in lockstep would exchange lists
         // forever.
@@ -521,7 +521,7 @@ fn an_emptied_server_gets_its_own_records_back_and_counts_on() {
 #[test]
 fn databases_converge() {
     for seed in 0..40 {
-        let mut chance = RngFactory::new(seed).stream("work");
+        let mut rng = RngFactory::new(seed).stream("work");
         // A departing controller does not raise the version, so the lists are not guaranteed to
         // agree in that case.
         let leavers = seed % 4 < 2;
@@ -530,12 +530,12 @@ fn databases_converge() {
         lan.run_for(SimDuration::from_mins(1));
         let controllers = NetbiosName::new("DOM", Suffix::DOMAIN_CONTROLLERS).unwrap();
         for _ in 0..60 {
-            work(&mut lan, controllers, leavers, &mut chance);
-            lan.run_for(chance.duration(SimDuration::from_secs(1), INTERVAL));
+            work(&mut lan, controllers, leavers, &mut rng);
+            lan.run_for(rng.duration(SimDuration::from_secs(1), INTERVAL));
         }
         // Register every name once more, because a released record is invisible to partners.
         for n in 0..6 {
-            let server = chance.below(3) as usize;
+            let server = rng.below(3) as usize;
             lan.register(server, name(&format!("N{n}")), n);
         }
         lan.run_for(INTERVAL * 8);
@@ -552,9 +552,9 @@ fn databases_converge() {
     }
 }
 
-fn work(lan: &mut Lan, controllers: NetbiosName, leavers: bool, chance: &mut RngStream) {
-    let (server, n) = (chance.below(3) as usize, chance.below(6) as u8);
-    match chance.below(6) {
+fn work(lan: &mut Lan, controllers: NetbiosName, leavers: bool, rng: &mut RngStream) {
+    let (server, n) = (rng.below(3) as usize, rng.below(6) as u8);
+    match rng.below(6) {
         0..=2 => lan.register(server, name(&format!("N{n}")), n),
         3 => lan.release(server, name(&format!("N{n}")), n),
         4 => lan.register(server, controllers, n + 50),

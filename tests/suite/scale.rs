@@ -40,7 +40,7 @@ fn a_second_thread_changes_no_digest_verdict_metric_or_line() {
 
 #[test]
 fn the_summary_says_that_servers_are_overloaded() {
-    let remarks = |design| {
+    let warnings = |design| {
         // Scale the queue down by the same factor as the storm.
         let queue = "host.wins-2.wins.registration_queue_max=25";
         let boot = "host.pc2-{1..125000}.boot_takes=30s";
@@ -50,14 +50,14 @@ fn the_summary_says_that_servers_are_overloaded() {
             false,
         ))
     };
-    assert!(!remarks("vary.servers=of-today").contains("remarks"));
+    assert!(!warnings("vary.servers=of-today").contains("remarks"));
     // At full size, burst handling keeps the queues short.
     let burst = result("scenarios/storms/power-return.toml", &[SMALL], false).warnings.concat();
     assert!(
         burst.starts_with("wins-e, wins-w: overloaded;") && burst.contains("burst handling"),
         "{burst}"
     );
-    let said = remarks("vary.servers=of-1996");
+    let said = warnings("vary.servers=of-1996");
     assert!(
         said.contains("wins-2: overloaded;") && said.contains("requests found the queue full"),
         "{said}"

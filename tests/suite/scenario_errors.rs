@@ -41,7 +41,7 @@ fn expect(text: &str, overrides: &[&str], expected: &str) {
     let overrides: Vec<String> = overrides.iter().map(|o| (*o).to_string()).collect();
     let found = match load(&winstorm::plugins(), "case.toml", text, &overrides, &read_file) {
         Ok(_) => "no mistake".to_string(),
-        Err(mistakes) => mistakes.to_string(),
+        Err(errors) => errors.to_string(),
     };
     assert!(found.trim() == expected.trim(), "found:\n{found}\nexpected:\n{expected}");
 }
@@ -100,9 +100,9 @@ fn labels_that_metrics_cannot_distinguish_are_rejected() {
         (fault("!?"), "a label needs a letter or a digit"),
         (vary.to_string(), "`design` has an alternative `as it is` already"),
     ] {
-        let mistakes =
+        let errors =
             load(&winstorm::plugins(), "case.toml", &format!("{BASE}{added}"), &[], &read_file);
-        let found = mistakes.expect_err(&added).to_string();
+        let found = errors.expect_err(&added).to_string();
         assert!(found.contains(said), "{added}\n{found}");
     }
 }
@@ -1423,9 +1423,9 @@ proptest! {
         let text = String::from_utf8_lossy(&bytes);
         match load(&winstorm::plugins(), file, &text, &[], &read_file) {
             Ok(plan) => prop_assert!(!plan.duration.is_zero()),
-            Err(mistakes) => {
-                prop_assert!(!mistakes.is_empty());
-                prop_assert!(mistakes.to_string().starts_with("error: "));
+            Err(errors) => {
+                prop_assert!(!errors.is_empty());
+                prop_assert!(errors.to_string().starts_with("error: "));
             }
         }
     }

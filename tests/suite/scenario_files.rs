@@ -20,7 +20,7 @@ fn every_shipped_scenario_loads() {
             continue;
         }
         let plan = load_file(&winstorm::plugins(), &path, &[])
-            .unwrap_or_else(|mistakes| panic!("\n{mistakes}\n"));
+            .unwrap_or_else(|errors| panic!("\n{errors}\n"));
         assert!(!plan.opening_comment.is_empty(), "{} tells no story", path.display());
         assert!(!plan.expects.is_empty(), "{} expects nothing", path.display());
     }
@@ -28,7 +28,7 @@ fn every_shipped_scenario_loads() {
 
 #[test]
 fn an_nt40_cluster_refuses_wins_with_the_reason_and_the_advice() {
-    let mistakes = load_file(&winstorm::plugins(), Path::new(REFUSED), &[])
+    let errors = load_file(&winstorm::plugins(), Path::new(REFUSED), &[])
         .expect_err("it is refused")
         .to_string();
     let told = [
@@ -38,7 +38,7 @@ fn an_nt40_cluster_refuses_wins_with_the_reason_and_the_advice() {
         "type = \"wins\"",
     ];
     for text in told {
-        assert!(mistakes.contains(text), "{text:?} is not in\n{mistakes}");
+        assert!(errors.contains(text), "{text:?} is not in\n{errors}");
     }
 }
 

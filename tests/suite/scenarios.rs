@@ -61,7 +61,7 @@ fn examine(
     let overrides = if *size == SMALL_END { vec![SMALL.into()] } else { Vec::new() };
     let plan = match load_file(&winstorm::plugins(), path, &overrides) {
         Ok(plan) => Arc::new(plan),
-        Err(mistakes) => return (vec![format!("{name}:\n{mistakes}")], None, BTreeSet::new()),
+        Err(errors) => return (vec![format!("{name}:\n{errors}")], None, BTreeSet::new()),
     };
     let result = once(&name, &plan);
     let mut wrong = Vec::new();
@@ -101,10 +101,10 @@ fn every_shipped_scenario_holds_and_is_reproducible() {
     assert!(files.len() >= 9, "only {} scenarios found", files.len());
     let runs: Vec<_> = files.iter().flat_map(|path| sizes(path)).collect();
     let (mut wrong, mut outcomes, mut recorded) = (Vec::new(), BTreeMap::new(), BTreeSet::new());
-    for (complaints, outcome, measures) in on_two_threads(&runs, examine) {
+    for (complaints, outcome, metrics) in on_two_threads(&runs, examine) {
         wrong.extend(complaints);
         outcomes.extend(outcome);
-        recorded.extend(measures);
+        recorded.extend(metrics);
     }
     if in_full_size() {
         let plugins = winstorm::plugins();

@@ -189,12 +189,12 @@ fn a_wins_server_serves_on_the_adapters_that_its_version_binds() {
         ("nt40", true, true, "but replicates from"),
         ("w2k3", true, true, "but replicates from"),
     ];
-    for (profile, heard, served, note) in versions {
+    for (profile, received, served, note) in versions {
         let text = TWO_ADAPTERS.replace("PROFILE", profile);
         let result = run(&text);
         assert_eq!(
             (holds(&result, "heard"), holds(&result, "served")),
-            (heard, served),
+            (received, served),
             "{profile}"
         );
         let notes = &plan(&text).notes;

@@ -135,9 +135,9 @@ fn four_processes_that_are_killed_at_random_give_the_bytes_of_one() {
     let (mut kills, mut kept) = (0, BTreeSet::new());
     // Bound the loop by progress instead of time, so that a fast machine sees as many kills.
     while kept.len() < 900 {
-        let chance = hash_bytes(&[kills]) as usize;
-        wait_until("more runs", || place.done().len() > kept.len() + chance % 40);
-        let victim = &mut processes[chance / 40 % 4];
+        let rng = hash_bytes(&[kills]) as usize;
+        wait_until("more runs", || place.done().len() > kept.len() + rng % 40);
+        let victim = &mut processes[rng / 40 % 4];
         victim.kill().expect("killed");
         let dead = std::mem::replace(victim, place.start("1..1000"));
         let said = stderr(&dead.wait_with_output().expect("it ends"));

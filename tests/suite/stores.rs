@@ -63,10 +63,10 @@ impl StoreBench {
         self.server.core().names.iter().map(|record| record.into_owned()).collect()
     }
 
-    fn end(&mut self, how: Option<DiskLoss>, now: SimTime, chance: &mut RngStream) {
+    fn end(&mut self, how: Option<DiskLoss>, now: SimTime, rng: &mut RngStream) {
         how.map_or_else(
             || self.disk.program_stopped(),
-            |how| _ = self.disk.apply_loss(how, now, chance),
+            |how| _ = self.disk.apply_loss(how, now, rng),
         );
         self.store.close(std::mem::replace(&mut self.server, new_server()).into_names());
     }
@@ -87,14 +87,14 @@ fn put(name: &str, version: u64, addresses: u64) -> PutRecord {
 }
 
 /// Applies the same random changes of every kind to both stores.
-fn change(both: &mut [StoreBench; 2], now: SimTime, chance: &mut RngStream) {
-    for _ in 0..=chance.below(20) {
-        let version = chance.between(1, 1 << 20);
-        let mut record = put(&format!("PC{}", chance.below(30)), version, chance.between(1, 3));
-        if chance.below(5) == 0 {
+fn change(both: &mut [StoreBench; 2], now: SimTime, rng: &mut RngStream) {
+    for _ in 0..=rng.below(20) {
+        let version = rng.between(1, 1 << 20);
+        let mut record = put(&format!("PC{}", rng.below(30)), version, rng.between(1, 3));
+        if rng.below(5) == 0 {
             record.scope = ScopeId::replicated(b"lab").expect("a scope");
         }
-        let (kind, owner) = (chance.below(40), Owner(OTHER));
+        let (kind, owner) = (rng.below(40), Owner(OTHER));
         for bench in both.iter_mut() {
             let PutRecord { name, scope, .. } = record.clone();
             let action = match kind {
@@ -119,12 +119,12 @@ fn the_same_comes_back_from_both_after_the_same_cuts() {
     // in each store.
     let (mut compared, mut interrupted, mut counted) = (0, 0, [0, 0]);
     for seed in 0..150 {
-        let chance = &mut RngFactory::new(seed).stream("cuts");
+        let rng = &mut RngFactory::new(seed).stream("cuts");
         let (mut both, mut now) = ([false, true].map(StoreBench::new), SimTime::ZERO);
         both.iter_mut().for_each(|bench| _ = bench.start(now));
         for _ in 0..6 {
-            for _ in 0..=chance.below(3) {
-                change(&mut both, now, chance);
+            for _ in 0..=rng.below(3) {
+                change(&mut both, now, rng);
                 now = both.each_mut().map(|it| it.commit(now)).into_iter().max().expect("two");
                 both.iter_mut().for_each(|it| it.store.durable());
             }
@@ -132,16 +132,16 @@ fn the_same_comes_back_from_both_after_the_same_cuts() {
             // never committed.
             let mut possible = vec![both[0].records()];
             let mut cut_at = [now; 2];
-            if chance.below(2) == 0 {
-                change(&mut both, now, chance);
+            if rng.below(2) == 0 {
+                change(&mut both, now, rng);
                 let done = both.each_mut().map(|it| it.commit(now));
-                let thousandths = chance.below(1200);
+                let thousandths = rng.below(1200);
                 cut_at = done.map(|done| now + done.since(now) * thousandths / 1000);
                 possible.truncate(usize::from(thousandths < 1000));
                 possible.push(both[0].records());
             }
-            change(&mut both, now, chance);
-            let how = match chance.below(12) {
+            change(&mut both, now, rng);
+            let how = match rng.below(12) {
                 0 => Some(DiskLoss::Wipe),
                 1 | 2 => None,
                 3..6 => Some(DiskLoss::Crash),
@@ -154,7 +154,7 @@ fn the_same_comes_back_from_both_after_the_same_cuts() {
             }
             now += SimDuration::from_secs(10);
             let [table, file] = [0, 1].map(|n| {
-                both[n].end(how, cut_at[n], chance);
+                both[n].end(how, cut_at[n], rng);
                 both[n].start(now)
             });
             let places =
@@ -181,8 +181,7 @@ fn the_same_comes_back_from_both_after_the_same_cuts() {
 #[test]
 fn commits_and_starts_take_about_as_long_in_both() {
     let (mut both, mut now) = ([false, true].map(StoreBench::new), SimTime::ZERO);
-    let (chance, mut machines, mut ratios) =
-        (&mut RngFactory::new(1).stream("names"), 0, Vec::new());
+    let (rng, mut machines, mut ratios) = (&mut RngFactory::new(1).stream("names"), 0, Vec::new());
     let mut wait = |done: [SimTime; 2], now: &mut SimTime| {
         ratios.push(done[0].since(*now).0 * 100 / done[1].since(*now).0);
         *now = done[0].max(done[1]);
@@ -192,7 +191,7 @@ fn commits_and_starts_take_about_as_long_in_both() {
         wait(both.each_mut().map(|it| it.commit(now)), &mut now);
         for more in [1, 3, 1 + machines / 30, 1 + machines / 3] {
             for _ in 0..more {
-                let (name, at) = (chance.below(1_000_000), now);
+                let (name, at) = (rng.below(1_000_000), now);
                 for suffix in ["00", "03", "20"] {
                     let action =
                         OperatorAction::PutRecord(put(&format!("PC{name}#{suffix}"), name, 1));
@@ -203,7 +202,7 @@ fn commits_and_starts_take_about_as_long_in_both() {
             machines += more;
             wait(both.each_mut().map(|it| it.commit(now)), &mut now);
         }
-        both.iter_mut().for_each(|bench| bench.end(Some(DiskLoss::PowerCut), now, chance));
+        both.iter_mut().for_each(|bench| bench.end(Some(DiskLoss::PowerCut), now, rng));
     }
     ratios.sort_unstable();
     println!("table in per cent of redb: {ratios:?}");

@@ -89,7 +89,7 @@ fn a_budget_withholds_or_leaves_only_safety() {
     assert!(short.faults.iter().all(|fault| fault.until - fault.from <= 120.0));
     let text = cuts(&format!("{ONE_AT_A_TIME}beyond = \"safety-only\""));
     let beyond = run_seed(&text, seed);
-    assert_eq!((beyond.digest, beyond.verdict()), (free(seed).digest, Verdict::NotJudged));
+    assert_eq!((beyond.digest, beyond.verdict()), (free(seed).digest, Verdict::Inconclusive));
     assert!(beyond.swarm.expect("a swarm").describe().contains("only safety is judged"));
     let safety = text
         .replace("goal = \"agreed\"", "never = \"agreed\"")
@@ -118,11 +118,11 @@ fn what_a_swarm_cannot_mean_is_refused() {
         (pair("").replace("\"heal\"", "\"1min\""), "nothing has to converge"),
         (pair("").replace("[swarm]\nheal_at = \"20min\"", ""), "only a swarm has families"),
     ] {
-        let mistakes = winstorm_scenario::load(&winstorm::plugins(), "swarm", &text, &[], &|_| {
+        let errors = winstorm_scenario::load(&winstorm::plugins(), "swarm", &text, &[], &|_| {
             Err(String::new())
         })
         .expect_err(said);
-        assert!(mistakes.to_string().contains(said), "{mistakes}");
+        assert!(errors.to_string().contains(said), "{errors}");
     }
 }
 

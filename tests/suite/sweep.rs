@@ -182,12 +182,12 @@ fn a_foreign_folder_is_rejected_before_anything_runs() {
     let out = folder.path().join("out");
     fs::create_dir(&out).expect("a folder");
     fs::write(out.join("thesis.txt"), "mine").expect("written");
-    let mistake = |command: &[&str]| {
+    let error = |command: &[&str]| {
         let said = stderr(&expect_code(2, &[command, &["--out", text(&out)]].concat()));
         assert!(said.contains("`thesis.txt`, which winstorm did not write"), "{said}");
     };
-    mistake(&["run", text(&path)]);
-    mistake(&["sweep", text(&path), "--seeds", "1"]);
+    error(&["run", text(&path)]);
+    error(&["sweep", text(&path), "--seeds", "1"]);
     assert_eq!(contents(&out).len(), 1, "nothing came into it");
 }
 

@@ -101,9 +101,9 @@ fn sources(folder: &str) -> Vec<(String, String)> {
 fn reports_know_no_protocol_nor_what_one_measures_or_draws() {
     let named = ["nbt", "netbios", "wins", "cluster", "dhcp", "137", "138", "139", "3343"];
     let mut literals = Vec::new();
-    for watching in winstorm::plugins().iter().map(|protocol| &protocol.instrumentation) {
-        let measures = watching.metrics.iter().flat_map(|(_, list)| *list);
-        let stems = measures.filter_map(|measure| measure.name.split_inclusive('.').next());
+    for instrumentation in winstorm::plugins().iter().map(|plugin| &plugin.instrumentation) {
+        let metrics = instrumentation.metrics.iter().flat_map(|(_, list)| *list);
+        let stems = metrics.filter_map(|measure| measure.name.split_inclusive('.').next());
         literals.extend(stems.map(|stem| format!("\"{stem}")));
     }
     literals.extend(

@@ -74,7 +74,7 @@ fn periods_without_lookups_do_not_pass() {
         (verdict(&result, "it"), result.expectations[0].detail.clone())
     };
     let (open, why) = window("20min");
-    assert_eq!(open, Verdict::NotJudged);
+    assert_eq!(open, Verdict::Inconclusive);
     assert!(why.ends_with("no look-up could be judged in 6 of 8 windows"), "{why}");
     let (most, why) = window("80min");
     assert_eq!(most, Verdict::Pass);
@@ -92,7 +92,7 @@ fn what_a_stopped_run_did_not_finish_is_inconclusive() {
     let stopped = RunOptions { until, ..RunOptions::default() };
     let result = winstorm_explore::run("office", &lab::plan(&text), stopped).expect("a world");
     for name in ["share", "few"] {
-        assert_eq!(verdict(&result, name), Verdict::NotJudged, "{name}");
+        assert_eq!(verdict(&result, name), Verdict::Inconclusive, "{name}");
         assert_eq!(verdict(&run(&text), name), Verdict::Pass, "{name}");
     }
 }
@@ -121,10 +121,10 @@ measure = { name = "net.packets", at_most = 3 }
 never = "nothing is asked"
 measure = { name = "lookup.count", at_most = 50 }
 "#;
-    use Verdict::{Fail, NotJudged, Pass};
+    use Verdict::{Fail, Inconclusive, Pass};
     for (minutes, wanted) in [
-        (10, [NotJudged, NotJudged, Fail, NotJudged]),
-        (22, [NotJudged, NotJudged, Fail, NotJudged]),
+        (10, [Inconclusive, Inconclusive, Fail, Inconclusive]),
+        (22, [Inconclusive, Inconclusive, Fail, Inconclusive]),
         (60, [Pass, Pass, Fail, Pass]),
     ] {
         let until = Some(winstorm_base::SimTime(minutes * 60_000_000_000));
@@ -186,7 +186,7 @@ fn conditions_on_hosts_that_are_never_on_are_inconclusive() {
     for (kind, condition) in [("always", lacks), ("never", silent)] {
         let text = format!("{off}{}", expect(kind, condition));
         let result = office(&text);
-        assert_eq!(verdict(&result, "it"), Verdict::NotJudged, "{condition}");
+        assert_eq!(verdict(&result, "it"), Verdict::Inconclusive, "{condition}");
         assert_eq!(result.expectations[0].detail, "never on: spare", "{condition}");
         let later = office(&format!("{text}[[step]]\nat = \"6min\"\nboot = \"spare\"\n"));
         assert_eq!(verdict(&later, "it"), Verdict::Pass, "{condition}");

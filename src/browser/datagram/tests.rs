@@ -114,10 +114,10 @@ fn own_names_and_the_wildcard_are_received_within_the_scope() {
     sender.reach("B#00", UNIQUE);
     sender.reach("B#20", UNIQUE);
     assert_eq!(sender.send(NetbiosName::ANY, b"hi"), ["12 to all"]);
-    let heard =
+    let received =
         |mut by: Bench| Vec::from_iter(sender.1.iter().map(|bytes| by.receive(bytes).len()));
-    assert_eq!(heard(bench()), [1, 0, 1]);
-    assert_eq!(heard(bench_with(DatagramProfile::default(), "sales")), [0, 0, 0]);
+    assert_eq!(received(bench()), [1, 0, 1]);
+    assert_eq!(received(bench_with(DatagramProfile::default(), "sales")), [0, 0, 0]);
 }
 
 #[test]

@@ -4,8 +4,8 @@
 //! change is announced immediately and advances the back-off. Only a restart resets the back-off
 //! (seen).
 
+use super::context::BrowserContext;
 use super::state::BrowserTimer;
-use super::turn::BrowserContext;
 use crate::io::{BrowserRole, ListKind};
 use crate::profile::{DomainRole, MaintainServerList};
 use crate::wire::browse::{BrowseFrame, PaddedName, SIGNATURE, ServerAnnouncement, ServerType};
@@ -90,19 +90,19 @@ impl BrowserContext<'_> {
 
     /// Sends an announcement without advancing the back-off.
     pub fn announce_again(&mut self) {
-        let said = self.announcement(self.own_period(), self.profile.comment.as_bytes());
+        let text = self.announcement(self.own_period(), self.profile.comment.as_bytes());
         if self.claims_to_be_master() {
             self.broadcast(
                 self.group(Suffix::BROWSER_ELECTIONS),
-                BrowseFrame::LocalMasterAnnouncement(said),
+                BrowseFrame::LocalMasterAnnouncement(text),
             );
         } else if !self.profile.hidden {
-            self.broadcast(self.group(Suffix::LOCAL_MASTER), BrowseFrame::HostAnnouncement(said));
+            self.broadcast(self.group(Suffix::LOCAL_MASTER), BrowseFrame::HostAnnouncement(text));
         }
         if self.profile.lm_announce && !self.profile.hidden {
-            let ServerAnnouncement { server_type, os_version, comment, .. } = said;
+            let ServerAnnouncement { server_type, os_version, comment, .. } = text;
             let (period_s, name) =
-                (u16::try_from(said.period_ms / 1000).unwrap_or(u16::MAX), said.name.text());
+                (u16::try_from(text.period_ms / 1000).unwrap_or(u16::MAX), text.name.text());
             let frame = BrowseFrame::LanManAnnouncement {
                 server_type,
                 os_version,
@@ -117,23 +117,23 @@ impl BrowserContext<'_> {
 
     pub fn list_itself(&mut self) {
         if (self.is_master() || self.profile.nmbd) && !self.profile.hidden {
-            let said = self.announcement(self.own_period(), self.profile.comment.as_bytes());
-            self.record_announcement(ListKind::Servers, &said);
+            let text = self.announcement(self.own_period(), self.profile.comment.as_bytes());
+            self.record_announcement(ListKind::Servers, &text);
         }
     }
 
     /// Announces server type 0, which means that the server is leaving (MS-BRWS 3.2.7; measured).
     pub fn announce_shutdown(&mut self) {
-        let said = self.announcement(SimDuration::ZERO, self.profile.comment.as_bytes());
-        let said = ServerAnnouncement { server_type: ServerType::NONE, ..said };
+        let text = self.announcement(SimDuration::ZERO, self.profile.comment.as_bytes());
+        let text = ServerAnnouncement { server_type: ServerType::NONE, ..text };
         if self.is_master() && self.profile.nmbd {
             self.broadcast(
                 self.group(Suffix::BROWSER_ELECTIONS),
-                BrowseFrame::LocalMasterAnnouncement(said),
+                BrowseFrame::LocalMasterAnnouncement(text),
             );
         }
         if !self.profile.hidden {
-            self.broadcast(self.group(Suffix::LOCAL_MASTER), BrowseFrame::HostAnnouncement(said));
+            self.broadcast(self.group(Suffix::LOCAL_MASTER), BrowseFrame::HostAnnouncement(text));
         }
     }
 
@@ -155,18 +155,18 @@ impl BrowserContext<'_> {
     fn announce_domain_again(&mut self) {
         let (master, make) =
             (self.host.name, ServerType::NT | ServerType::WFW | ServerType::WINDOWS_95);
-        let mut said = self.announcement(self.domain_period(), master.base());
-        said.name = PaddedName::new(self.host.domain.base());
-        said.server_type =
+        let mut text = self.announcement(self.domain_period(), master.base());
+        text.name = PaddedName::new(self.host.domain.base());
+        text.server_type =
             ServerType(self.profile.server_type.0 & make.0) | ServerType::DOMAIN_ENUM;
         if self.profile.nt_family {
-            said.os_version = DOMAIN_VERSION;
+            text.os_version = DOMAIN_VERSION;
         }
         if !self.profile.nmbd {
-            (said.browser_version, said.signature) = ([0; 2], 0);
+            (text.browser_version, text.signature) = ([0; 2], 0);
         }
-        self.broadcast(NetbiosName::MSBROWSE, BrowseFrame::DomainAnnouncement(said));
-        self.record_announcement(ListKind::Domains, &said);
+        self.broadcast(NetbiosName::MSBROWSE, BrowseFrame::DomainAnnouncement(text));
+        self.record_announcement(ListKind::Domains, &text);
     }
 
     pub fn ask_for_announcements(&mut self, of: NetbiosName) {

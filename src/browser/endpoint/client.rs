@@ -4,8 +4,8 @@
 //! fetches the list from one of them. A client that gets no answer forces an election. A Samba
 //! client only looks up the `<1D>` name (measured).
 
+use super::context::BrowserContext;
 use super::state::{FetchPurpose, OpenBrowse, PendingRequest};
-use super::turn::BrowserContext;
 use crate::datagram::DatagramRoute;
 use crate::fetch::{FetchFailure, FetchedList, ListQuestion};
 use crate::io::{BrowseFailure, BrowserOutput, BrowserRole, ElectionCause, ListKind};
@@ -76,7 +76,7 @@ impl BrowserContext<'_> {
             self.own.browsers.iter().filter(|known| known.0 == domain).map(|known| known.1),
         );
         if !known.is_empty() {
-            let drawn = self.draw(|chance| chance.below(known.len() as u64));
+            let drawn = self.draw(|rng| rng.below(known.len() as u64));
             self.fetch_by_name(why, known[drawn as usize], servers_of(domain));
         } else if browse.tries > 0 {
             return self.report_browse_result(&browse, Err(browse.failure));
@@ -151,7 +151,7 @@ impl BrowserContext<'_> {
         let mut names =
             Vec::from_iter(names.iter().map(|name| to_netbios_name(name, Suffix::WORKSTATION)));
         names.retain(|&name| name != self.host.name);
-        self.draw(|chance| chance.shuffle(&mut names));
+        self.draw(|rng| rng.shuffle(&mut names));
         self.own.browsers.retain(|known| known.0 != browse.domain);
         self.own
             .browsers

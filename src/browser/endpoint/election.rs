@@ -4,10 +4,10 @@
 //! shorter for higher roles. A browser that receives a stronger frame withdraws. A candidate wins
 //! after four unanswered frames.
 
+use super::context::BrowserContext;
 use super::state::{BrowserTimer, Candidacy};
-use super::turn::BrowserContext;
+use crate::injected_bugs::BrowserInjectedBug;
 use crate::io::{BrowserObservation, BrowserRole, ElectionCause, ElectionGround, ElectionStep};
-use crate::planted::BrowserInjectedBug;
 use crate::profile::MaintainServerList;
 use crate::wire::browse::{BrowseFrame, Criteria, ElectionRequest, to_netbios_name};
 use std::cmp::Reverse;

@@ -4,9 +4,9 @@
 //! On Windows a fetch replaces the entries of the previous fetch, so a dead host lingers for one
 //! period at each hop: 51 minutes on a subnet and 72 in a domain. nmbd only adds entries.
 
+use super::context::BrowserContext;
 use super::master::PERIODS_KEPT;
 use super::state::{BrowserTimer, FetchPurpose, PendingRequest};
-use super::turn::BrowserContext;
 use crate::datagram::DatagramRoute;
 use crate::fetch::{FetchFailure, FetchRequest, FetchedList, ListQuestion, ServerEntry};
 use crate::io::{BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ListKind};
@@ -303,13 +303,13 @@ impl BrowserContext<'_> {
     fn merge<'e>(
         &mut self,
         kind: ListKind,
-        said: impl Iterator<Item = ServerEntry<'e>>,
+        text: impl Iterator<Item = ServerEntry<'e>>,
         from: EntrySource,
     ) {
         let profile = self.profile;
         let expires =
             self.now.time + profile.max_ttl.unwrap_or(profile.backup_periodicity) * PERIODS_KEPT;
-        let entries = said.map(|said| BrowseEntry::new(said, from, expires)).collect();
+        let entries = text.map(|text| BrowseEntry::new(text, from, expires)).collect();
         self.modify_list(kind, |list| {
             list.merge(entries, (!profile.nmbd).then_some(from), profile.entries_max)
         });

@@ -1,13 +1,13 @@
 //! The duties of a local master: collecting announcements, keeping enough backup browsers, and
 //! listing them to clients (MS-BRWS 3.3.5.3 to 3.3.5.7).
 
+use super::context::BrowserContext;
 use super::state::BrowserTimer;
-use super::turn::BrowserContext;
 use crate::datagram::{DatagramRoute, MailslotMessage};
 use crate::fetch::ServerEntry;
+use crate::injected_bugs::BrowserInjectedBug;
 use crate::io::{BrowserObservation, ListKind};
 use crate::list::{BrowseEntry, EntrySource};
-use crate::planted::BrowserInjectedBug;
 use crate::wire::browse::{
     BackupNames, BrowseFrame, RESET_CLEAR_ALL, ServerAnnouncement, ServerType,
 };
@@ -24,18 +24,18 @@ const PERMANENT_BACKUPS_ENOUGH: usize = 3;
 
 impl BrowserContext<'_> {
     /// Adds, refreshes or removes the list entry for an announcement.
-    pub fn record_announcement(&mut self, kind: ListKind, said: &ServerAnnouncement<'_>) {
-        let ServerAnnouncement { os_version, server_type, comment, .. } = *said;
-        let name = said.name.name(Suffix::WORKSTATION);
-        let period = SimDuration::from_millis(said.period_ms.into());
+    pub fn record_announcement(&mut self, kind: ListKind, text: &ServerAnnouncement<'_>) {
+        let ServerAnnouncement { os_version, server_type, comment, .. } = *text;
+        let name = text.name.name(Suffix::WORKSTATION);
+        let period = SimDuration::from_millis(text.period_ms.into());
         if server_type == ServerType::NONE {
             self.report_announced(kind, name, SimDuration::ZERO);
             return self.modify_list(kind, |list| list.remove(name));
         }
-        if comment.len() > self.profile.comment_max.into() || said.name.text().is_empty() {
+        if comment.len() > self.profile.comment_max.into() || text.name.text().is_empty() {
             return;
         }
-        let expires = match said.period_ms {
+        let expires = match text.period_ms {
             // nmbd truncates the period to whole seconds and treats a lifetime of 0 as infinite
             // (measured).
             ..1000 if self.profile.nmbd => SimTime::MAX,
@@ -47,7 +47,7 @@ impl BrowserContext<'_> {
             }
             _ => self.now.time + period * PERIODS_KEPT,
         };
-        let entry = ServerEntry { name: said.name.text(), os_version, server_type, comment };
+        let entry = ServerEntry { name: text.name.text(), os_version, server_type, comment };
         let most = self.profile.entries_max;
         self.modify_list(kind, |list| {
             list.put(BrowseEntry::new(entry, EntrySource::Subnet, expires), most)
@@ -79,19 +79,19 @@ impl BrowserContext<'_> {
     /// Handles a server's announcement to this master.
     pub fn on_server_announcement(
         &mut self,
-        said: &ServerAnnouncement<'_>,
+        text: &ServerAnnouncement<'_>,
         message: &MailslotMessage,
     ) {
-        self.record_announcement(ListKind::Servers, said);
+        self.record_announcement(ListKind::Servers, text);
         if self.profile.nmbd {
             return;
         }
-        let name = said.name.name(Suffix::WORKSTATION);
-        let is_backup = said.server_type.contains(ServerType::BACKUP_BROWSER);
+        let name = text.name.name(Suffix::WORKSTATION);
+        let is_backup = text.server_type.contains(ServerType::BACKUP_BROWSER);
         // The most recently announced backups are listed first, so dead ones move to the end.
         self.own.backups.retain(|&backup| backup != name);
         if is_backup && self.servers().get(name).is_some() {
-            let is_surplus = said.server_type.contains(ServerType::POTENTIAL_BROWSER)
+            let is_surplus = text.server_type.contains(ServerType::POTENTIAL_BROWSER)
                 && !self.is_set(BrowserTimer::Draft)
                 && !self.lacks_backup();
             if is_surplus {

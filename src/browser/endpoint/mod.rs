@@ -3,21 +3,21 @@
 
 mod announce;
 mod client;
+mod context;
 mod election;
 mod exchange;
 mod master;
 mod nmbd;
 mod roles;
 mod state;
-mod turn;
 
+pub(super) use context::BrowserContext;
 pub(super) use state::{BrowserTimer, Computer, Endpoint, PendingRequest};
-pub(super) use turn::BrowserContext;
 
 use super::datagram::{DatagramInput, DatagramOutput, MailslotMessage, NameHolders};
 use super::fetch::FetchFailure;
+use super::injected_bugs::BrowserInjectedBug;
 use super::io::{BrowserEvent, ListKind};
-use super::planted::BrowserInjectedBug;
 use super::topics::topic_of;
 use crate::wire::browse::{BrowseFrame, BrowseFrameError, ServerType, to_netbios_name};
 use winstorm_base::{Machine, Outbox, SimTime, earliest};
@@ -117,23 +117,23 @@ impl BrowserContext<'_> {
         }
         let is_master = |server_type: ServerType| server_type.contains(ServerType::MASTER_BROWSER);
         match *frame {
-            HostAnnouncement(said) | LocalMasterAnnouncement(said) if self.is_master() => {
-                self.on_server_announcement(&said, message);
-                if is_master(said.server_type)
+            HostAnnouncement(text) | LocalMasterAnnouncement(text) if self.is_master() => {
+                self.on_server_announcement(&text, message);
+                if is_master(text.server_type)
                     && !self.profile.has_injected_bug(BrowserInjectedBug::IgnoresOtherMasters)
                 {
-                    self.on_rival_master(&said, message);
+                    self.on_rival_master(&text, message);
                 }
             }
-            LocalMasterAnnouncement(said) if self.profile.nmbd => {
-                self.record_announcement(ListKind::Servers, &said)
+            LocalMasterAnnouncement(text) if self.profile.nmbd => {
+                self.record_announcement(ListKind::Servers, &text)
             }
-            LocalMasterAnnouncement(said) if is_master(said.server_type) => {
+            LocalMasterAnnouncement(text) if is_master(text.server_type) => {
                 self.end_search();
-                self.on_master_announcement(said.name.name(Suffix::WORKSTATION), said.period_ms);
+                self.on_master_announcement(text.name.name(Suffix::WORKSTATION), text.period_ms);
             }
-            DomainAnnouncement(said) if self.is_master() => {
-                self.record_announcement(ListKind::Domains, &said)
+            DomainAnnouncement(text) if self.is_master() => {
+                self.record_announcement(ListKind::Domains, &text)
             }
             AnnouncementRequest { .. } => self.on_announcement_request(to),
             RequestElection(rival) => self.on_election_request(&rival),
@@ -174,18 +174,18 @@ impl BrowserContext<'_> {
             NameReply::Resolved { request, .. }
             | NameReply::NodeStatus { request, .. }
             | NameReply::DomainMasters { request, .. } => {
-                let Some(errand) = self.take_request(request) else { return };
+                let Some(pending) = self.take_request(request) else { return };
                 self.nmbd_woken();
                 self.nmbd_stay_busy();
-                self.complete_request(errand, reply);
+                self.complete_request(pending, reply);
             }
             _ => return,
         }
         self.nmbd_iterate();
     }
 
-    fn complete_request(&mut self, errand: PendingRequest, reply: &NameReply) {
-        match (errand, reply) {
+    fn complete_request(&mut self, pending: PendingRequest, reply: &NameReply) {
+        match (pending, reply) {
             (
                 PendingRequest::Address(why, server, questions),
                 NameReply::Resolved { addresses, .. },

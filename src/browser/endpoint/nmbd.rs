@@ -9,8 +9,8 @@
 //! Idle iterations are computed rather than simulated, and packets for other hosts are ignored
 //! until something is due.
 
+use super::context::BrowserContext;
 use super::state::{BrowserTimer, Candidacy, Endpoint, NmbdLoop, PendingRequest};
-use super::turn::BrowserContext;
 use crate::io::{BrowserOutput, ElectionCause, ListKind};
 use crate::wire::browse::{ElectionRequest, to_netbios_name};
 use winstorm_base::{SimDuration, SimTime};

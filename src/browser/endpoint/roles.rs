@@ -1,14 +1,14 @@
 //! Role transitions: how a browser starts, becomes master, steps down and stops (MS-BRWS 3.3.3 to
 //! 3.3.7).
 
+use super::context::BrowserContext;
 use super::state::{BrowserTimer, Candidacy, FetchPurpose, NmbdLoop, PendingRequest};
-use super::turn::BrowserContext;
 use crate::datagram::{DatagramRoute, MailslotMessage};
+use crate::injected_bugs::BrowserInjectedBug;
 use crate::io::{
     BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ElectionStep, ListKind,
 };
 use crate::list::EntrySource;
-use crate::planted::BrowserInjectedBug;
 use crate::profile::{DomainRole, MaintainServerList};
 use crate::wire::browse::{
     BrowseFrame, RESET_CLEAR_ALL, RESET_STOP_MASTER, ServerAnnouncement, ServerType,
@@ -124,7 +124,7 @@ impl BrowserContext<'_> {
         [AnnounceDomain, Draft, Exchange, ScheduledFetch]
             .into_iter()
             .for_each(|timer| self.cancel(timer));
-        self.own.pending.retain(|(_, errand)| match errand {
+        self.own.pending.retain(|(_, pending)| match pending {
             PendingRequest::Address(why, ..) | PendingRequest::Lists(why, _) => {
                 matches!(why, FetchPurpose::User(_))
             }
@@ -284,11 +284,11 @@ impl BrowserContext<'_> {
 
     /// Handles an announcement from another master while this browser is master (Q143153;
     /// measured).
-    pub fn on_rival_master(&mut self, said: &ServerAnnouncement<'_>, message: &MailslotMessage) {
-        self.log(BrowserEvent::OtherMaster, Some(said.name.name(Suffix::WORKSTATION)));
+    pub fn on_rival_master(&mut self, text: &ServerAnnouncement<'_>, message: &MailslotMessage) {
+        self.log(BrowserEvent::OtherMaster, Some(text.name.name(Suffix::WORKSTATION)));
         let yields = !self.profile.nmbd
             && self.host.role < DomainRole::BackupController
-            && said.server_type.intersects(ServerType::PDC | ServerType::BDC);
+            && text.server_type.intersects(ServerType::PDC | ServerType::BDC);
         if self.profile.nmbd {
             let frame = BrowseFrame::ResetState { options: RESET_CLEAR_ALL };
             self.send(ANY_SAMBA, DatagramRoute::Direct(message.reply_to), frame);
@@ -298,7 +298,7 @@ impl BrowserContext<'_> {
         }
         if self.profile.nmbd && self.own.election.candidacy != Candidacy::Idle {
             self.own.election.candidacy = Candidacy::Idle;
-            if self.draw(|chance| chance.bernoulli(NMBD_RESUMES_ELECTION)) {
+            if self.draw(|rng| rng.bernoulli(NMBD_RESUMES_ELECTION)) {
                 // Resume after the last frames of all rivals have passed.
                 self.set(BrowserTimer::Election, SimDuration::from_secs(1));
                 self.nmbd_stay_busy();

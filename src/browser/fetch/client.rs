@@ -74,24 +74,24 @@ impl ListClient {
             }
             _ => return Err(self.refusal()),
         };
-        let said = message.header;
-        match said.command {
-            _ if (said.command, said.multiplex) != (self.header.command, self.header.multiplex) => {
+        let text = message.header;
+        match text.command {
+            _ if (text.command, text.multiplex) != (self.header.command, self.header.multiplex) => {
                 return Err(FetchFailure::Broken);
             }
             // A truncated list may come with a warning in the SMB header, so the status of the call
             // itself decides.
             smb::TRANSACTION => return self.on_transaction_part(&message, profile, out),
-            _ if said.status != 0 => return Err(self.refusal()),
+            _ if text.status != 0 => return Err(self.refusal()),
             smb::NEGOTIATE if message.word(0)? != smb::NO_DIALECT => {
                 compose::session_setup(self.next(smb::SESSION_SETUP), out)
             }
             smb::SESSION_SETUP => {
-                self.header.user = said.user;
+                self.header.user = text.user;
                 compose::tree_connect(self.next(smb::TREE_CONNECT), self.order.server.base(), out);
             }
             smb::TREE_CONNECT => {
-                self.header.tree = said.tree;
+                self.header.tree = text.tree;
                 return Ok(self.next_call(out));
             }
             _ => return Err(self.refusal()),

@@ -121,14 +121,14 @@ impl ListSessions {
                 _ => {}
             };
         };
-        let mut said = Vec::new();
+        let mut text = Vec::new();
         let done = match (event, &session.side) {
             (SessionEvent::Data(bytes), _) => {
                 session.unread.extend_from_slice(bytes);
-                session.read(&self.profile, lists, &mut said, out)
+                session.read(&self.profile, lists, &mut text, out)
             }
             (SessionEvent::Connected, SessionSide::Client(client)) => {
-                client.connected(self.computer, &self.scope, &mut said);
+                client.connected(self.computer, &self.scope, &mut text);
                 Ok(())
             }
             (SessionEvent::Closed, SessionSide::Client(client)) => Err(client.refusal()),
@@ -137,8 +137,8 @@ impl ListSessions {
         if let Err(why) = done {
             return session.end(stream, why, out);
         }
-        if !said.is_empty() {
-            let bytes = out.write(|buf| buf.append(&mut said));
+        if !text.is_empty() {
+            let bytes = out.write(|buf| buf.append(&mut text));
             out.push(SessionOutput::Send { stream, bytes });
         }
         self.keep(stream, session.side, session.unread, now);
@@ -196,7 +196,7 @@ impl ListSession {
         &mut self,
         profile: &SessionProfile,
         lists: &dyn ListSource,
-        said: &mut Vec<u8>,
+        text: &mut Vec<u8>,
         out: &mut SessionOutbox,
     ) -> Result<(), FetchFailure> {
         let mut read = 0;
@@ -206,10 +206,10 @@ impl ListSession {
             read += len;
             match &mut self.side {
                 _ if packet == SessionPacket::KeepAlive => {}
-                _ if said.len() > ANSWERS_MAX => return Err(FetchFailure::Broken),
-                SessionSide::Server(server) => server.on_packet(&packet, profile, lists, said)?,
+                _ if text.len() > ANSWERS_MAX => return Err(FetchFailure::Broken),
+                SessionSide::Server(server) => server.on_packet(&packet, profile, lists, text)?,
                 SessionSide::Client(client) => {
-                    if let Some(lists) = client.on_packet(&packet, profile, said)? {
+                    if let Some(lists) = client.on_packet(&packet, profile, text)? {
                         out.push(SessionOutput::Fetched {
                             request: client.order.request,
                             lists: Ok(lists),

@@ -51,32 +51,33 @@ const BROWSER_KEYS: &[&str] = &[
 const SERVER_KEYS: &[&str] =
     &["maintain_server_list", "hidden", "comment", "announce", "first_periods", "lm_announce"];
 
-pub(super) fn check(build: &mut PlanBuilder<'_>) {
-    for (host, entry) in build.first_hosts() {
-        domain_master(build, host, entry.inner("browser"));
-        long_comment(build, entry.inner("browser"));
-        unelected_master(build, host, entry.inner("nbt"));
+pub(super) fn check(builder: &mut PlanBuilder<'_>) {
+    for (host, entry) in builder.first_hosts() {
+        domain_master(builder, host, entry.inner("browser"));
+        long_comment(builder, entry.inner("browser"));
+        unelected_master(builder, host, entry.inner("nbt"));
     }
-    for (host, entry) in build.unchanging_hosts() {
-        warn_unused_keys(build, host, entry.inner("browser"));
+    for (host, entry) in builder.unchanging_hosts() {
+        warn_unused_keys(builder, host, entry.inner("browser"));
     }
-    two_primaries(build);
+    two_primaries(builder);
 }
 
 /// Rejects a comment that no server can have. A comment that masters merely drop is a valid
 /// scenario (Q231312).
-fn long_comment(build: &mut PlanBuilder<'_>, table: &Table) {
+fn long_comment(builder: &mut PlanBuilder<'_>, table: &Table) {
     if table.text("comment").is_some_and(|text| text.len() > u8::MAX.into()) {
         let hint = "255 bytes at most; masters under Windows take 48 (Q231312)";
-        build.out.refuse(table.span("comment"), "this comment is too long", hint);
+        builder.out.refuse(table.span("comment"), "this comment is too long", hint);
     }
 }
 
-fn domain_master(build: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
-    let (Some(own), Some(nbt)) = (build.plan.browser_of(host), build.plan.nbt_of(host)) else {
+fn domain_master(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+    let (Some(own), Some(nbt)) = (builder.plan.browser_of(host), builder.plan.nbt_of(host)) else {
         return;
     };
-    let has_domain = build.entry_of(host).and_then(|it| it.node.keys().inner("nbt").get("domain"));
+    let has_domain =
+        builder.entry_of(host).and_then(|it| it.node.keys().inner("nbt").get("domain"));
     let (message, hint) = match (table.switch("domain_master"), nbt.role == Role::PrimaryController)
     {
         (Some(true), false) if has_domain.is_none() => {
@@ -89,19 +90,19 @@ fn domain_master(build: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
         (Some(false), true) => ("a PDC is the domain master browser", "give it another `nbt.role`"),
         _ => return,
     };
-    build.out.refuse(table.span("domain_master"), message, hint);
+    builder.out.refuse(table.span("domain_master"), message, hint);
 }
 
 /// Checks `nbt.local_master`, which registers a master's names without running a browser and is
 /// meant for scenarios that have no browsers.
-fn unelected_master(build: &mut PlanBuilder<'_>, host: HostRef, nbt: &Table) {
-    let plan = &build.plan;
+fn unelected_master(builder: &mut PlanBuilder<'_>, host: HostRef, nbt: &Table) {
+    let plan = &builder.plan;
     let Some(span) = nbt.key_span("local_master").filter(|_| nbt.is_on("local_master")) else {
         return;
     };
     let hint = "remove it; `browser = { preferred_master = true }` makes a host win elections";
     if plan.browser_of(host).is_some() {
-        return build.out.refuse(
+        return builder.out.refuse(
             span,
             "`local_master` beside `browser`, where elections decide",
             hint,
@@ -113,14 +114,14 @@ fn unelected_master(build: &mut PlanBuilder<'_>, host: HostRef, nbt: &Table) {
         let [holder, other] = [host, other].map(|host| plan.name_of(host));
         let message =
             format!("`{holder}` keeps no list, and holds the 1D name that `{other}` needs");
-        build.out.warn(Diagnostic::new(span, message).hint(hint));
+        builder.out.warn(Diagnostic::new(span, message).hint(hint));
     }
 }
 
-fn warn_unused_keys(build: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
-    let Some(own) = build.plan.browser_of(host).cloned() else { return };
+fn warn_unused_keys(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+    let Some(own) = builder.plan.browser_of(host).cloned() else { return };
     let profile = &own.config.profile;
-    let shares = build.plan.nbt_of(host).is_some_and(|nbt| nbt.role != Role::Minimal);
+    let shares = builder.plan.nbt_of(host).is_some_and(|nbt| nbt.role != Role::Minimal);
     let stands = profile.maintain_server_list != MaintainServerList::No;
     let needs: [(bool, &[&[&str]], &str); 5] = [
         (profile.nmbd, &[NMBD_KEYS], "only Samba has it"),
@@ -140,7 +141,7 @@ fn warn_unused_keys(build: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     for key in &own.keys {
         let lacks =
             needs.iter().find(|(has, keys, _)| !has && keys.concat().contains(&key.as_str()));
-        lacks.into_iter().for_each(|(.., why)| build.warn_no_effect(table, key, why));
+        lacks.into_iter().for_each(|(.., why)| builder.warn_no_effect(table, key, why));
     }
 }
 
@@ -148,8 +149,8 @@ fn warn_unused_keys(build: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
 ///
 /// This is an error if both run a browser from the start. Otherwise it is a warning, because a name
 /// resolution scenario may be about exactly this conflict.
-fn two_primaries(build: &mut PlanBuilder<'_>) {
-    let (plan, mut first, mut told) = (&build.plan, BTreeMap::new(), BTreeSet::new());
+fn two_primaries(builder: &mut PlanBuilder<'_>) {
+    let (plan, mut first, mut reported) = (&builder.plan, BTreeMap::new(), BTreeSet::new());
     let is_master =
         |host| plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController);
     for host in plan.host_refs().filter(|host| plan.hosts[host.index()].boot != Boot::Off) {
@@ -158,15 +159,15 @@ fn two_primaries(build: &mut PlanBuilder<'_>) {
             continue;
         }
         let (other, span) =
-            (*first.entry((nbt.domain, &nbt.scope)).or_insert(host), build.span_of(host));
-        if other == host || !told.insert(span) {
+            (*first.entry((nbt.domain, &nbt.scope)).or_insert(host), builder.span_of(host));
+        if other == host || !reported.insert(span) {
             continue;
         }
         let ([one, two], of) =
             ([other, host].map(|it| plan.name_of(it)), plan.domain_name(nbt.domain));
         let what =
             if nbt.role == Role::PrimaryController { "PDC" } else { "domain master browser" };
-        let mistake = Diagnostic::new(
+        let diagnostic = Diagnostic::new(
             span,
             format!("`{one}` and `{two}` are both the {what} of {of}"),
         )
@@ -175,8 +176,8 @@ fn two_primaries(build: &mut PlanBuilder<'_>) {
             "to stage that conflict, give one of them `boot = \"off\"` and switch it on in a step",
         );
         match is_master(other) && is_master(host) {
-            true => build.out.add(mistake),
-            false => build.out.warn(mistake),
+            true => builder.out.add(diagnostic),
+            false => builder.out.warn(diagnostic),
         }
     }
 }
@@ -184,7 +185,7 @@ fn two_primaries(build: &mut PlanBuilder<'_>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::words::PARAMETERS;
+    use crate::model::keywords::PARAMETERS;
 
     #[test]
     fn all_listed_keys_exist() {

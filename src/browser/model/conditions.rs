@@ -1,16 +1,16 @@
 //! Conditions on browsers for use in expectations: roles, list contents, browse results and frame
 //! counts.
 
+use super::descriptions::{describe_electorate, describe_role};
+use super::events::{BrowseRequestEvent, BrowserEventKind, BrowserProtocolEvent, BrowserStatus};
 use super::frames::CountedFrames;
-use super::news::{BrowseRequestEvent, BrowserEventKind, BrowserProtocolEvent, BrowserStatus};
+use super::invariants::{BrowserOracle, SeveralMasters};
+use super::metrics::BrowserCollector;
+use super::metrics::census::ElectorateState;
+use super::metrics::requests::ExpectedServers;
 use super::plan::{BrowserPlanExt, BrowsingHosts, ElectorateFilter};
-use super::rules::{BrowserOracle, SeveralMasters};
 use super::service::{browser_statuses, lists};
 use super::targets::{browsers_in, group, named_browsers, read_filter};
-use super::telling::{describe_electorate, describe_role};
-use super::watch::BrowserCollector;
-use super::watch::census::ElectorateState;
-use super::watch::requests::ExpectedServers;
 use crate::wire::browse::FrameKind;
 use crate::{BrowserRole, ListKind};
 use winstorm_base::EnumNames;
@@ -44,12 +44,12 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             "All these servers or domains are in all these lists.",
         ),
         "A machine can be seen in the Network Neighborhood, whichever of these browsers one asks.",
-        |build, entry| listed(build, entry, true),
+        |builder, entry| listed(builder, entry, true),
     ),
     keyword(
         key("not_in_browse_list", Table(&LISTED), "None of them is in any of these lists."),
         "A machine that was switched off is gone from the Network Neighborhood at last, or never got there.",
-        |build, entry| listed(build, entry, false),
+        |builder, entry| listed(builder, entry, false),
     ),
     keyword(
         key(
@@ -63,12 +63,12 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("browse_succeeds", Table(&BROWSED), "The latest request of each host brought a list."),
         "Whoever has opened the Network Neighborhood sees servers, and among them those that he looks for.",
-        |build, table| browsed(build, table, true),
+        |builder, table| browsed(builder, table, true),
     ),
     table_keyword(
         key("browse_fails", Table(&BROWSED), "It brought none, or one without these servers."),
         "\"The list of servers for this workgroup is not currently available\", or a server is not in it.",
-        |build, table| browsed(build, table, false),
+        |builder, table| browsed(builder, table, false),
     ),
     table_keyword(
         key(
@@ -124,7 +124,7 @@ static FRAMES: Spec = spec(
     "a number of frames",
     &[
         required_key("hosts", Hosts, "Who sends them, all together."),
-        required_key("frame", Keyword(FrameKind::WORDS), "Of which kind."),
+        required_key("frame", Keyword(FrameKind::NAMES), "Of which kind."),
         key("at_least", Number(0, 1_000_000_000), "Not fewer."),
         key("at_most", Number(0, 1_000_000_000), "Not more."),
     ],
@@ -148,7 +148,7 @@ fn affects_lists(what: &HostEventKind<'_>) -> bool {
 /// Builds a condition that holds if `place` has a running host and every electorate there with a
 /// running host satisfies `fits`.
 fn electorate_condition(
-    says: String,
+    description: String,
     place: ElectorateFilter,
     concerns: fn(&HostEventKind<'_>) -> bool,
     fits: impl Fn(&ElectorateState) -> bool + Copy + Send + Sync + 'static,
@@ -162,7 +162,7 @@ fn electorate_condition(
         all.filter(move |it| place.matches(&it.electorate) && it.mastership.members > 0)
     }
     let now = move |view: &View<'_>| Some(there(place, view).map(fits).min() == Some(true));
-    Condition::level(says, Vec::new(), concerns, now, move |view| {
+    Condition::level(description, Vec::new(), concerns, now, move |view| {
         let Some(odd) = there(place, view).min_by_key(|it| fits(it)) else {
             return Some("no host with the browser service is on there".into());
         };
@@ -170,15 +170,15 @@ fn electorate_condition(
     })
 }
 
-fn master_browsers(build: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
+fn master_browsers(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
     let table = entry.node.table()?;
-    let place = read_filter(build, table, entry.key_span)?;
+    let place = read_filter(builder, table, entry.key_span)?;
     let count = table.count("count").unwrap_or(1) as usize;
     let each = if place.subnet.is_none() { " on each subnet" } else { "" };
     let masters = amounts::plural(count, "master browser");
-    let says = format!("{masters}{}{each}", place.describe(&build.plan));
+    let description = format!("{masters}{}{each}", place.describe(&builder.plan));
     let fits = move |it: &ElectorateState| it.mastership.masters.len() == count;
-    let condition = electorate_condition(says, place, affects_roles, fits, |it, view| {
+    let condition = electorate_condition(description, place, affects_roles, fits, |it, view| {
         let hosts = Vec::from_iter(it.mastership.masters.iter().map(|id| HostRef(id.0.0)));
         let is = if hosts.len() > 1 { "are" } else { "is" };
         Some(format!("{} {is} master", hosts_by_name(view.plan, &hosts)))
@@ -186,18 +186,18 @@ fn master_browsers(build: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Conditi
     Some(if count > 1 { condition.with_fact(SeveralMasters(place)) } else { condition })
 }
 
-fn lists_complete(build: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
+fn lists_complete(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
     if let Toml::Switch(false) = entry.node.value {
-        build.out.refuse(
+        builder.out.refuse(
             entry.node.span,
             "this says nothing",
             "write true, and `never` for the opposite",
         );
     }
-    let place = read_filter(build, entry.node.keys(), entry.key_span)?;
-    let says = format!("the browse lists{} are complete", place.describe(&build.plan));
+    let place = read_filter(builder, entry.node.keys(), entry.key_span)?;
+    let description = format!("the browse lists{} are complete", place.describe(&builder.plan));
     let fits = |it: &ElectorateState| it.lists.missing() == 0;
-    Some(electorate_condition(says, place, affects_lists, fits, |it, view| {
+    Some(electorate_condition(description, place, affects_lists, fits, |it, view| {
         let (server, browser) = it.lists.first_missing()?;
         let Some((host, _)) = browser else { return Some("nobody keeps a list".into()) };
         let name = view.seen::<BrowserCollector>()?.census.names[server].text();
@@ -206,10 +206,10 @@ fn lists_complete(build: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Conditio
     }))
 }
 
-fn browser_role(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let hosts = named_browsers(build, table.get("hosts")?)?;
-    let says =
-        format!("the role of {} is {}", build.describer().hosts(&hosts), table.text("role")?);
+fn browser_role(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let hosts = named_browsers(builder, table.get("hosts")?)?;
+    let description =
+        format!("the role of {} is {}", builder.describer().hosts(&hosts), table.text("role")?);
     let role = table.value::<BrowserRole>("role");
     let has =
         move |post: &BrowserStatus| role.map_or(post.is_domain_master, |role| post.role == role);
@@ -217,20 +217,20 @@ fn browser_role(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition>
     let odd = move |view: &View<'_>| {
         all.iter().copied().find(|&h| !browser_statuses(h, view.world).any(has))
     };
-    Some(unless(says, hosts, affects_roles, odd, |host, view| {
+    Some(unless(description, hosts, affects_roles, odd, |host, view| {
         let is =
             browser_statuses(host, view.world).next().map_or("not on the network", describe_role);
         format!("{} is {is}", view.plan.name_of(host))
     }))
 }
 
-fn listed(build: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<Condition> {
+fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<Condition> {
     let table = entry.node.table()?;
-    let (entries, what) = entries_in(build, table, entry.key_span)?;
-    let at = table.optional("at", |node| browsers_in(build, node))?;
-    let whose = at.as_ref().map_or("the browsers".into(), |at| build.describer().target(at));
-    let says = format!("{what} {}in the lists of {whose}", if wanted { "" } else { "not " });
-    let all = at.as_ref().map_or_else(|| build.plan.browsers().collect(), |at| at.hosts.clone());
+    let (entries, what) = entries_in(builder, table, entry.key_span)?;
+    let at = table.optional("at", |node| browsers_in(builder, node))?;
+    let whose = at.as_ref().map_or("the browsers".into(), |at| builder.describer().target(at));
+    let description = format!("{what} {}in the lists of {whose}", if wanted { "" } else { "not " });
+    let all = at.as_ref().map_or_else(|| builder.plan.browsers().collect(), |at| at.hosts.clone());
     let about = all.clone();
     let odd = move |view: &View<'_>| {
         let mut hosts = at.as_ref().map_or_else(|| all.clone(), |at| at.resolve(&all, view.world));
@@ -241,7 +241,7 @@ fn listed(build: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<Co
         });
         (odd.is_some() || wanted && hosts.is_empty()).then_some(odd)
     };
-    Some(unless(says, about, affects_lists, odd, move |odd, view| {
+    Some(unless(description, about, affects_lists, odd, move |odd, view| {
         let Some((host, (_, name))) = odd else { return "no such list is kept".into() };
         let lists = if wanted { "does not list" } else { "lists" };
         format!("{} {lists} {}", view.plan.name_of(host), name.text())
@@ -250,42 +250,43 @@ fn listed(build: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<Co
 
 /// Returns the servers and domains that `table` names, and a description of them.
 fn entries_in(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     table: &Table,
     span: Span,
 ) -> Option<(Vec<(ListKind, NetbiosName)>, String)> {
-    let hosts = table.optional("hosts", |node| named_browsers(build, node))?;
-    let mut words = Vec::from_iter(hosts.as_ref().map(|hosts| build.describer().hosts(hosts)));
+    let hosts = table.optional("hosts", |node| named_browsers(builder, node))?;
+    let mut describer =
+        Vec::from_iter(hosts.as_ref().map(|hosts| builder.describer().hosts(hosts)));
     let servers =
-        hosts.iter().flatten().map(|&host| (ListKind::Servers, build.plan.listed_as(host)));
+        hosts.iter().flatten().map(|&host| (ListKind::Servers, builder.plan.listed_as(host)));
     let mut entries = Vec::from_iter(servers);
     for node in table.items("domains") {
-        let name = group(build, node)?;
+        let name = group(builder, node)?;
         entries.push((ListKind::Domains, name));
-        words.push(format!("domain {}", name.text()));
+        describer.push(format!("domain {}", name.text()));
     }
     if entries.is_empty() {
-        build.out.refuse(span, "this names nothing to look for", "add `hosts` or `domains`");
+        builder.out.refuse(span, "this names nothing to look for", "add `hosts` or `domains`");
         return None;
     }
-    Some((entries, words.join(", ")))
+    Some((entries, describer.join(", ")))
 }
 
-fn browsed(build: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option<Condition> {
-    let hosts = named_browsers(build, table.get("hosts")?)?;
-    let shows = table.optional("shows", |node| named_browsers(build, node))?;
+fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option<Condition> {
+    let hosts = named_browsers(builder, table.get("hosts")?)?;
+    let shows = table.optional("shows", |node| named_browsers(builder, node))?;
     let is_meant = |host: &HostRef| host.index_in(&hosts).is_some();
-    if !build.plan.facts().any(|(_, BrowsingHosts(asking))| asking.iter().any(is_meant)) {
+    if !builder.plan.facts().any(|(_, BrowsingHosts(asking))| asking.iter().any(is_meant)) {
         let hint = "add a step `browse`, or a workload `browsing`";
-        let mistake =
+        let diagnostic =
             Diagnostic::new(table.span("hosts"), "none of these hosts ever asks for a list");
-        build.out.add(mistake.hint(hint).based_on(Basis::Scenario));
+        builder.out.add(diagnostic.hint(hint).based_on(Basis::Scenario));
     }
-    let what = shows.as_ref().map_or("a list".into(), |shows| build.describer().hosts(shows));
+    let what = shows.as_ref().map_or("a list".into(), |shows| builder.describer().hosts(shows));
     let (who, does) =
-        (build.describer().hosts(&hosts), if wanted { "shows" } else { "does not show" });
-    let says = format!("browsing at {who} {does} {what}");
-    let names = Vec::from_iter(shows.iter().flatten().map(|&host| build.plan.listed_as(host)));
+        (builder.describer().hosts(&hosts), if wanted { "shows" } else { "does not show" });
+    let description = format!("browsing at {who} {does} {what}");
+    let names = Vec::from_iter(shows.iter().flatten().map(|&host| builder.plan.listed_as(host)));
     let (all, looked_for) = (hosts.clone(), ExpectedServers(names.clone()));
     let odd = move |view: &View<'_>| {
         let latest = view.seen::<BrowserCollector>()?.requests.latest.iter();
@@ -306,16 +307,16 @@ fn browsed(build: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option<C
     let concerns = |what: &HostEventKind<'_>| {
         matches!(what.protocol_event(), Some(BrowseRequestEvent::Finished(..)))
     };
-    Some(unless(says, hosts, concerns, odd, |found, _| found).with_fact(looked_for))
+    Some(unless(description, hosts, concerns, odd, |found, _| found).with_fact(looked_for))
 }
 
-fn frames_sent(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let range = build.count_range(table, ["at_least", "at_most"], true);
-    let hosts = named_browsers(build, table.get("hosts")?)?;
-    let (who, many) = (build.describer().hosts(&hosts), range.describe(", ", |n| n.to_string()));
-    let says = format!("{} frames of {who}: {many}", table.text("frame")?);
+fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let range = builder.count_range(table, ["at_least", "at_most"], true);
+    let hosts = named_browsers(builder, table.get("hosts")?)?;
+    let (who, many) = (builder.describer().hosts(&hosts), range.describe(", ", |n| n.to_string()));
+    let description = format!("{} frames of {who}: {many}", table.text("frame")?);
     let which = CountedFrames(table.value("frame")?, hosts.clone());
-    let told = which.clone();
+    let reported = which.clone();
     let stretch = IntervalCondition {
         evaluate: Box::new(move |view, within| {
             let sent = view.seen::<BrowserOracle>().map_or(0, |it| it.sent.within(&which, within));
@@ -325,12 +326,15 @@ fn frames_sent(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> 
         inconclusive_reason: Box::new(|_| None),
         is_final: Box::new(move |holds| range.is_final(holds)),
     };
-    Some(Condition::new(says, hosts, ConditionEvaluation::Interval(stretch)).with_fact(told))
+    Some(
+        Condition::new(description, hosts, ConditionEvaluation::Interval(stretch))
+            .with_fact(reported),
+    )
 }
 
 /// Builds a condition that holds unless `odd` finds a counterexample.
 fn unless<T>(
-    says: String,
+    description: String,
     about: Vec<HostRef>,
     concerns: fn(&HostEventKind<'_>) -> bool,
     odd: impl Fn(&View<'_>) -> Option<T> + Clone + Send + Sync + 'static,
@@ -338,5 +342,5 @@ fn unless<T>(
 ) -> Condition {
     let look = odd.clone();
     let found = move |view: &View<'_>| odd(view).map(|odd| in_words(odd, view));
-    Condition::level(says, about, concerns, move |view| Some(look(view).is_none()), found)
+    Condition::level(description, about, concerns, move |view| Some(look(view).is_none()), found)
 }

@@ -3,25 +3,25 @@
 
 mod checks;
 mod conditions;
+mod descriptions;
+mod events;
+mod formatter;
 mod frames;
+mod invariants;
+mod keywords;
 pub mod mailslots;
-mod narrator;
-mod news;
-mod overhearing;
+mod metrics;
 mod packets;
 mod plan;
 mod ports;
 mod registry;
-mod rules;
 mod service;
 mod sessions;
 mod setup;
+mod sniffing;
 mod state;
 mod steps;
 mod targets;
-mod telling;
-mod watch;
-mod words;
 
 use plan::BrowserPlanExt;
 use winstorm_scenario::metrics::catalogue::InvariantGroup;
@@ -46,27 +46,30 @@ pub static BROWSERS: Plugin = Plugin {
     setup: Some(&setup::BrowserSetup),
     checks: &[checks::check],
     instrumentation: Instrumentation {
-        oracle: rules::oracle,
-        collector: watch::collector,
-        metrics: &[(Heading::Names, watch::requests::MEASURES), (Heading::Names, watch::MEASURES)],
+        oracle: invariants::oracle,
+        collector: metrics::collector,
+        metrics: &[
+            (Heading::Names, metrics::requests::METRICS),
+            (Heading::Names, metrics::METRICS),
+        ],
         ranks: &[
             ("browser.subnet.", Rank::Detail(10)),
             ("browser.frames.", Rank::Detail(30)),
             ("browser.bytes.", Rank::Detail(30)),
             ("browse", Rank::First(25)),
         ],
-        charts: &watch::CHARTS,
-        events: telling::events,
+        charts: &metrics::CHARTS,
+        events: descriptions::events,
         invariant_sets: &[],
         builtin_invariants: Some(BuiltinInvariants {
             group: InvariantGroup {
-                title: rules::TITLE,
-                names: &rules::NAMES,
-                breaches: &watch::BREACHES,
+                title: invariants::TITLE,
+                names: &invariants::NAMES,
+                violations: &metrics::VIOLATIONS,
             },
             apply_to: |plan| plan.browsers().next().is_some(),
         }),
-        formatter: narrator::formatter,
+        formatter: formatter::formatter,
         packet: packets::packet,
         state: state::state,
         lane: state::lane,

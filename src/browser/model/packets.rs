@@ -19,10 +19,10 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
         match (peek_frame(payload), datagram::peek_destination(payload)) {
             (Some((to, frame)), _) => from_frame(header, to, frame),
             (None, Some((to, data))) => {
-                let says = format!("a datagram of {} bytes for {to}", data.len());
+                let description = format!("a datagram of {} bytes for {to}", data.len());
                 PacketDescription {
                     about: vec![to.to_string()],
-                    ..PacketDescription::new("datagram", says)
+                    ..PacketDescription::new("datagram", description)
                 }
             }
             (None, None) => PacketDescription::new(
@@ -40,7 +40,7 @@ fn from_frame(header: &PacketHeader, to: NetbiosName, frame: BrowseFrame<'_>) ->
     let asked = |client: std::net::SocketAddrV4, token| {
         Some(u64::from(client.ip().to_bits()) << 32 | u64::from(token))
     };
-    let says = match frame {
+    let description = match frame {
         BrowseFrame::HostAnnouncement(it) => {
             about = text(it.name.text());
             match it.server_type == ServerType::NONE {
@@ -95,7 +95,7 @@ fn from_frame(header: &PacketHeader, to: NetbiosName, frame: BrowseFrame<'_>) ->
         transaction,
         ..PacketDescription::new(
             keyword_of(frame.kind()).replace('-', " ").replace("election", "election frame"),
-            says,
+            description,
         )
     }
 }

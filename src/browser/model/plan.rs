@@ -1,6 +1,6 @@
 //! The browser parts of a plan: which hosts run the service, and with which settings.
 
-use super::news::Electorate;
+use super::events::Electorate;
 use crate::{BrowserConfig, DomainRole};
 use std::sync::Arc;
 use winstorm_netbios::nbt::model::plan::{DomainRef, NbtPlanExt};

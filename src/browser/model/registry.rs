@@ -34,20 +34,20 @@ pub(super) fn configured(plan: &BrowserPlan, registry: Option<&Registry>) -> Arc
 
 /// Warns about registry values that are invalid or have no effect.
 pub(super) fn check_values(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     plan: &BrowserPlan,
-    said: &RegistryValues<'_>,
+    text: &RegistryValues<'_>,
 ) {
-    build.warn_unusable_values(said.origin, &browser::read(&said.registry).diagnostics);
-    READS.iter().for_each(|service| build.warn_unread_values(said, service));
-    for (key, name, why) in read(plan, &said.registry).1 {
-        let remark = build.registry_diagnostic(
-            said.origin,
+    builder.warn_unusable_values(text.origin, &browser::read(&text.registry).diagnostics);
+    READS.iter().for_each(|service| builder.warn_unread_values(text, service));
+    for (key, name, why) in read(plan, &text.registry).1 {
+        let warning = builder.registry_diagnostic(
+            text.origin,
             &known_key(key),
             name,
             format!("`{name}` has no effect"),
         );
-        build.out.warn(remark.hint(why));
+        builder.out.warn(warning.hint(why));
     }
 }
 
@@ -83,8 +83,8 @@ fn read(plan: &BrowserPlan, registry: &Registry) -> (BrowserProfile, Vec<Ignored
     (profile, passed)
 }
 
-fn keeps_list(said: TextSwitch) -> MaintainServerList {
-    match said {
+fn keeps_list(text: TextSwitch) -> MaintainServerList {
+    match text {
         TextSwitch::Yes => MaintainServerList::Yes,
         TextSwitch::No => MaintainServerList::No,
         TextSwitch::Auto => MaintainServerList::Auto,
@@ -93,8 +93,8 @@ fn keeps_list(said: TextSwitch) -> MaintainServerList {
 
 /// Interprets IsDomainMaster. Windows Setup writes False even on a PDC, which is still a preferred
 /// master (MS-BRWS 3.3.3).
-fn is_preferred(said: TextSwitch) -> Result<Option<bool>, String> {
-    match said {
+fn is_preferred(text: TextSwitch) -> Result<Option<bool>, String> {
+    match text {
         TextSwitch::Yes => Ok(Some(true)),
         TextSwitch::No => Ok(None),
         TextSwitch::Auto => Err("write True or False".into()),

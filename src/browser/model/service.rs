@@ -1,15 +1,15 @@
 //! Ports 138 and 139 of a simulated host: connects [`BrowserHost`] to the simulated network and to
 //! the host's NetBT.
 
-use super::news::{
+use super::descriptions::log_entry;
+use super::events::{
     BrowseRequestEvent, BrowserEventKind, BrowserId, BrowserProtocolEvent, BrowserStatus,
     Electorate,
 };
-use super::overhearing::Sniffing;
 use super::plan::BrowserPlan;
 use super::registry::configured;
 use super::sessions::SessionStreams;
-use super::telling::log_entry;
+use super::sniffing::Sniffing;
 use crate::fetch::{SESSION_PORT, SessionEvent};
 use crate::wire::browse::{FrameKind, peek_frame, to_netbios_name};
 use crate::wire::datagram::PORT;
@@ -114,45 +114,45 @@ impl BrowserService {
         &mut self,
         request: u32,
         domain: Option<NetbiosName>,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
-        desk.emit_event(BrowseRequestEvent::Started(request));
+        cx.emit_event(BrowseRequestEvent::Started(request));
         if self.machine.is_none() {
-            desk.emit_event(BrowseRequestEvent::Finished(request, Err(BrowseFailure::NotReady)));
+            cx.emit_event(BrowseRequestEvent::Finished(request, Err(BrowseFailure::NotReady)));
         }
         let domain = domain.unwrap_or(self.plan.config.domain);
-        self.handle_input(BrowserInput::Browse { request, domain }, desk);
+        self.handle_input(BrowserInput::Browse { request, domain }, cx);
     }
 
     /// Starts the browser and rereads the registry, as `net start browser` does.
-    pub(super) fn start(&mut self, desk: &mut HostContext<'_>) {
-        self.handle_input(BrowserInput::Configure(configured(&self.plan, desk.registry())), desk);
-        self.handle_input(BrowserInput::Runs(true), desk);
+    pub(super) fn start(&mut self, cx: &mut HostContext<'_>) {
+        self.handle_input(BrowserInput::Configure(configured(&self.plan, cx.registry())), cx);
+        self.handle_input(BrowserInput::Runs(true), cx);
     }
 
-    pub(super) fn handle_input(&mut self, input: BrowserInput<'_>, desk: &mut HostContext<'_>) {
-        self.drive(desk, |machine, now, out| machine.handle(input, now, out));
+    pub(super) fn handle_input(&mut self, input: BrowserInput<'_>, cx: &mut HostContext<'_>) {
+        self.drive(cx, |machine, now, out| machine.handle(input, now, out));
     }
 
     fn drive(
         &mut self,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
         act: impl FnOnce(&mut BrowserHost, Now, &mut Outbox<BrowserOutput>),
     ) {
         let Some(machine) = &mut self.machine else { return };
-        let mut out = desk.shared::<SpareOutbox<_>>().take();
-        act(machine, desk.now(), &mut out);
+        let mut out = cx.shared::<SpareOutbox<_>>().take();
+        act(machine, cx.now(), &mut out);
         let mut items = std::mem::take(&mut out.items);
-        items.drain(..).for_each(|output| self.carry_out(output, &out, desk));
+        items.drain(..).for_each(|output| self.carry_out(output, &out, cx));
         out.items = items;
-        desk.shared::<SpareOutbox<_>>().put_back(out);
+        cx.shared::<SpareOutbox<_>>().put_back(out);
         for adapter in 0..self.adapters.len() {
             if self.adapters[adapter].status.is_some() {
-                self.emit_status(adapter as u8, desk);
+                self.emit_status(adapter as u8, cx);
             }
         }
         while let Some(stream) = self.streams.broken.pop() {
-            self.handle_input(BrowserInput::Stream(stream, SessionEvent::Closed), desk);
+            self.handle_input(BrowserInput::Stream(stream, SessionEvent::Closed), cx);
         }
     }
 
@@ -160,36 +160,36 @@ impl BrowserService {
         &mut self,
         output: BrowserOutput,
         out: &Outbox<BrowserOutput>,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
         let at = |adapter: u8| self.adapters[usize::from(adapter)].at;
         match output {
             BrowserOutput::Send { adapter, to, bytes } => {
                 let (interface, on, address) = at(adapter);
-                let to = to.unwrap_or_else(|| SocketAddrV4::new(desk.broadcast_of(on), PORT));
+                let to = to.unwrap_or_else(|| SocketAddrV4::new(cx.broadcast_of(on), PORT));
                 let header = PacketHeader::udp(SocketAddrV4::new(address, PORT), to);
-                desk.send(interface, &header, out.bytes(bytes));
+                cx.send(interface, &header, out.bytes(bytes));
             }
             BrowserOutput::Connect { stream, adapter, to } => {
-                self.streams.connect(stream, at(adapter).2, to, desk);
+                self.streams.connect(stream, at(adapter).2, to, cx);
             }
             BrowserOutput::StreamSend { stream, bytes } => {
-                self.streams.send(stream, out.bytes(bytes), desk)
+                self.streams.send(stream, out.bytes(bytes), cx)
             }
-            BrowserOutput::StreamClose { stream } => self.streams.close(stream, desk),
-            BrowserOutput::Call(call) => desk.notify(HostNotice::NameCall(call)),
+            BrowserOutput::StreamClose { stream } => self.streams.close(stream, cx),
+            BrowserOutput::Call(call) => cx.notify(HostNotice::NameCall(call)),
             // Two adapters on one subnet share one subscription, so restore the topics that the
             // other still needs.
             BrowserOutput::Listen { adapter, topic, on } => {
-                listen(at(adapter).1, topic, on, desk);
+                listen(at(adapter).1, topic, on, cx);
                 if !on && self.adapters.len() > 1 {
-                    self.set_subscriptions(true, desk);
+                    self.set_subscriptions(true, cx);
                 }
             }
             BrowserOutput::Sniff { adapter, on } => {
                 let bound = &mut self.adapters[usize::from(adapter)];
                 bound.sniffing.is_wanted = on;
-                bound.sniffing.count(0, bound.at.1, desk);
+                bound.sniffing.count(0, bound.at.1, cx);
             }
             BrowserOutput::Browsed { request, servers } => {
                 let shown = servers.map(|list| {
@@ -197,17 +197,17 @@ impl BrowserService {
                         .map(|entry| to_netbios_name(entry.name, Suffix::WORKSTATION))
                         .collect()
                 });
-                desk.emit_event(BrowseRequestEvent::Finished(request, shown));
+                cx.emit_event(BrowseRequestEvent::Finished(request, shown));
             }
-            BrowserOutput::Observed(adapter, seen) => self.observed(adapter, seen, desk),
+            BrowserOutput::Observed(adapter, seen) => self.observed(adapter, seen, cx),
         }
     }
 
-    fn observed(&mut self, adapter: u8, seen: BrowserObservation, desk: &mut HostContext<'_>) {
-        let news = match seen {
-            BrowserObservation::Role(_) => return self.emit_status(adapter, desk),
+    fn observed(&mut self, adapter: u8, seen: BrowserObservation, cx: &mut HostContext<'_>) {
+        let protocol_event = match seen {
+            BrowserObservation::Role(_) => return self.emit_status(adapter, cx),
             BrowserObservation::Event(event, name) => {
-                return desk.emit(HostEventKind::Logged(LogEntry { name, ..log_entry(event) }));
+                return cx.emit(HostEventKind::Logged(LogEntry { name, ..log_entry(event) }));
             }
             BrowserObservation::Contest(turn) => {
                 BrowserEventKind::Contest(self.plan.config.domain, turn)
@@ -226,14 +226,14 @@ impl BrowserService {
             }
             BrowserObservation::Sent(kind, bytes) => BrowserEventKind::Sent(kind, bytes),
         };
-        desk.emit_event(BrowserProtocolEvent(adapter, news));
+        cx.emit_event(BrowserProtocolEvent(adapter, protocol_event));
     }
 
     /// Emits the status of an adapter's browser if it has changed, followed by its current server
     /// list.
-    fn emit_status(&mut self, adapter: u8, desk: &mut HostContext<'_>) {
+    fn emit_status(&mut self, adapter: u8, cx: &mut HostContext<'_>) {
         let Some(machine) = &self.machine else { return };
-        let BoundAdapter { at: (interface, subnet, _), status: told, .. } =
+        let BoundAdapter { at: (interface, subnet, _), status: reported, .. } =
             &mut self.adapters[usize::from(adapter)];
         let (config, scope) = (machine.config(), machine.scope().clone());
         let post = BrowserStatus {
@@ -243,11 +243,11 @@ impl BrowserService {
             is_domain_master: machine.is_domain_master(),
             is_visible: !config.profile.hidden,
         };
-        if told.as_ref() == Some(&post) {
+        if reported.as_ref() == Some(&post) {
             return;
         }
-        let mut tell = |news| desk.emit_event(BrowserProtocolEvent(adapter, news));
-        if told.replace(post.clone()).is_some_and(|old| old.electorate != post.electorate) {
+        let mut tell = |event| cx.emit_event(BrowserProtocolEvent(adapter, event));
+        if reported.replace(post.clone()).is_some_and(|old| old.electorate != post.electorate) {
             tell(BrowserEventKind::Status(None));
         }
         let list = machine.list(adapter, ListKind::Servers).filter(|_| post.keeps_list());
@@ -260,31 +260,31 @@ impl BrowserService {
 
     /// Reports a rival's frame to the single-master invariant, which depends on what arrives rather
     /// than on how the state machine reacts.
-    fn emit_rival_frame(&self, adapter: u8, heard: &Received<'_>, desk: &mut HostContext<'_>) {
+    fn emit_rival_frame(&self, adapter: u8, received: &Received<'_>, cx: &mut HostContext<'_>) {
         if self.adapters[usize::from(adapter)].status.as_ref().is_some_and(BrowserStatus::is_master)
-            && let Some(kind) = peek_frame(heard.bytes).map(|(_, frame)| frame.kind())
+            && let Some(kind) = peek_frame(received.bytes).map(|(_, frame)| frame.kind())
             && matches!(kind, FrameKind::LocalMasterAnnouncement | FrameKind::RequestElection)
         {
-            desk.emit_event(BrowserProtocolEvent(
+            cx.emit_event(BrowserProtocolEvent(
                 adapter,
-                BrowserEventKind::Received(kind, *heard.from.ip()),
+                BrowserEventKind::Received(kind, *received.from.ip()),
             ));
         }
     }
 
     /// Subscribes the host to all topics of the state machine, or unsubscribes it from all if
     /// `open` is `false`.
-    fn set_subscriptions(&self, open: bool, desk: &mut HostContext<'_>) {
+    fn set_subscriptions(&self, open: bool, cx: &mut HostContext<'_>) {
         let Some(machine) = &self.machine else { return };
         for (adapter, bound) in (0..).zip(&self.adapters) {
-            machine.topics(adapter).for_each(|topic| listen(bound.at.1, topic, open, desk));
-            bound.sniffing.apply(open, bound.at.1, desk);
+            machine.topics(adapter).for_each(|topic| listen(bound.at.1, topic, open, cx));
+            bound.sniffing.apply(open, bound.at.1, cx);
         }
     }
 }
 
-fn listen(on: SubnetId, topic: NetbiosName, wants: bool, desk: &mut HostContext<'_>) {
-    desk.listen(
+fn listen(on: SubnetId, topic: NetbiosName, wants: bool, cx: &mut HostContext<'_>) {
+    cx.listen(
         on,
         PORT,
         *topic.as_bytes(),
@@ -297,38 +297,40 @@ impl Service for BrowserService {
         port == PORT
     }
 
-    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
-        let Received { broadcast, bytes, .. } = *heard;
+    fn on_datagram(
+        &mut self,
+        received: &Received<'_>,
+        cx: &mut HostContext<'_>,
+    ) -> Option<CpuWork> {
+        let Received { broadcast, bytes, .. } = *received;
         for adapter in 0..self.adapters.len() as u8 {
             let (interface, _, address) = self.adapters[usize::from(adapter)].at;
-            let arrives =
-                if broadcast { desk.reaches(heard, interface) } else { address == *heard.to.ip() };
+            let arrives = if broadcast {
+                cx.reaches(received, interface)
+            } else {
+                address == *received.to.ip()
+            };
             if arrives {
-                self.emit_rival_frame(adapter, heard, desk);
-                self.handle_input(BrowserInput::Datagram { adapter, broadcast, bytes }, desk);
+                self.emit_rival_frame(adapter, received, cx);
+                self.handle_input(BrowserInput::Datagram { adapter, broadcast, bytes }, cx);
             }
         }
         None
     }
 
-    fn on_sniffed(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) {
+    fn on_sniffed(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>) {
         for adapter in 0..self.adapters.len() {
             let bound = &mut self.adapters[adapter];
-            if desk.reaches(heard, bound.at.0) {
-                bound.sniffing.count(1, bound.at.1, desk);
-                self.handle_input(BrowserInput::Woken(adapter as u8), desk);
+            if cx.reaches(received, bound.at.0) {
+                bound.sniffing.count(1, bound.at.1, cx);
+                self.handle_input(BrowserInput::Woken(adapter as u8), cx);
             }
         }
     }
 
-    fn on_stream_event(
-        &mut self,
-        id: TcpStreamId,
-        event: &StreamEvent,
-        desk: &mut HostContext<'_>,
-    ) {
-        let (stream, event) = self.streams.translate_event(id, event, desk);
-        self.handle_input(BrowserInput::Stream(stream, event), desk);
+    fn on_stream_event(&mut self, id: TcpStreamId, event: &StreamEvent, cx: &mut HostContext<'_>) {
+        let (stream, event) = self.streams.translate_event(id, event, cx);
+        self.handle_input(BrowserInput::Stream(stream, event), cx);
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
@@ -336,18 +338,17 @@ impl Service for BrowserService {
         rests.chain(self.machine.as_ref()?.next_deadline()).min()
     }
 
-    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
+    fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
         for bound in self.adapters.iter_mut().filter(|it| it.sniffing.is_wanted) {
-            bound.sniffing.count(0, bound.at.1, desk);
+            bound.sniffing.count(0, bound.at.1, cx);
         }
-        self.drive(desk, BrowserHost::on_deadline);
+        self.drive(cx, BrowserHost::on_deadline);
     }
 
-    fn boot(&mut self, desk: &mut HostContext<'_>) {
+    fn boot(&mut self, cx: &mut HostContext<'_>) {
         self.starts += 1;
-        let chance =
-            SuspendedRngStream::new(&format!("host/{}/browser/{}", self.name, self.starts));
-        let bound = desk.adapters().map(|at| BoundAdapter {
+        let rng = SuspendedRngStream::new(&format!("host/{}/browser/{}", self.name, self.starts));
+        let bound = cx.adapters().map(|at| BoundAdapter {
             at,
             sniffing: Sniffing::default(),
             status: None,
@@ -355,64 +356,63 @@ impl Service for BrowserService {
         self.adapters = bound.take(u8::MAX.into()).collect();
         self.adapters.shrink_to_fit();
         let addresses = Vec::from_iter(self.adapters.iter().map(|adapter| adapter.at.2));
-        let (config, chance) =
-            (configured(&self.plan, desk.registry()), (desk.rng_factory(), chance));
-        self.machine = Some(BrowserHost::new(config, self.computer, self.role, &addresses, chance));
-        desk.accept_streams(SESSION_PORT);
-        self.handle_input(BrowserInput::Boot, desk);
+        let (config, rng) = (configured(&self.plan, cx.registry()), (cx.rng_factory(), rng));
+        self.machine = Some(BrowserHost::new(config, self.computer, self.role, &addresses, rng));
+        cx.accept_streams(SESSION_PORT);
+        self.handle_input(BrowserInput::Boot, cx);
     }
 
-    fn stop(&mut self, desk: &mut HostContext<'_>) -> bool {
-        self.handle_input(BrowserInput::ShutDown, desk);
+    fn stop(&mut self, cx: &mut HostContext<'_>) -> bool {
+        self.handle_input(BrowserInput::ShutDown, cx);
         true
     }
 
-    fn on_host_down(&mut self, _how: StopKind, desk: &mut HostContext<'_>) {
-        self.set_subscriptions(false, desk);
+    fn on_host_down(&mut self, _how: StopKind, cx: &mut HostContext<'_>) {
+        self.set_subscriptions(false, cx);
         for (adapter, _) in (0..).zip(self.adapters.drain(..)).filter(|(_, it)| it.status.is_some())
         {
-            desk.emit_event(BrowserProtocolEvent(adapter, BrowserEventKind::Status(None)));
+            cx.emit_event(BrowserProtocolEvent(adapter, BrowserEventKind::Status(None)));
         }
         (self.machine, self.streams) = Default::default();
-        desk.end_work();
+        cx.end_work();
     }
 
-    fn moved(&mut self, _from: SubnetId, desk: &mut HostContext<'_>) {
-        if desk.host_state() == HostState::On {
-            self.resumed(desk);
+    fn moved(&mut self, _from: SubnetId, cx: &mut HostContext<'_>) {
+        if cx.host_state() == HostState::On {
+            self.resumed(cx);
         }
     }
 
     /// Rebinds the first adapter if the host was moved while it was paused.
-    fn resumed(&mut self, desk: &mut HostContext<'_>) {
-        if self.adapters.first().is_some_and(|first| first.at != desk.adapter()) {
-            self.set_subscriptions(false, desk);
-            self.adapters[0].at = desk.adapter();
-            self.set_subscriptions(true, desk);
-            self.handle_input(BrowserInput::Moved(desk.adapter().2), desk);
+    fn resumed(&mut self, cx: &mut HostContext<'_>) {
+        if self.adapters.first().is_some_and(|first| first.at != cx.adapter()) {
+            self.set_subscriptions(false, cx);
+            self.adapters[0].at = cx.adapter();
+            self.set_subscriptions(true, cx);
+            self.handle_input(BrowserInput::Moved(cx.adapter().2), cx);
         }
     }
 
     /// Applies MasterPeriodicity, the only value that takes effect without a restart (Q134985).
-    fn registry_changed(&mut self, _key: Option<&KeyPath>, desk: &mut HostContext<'_>) {
+    fn registry_changed(&mut self, _key: Option<&KeyPath>, cx: &mut HostContext<'_>) {
         let Some(machine) = &self.machine else { return };
-        let period = configured(&self.plan, desk.registry()).profile.master_periodicity;
+        let period = configured(&self.plan, cx.registry()).profile.master_periodicity;
         if period != machine.config().profile.master_periodicity {
             let mut config = BrowserConfig::clone(machine.config());
             config.profile.master_periodicity = period;
-            self.handle_input(BrowserInput::Configure(Arc::new(config)), desk);
+            self.handle_input(BrowserInput::Configure(Arc::new(config)), cx);
         }
     }
 
-    fn notice(&mut self, notice: &HostNotice, desk: &mut HostContext<'_>) {
+    fn notice(&mut self, notice: &HostNotice, cx: &mut HostContext<'_>) {
         match *notice {
-            HostNotice::NameReply(ref reply) => self.handle_input(BrowserInput::Name(reply), desk),
-            HostNotice::Netbios(true) => self.boot(desk),
-            HostNotice::Netbios(false) => self.on_host_down(StopKind::ShutDown, desk),
+            HostNotice::NameReply(ref reply) => self.handle_input(BrowserInput::Name(reply), cx),
+            HostNotice::Netbios(true) => self.boot(cx),
+            HostNotice::Netbios(false) => self.on_host_down(StopKind::ShutDown, cx),
             HostNotice::PrimaryController(is) => {
                 self.role =
                     if is { DomainRole::PrimaryController } else { DomainRole::BackupController };
-                self.handle_input(BrowserInput::PrimaryController(is), desk);
+                self.handle_input(BrowserInput::PrimaryController(is), cx);
             }
             _ => {}
         }

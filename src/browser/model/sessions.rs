@@ -2,7 +2,7 @@
 //!
 //! A stream that a peer opened has the same ID in both.
 
-use super::news::SessionBytes;
+use super::events::SessionBytes;
 use crate::fetch::{FIRST_OWN_STREAM, SessionEvent};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_sim::HostContext;
@@ -22,24 +22,24 @@ impl SessionStreams {
         stream: u32,
         from: Ipv4Addr,
         to: SocketAddrV4,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
-        match desk.connect(from, to) {
+        match cx.connect(from, to) {
             Some(id) => self.own.push((stream, id)),
             None => self.broken.push(stream),
         }
     }
 
-    pub(super) fn send(&mut self, stream: u32, bytes: &[u8], desk: &mut HostContext<'_>) {
-        if self.id_of(stream).is_some_and(|id| desk.stream_send(id, bytes)) {
-            return desk.emit_event(SessionBytes(bytes.len()));
+    pub(super) fn send(&mut self, stream: u32, bytes: &[u8], cx: &mut HostContext<'_>) {
+        if self.id_of(stream).is_some_and(|id| cx.stream_send(id, bytes)) {
+            return cx.emit_event(SessionBytes(bytes.len()));
         }
         self.forget(stream);
         self.broken.push(stream);
     }
 
-    pub(super) fn close(&mut self, stream: u32, desk: &mut HostContext<'_>) {
-        self.id_of(stream).into_iter().for_each(|id| desk.stream_close(id));
+    pub(super) fn close(&mut self, stream: u32, cx: &mut HostContext<'_>) {
+        self.id_of(stream).into_iter().for_each(|id| cx.stream_close(id));
         self.forget(stream);
     }
 
@@ -48,12 +48,12 @@ impl SessionStreams {
         &mut self,
         id: TcpStreamId,
         event: &'a StreamEvent,
-        desk: &HostContext<'_>,
+        cx: &HostContext<'_>,
     ) -> (u32, SessionEvent<'a>) {
         let stream = self.own.iter().find(|own| own.1 == id).map_or(id.0, |own| own.0);
         let event = match event {
             StreamEvent::Opened(..) => {
-                let adapter = desk.adapters().position(|it| Some(it.2) == desk.stream_address(id));
+                let adapter = cx.adapters().position(|it| Some(it.2) == cx.stream_address(id));
                 SessionEvent::Accepted { adapter: adapter.unwrap_or(0) as u8 }
             }
             StreamEvent::Connected => SessionEvent::Connected,

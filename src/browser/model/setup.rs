@@ -1,9 +1,9 @@
 //! Reads, explains and installs the `browser` key of a host.
 
+use super::keywords::{KEYS, PARAMETERS};
 use super::plan::{BrowserPlan, BrowserPlanExt, BrowsingHosts};
 use super::registry::{check_values, configured};
 use super::service::BrowserService;
-use super::words::{KEYS, PARAMETERS};
 use super::{ports, targets};
 use crate::wire::browse::FrameKind;
 use crate::{
@@ -11,9 +11,9 @@ use crate::{
 };
 use std::sync::Arc;
 use winstorm_base::EnumNames;
+use winstorm_netbios::nbt::model::client_config::needs_netbt;
 use winstorm_netbios::nbt::model::plan::{AdditionalNames, NbtPlanExt};
-use winstorm_netbios::nbt::model::promised::NameAssignment;
-use winstorm_netbios::nbt::model::reading::needs_netbt;
+use winstorm_netbios::nbt::model::possible_holders::NameAssignment;
 use winstorm_netbios::nbt::{NameUse, Role};
 use winstorm_registry::Registry;
 use winstorm_registry::services::browser::READS;
@@ -38,23 +38,23 @@ impl Setup for BrowserSetup {
         KEYS
     }
 
-    fn read(&self, build: &mut PlanBuilder<'_>, pass: ReadPass) {
+    fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {
         if pass != ReadPass::Settings {
             return;
         }
-        for (host, entry) in build.first_hosts() {
+        for (host, entry) in builder.first_hosts() {
             if entry.get("browser").is_some() && entry.switch("browser") != Some(false) {
-                needs_netbt(build, host, entry.span("browser"));
-                let plan = read(&build.plan, host, entry.inner("browser"));
+                needs_netbt(builder, host, entry.span("browser"));
+                let plan = read(&builder.plan, host, entry.inner("browser"));
                 for service in &READS {
-                    check_values(build, &plan, &build.service_values(host, service.name));
+                    check_values(builder, &plan, &builder.service_values(host, service.name));
                 }
-                build.plan.set_part_of_group(host, Arc::new(plan));
+                builder.plan.set_part_of_group(host, Arc::new(plan));
             }
         }
-        Vec::from_iter(build.plan.browsers())
+        Vec::from_iter(builder.plan.browsers())
             .into_iter()
-            .for_each(|host| plan_names(&mut build.plan, host));
+            .for_each(|host| plan_names(&mut builder.plan, host));
     }
 
     fn is_used_by(&self, plan: &Plan) -> bool {
@@ -62,33 +62,33 @@ impl Setup for BrowserSetup {
     }
 
     fn host_selectors(&self, plan: &WorldPlan) -> &'static [&'static str] {
-        const WORDS: &[&str] =
+        const NAMES: &[&str] =
             &[ALL, targets::ROLES[0].0, targets::ROLES[1].0, targets::ROLES[2].0];
-        if plan.browsers().next().is_some() { WORDS } else { &[] }
+        if plan.browsers().next().is_some() { NAMES } else { &[] }
     }
 
     fn select(
         &self,
-        build: &mut PlanBuilder<'_>,
+        builder: &mut PlanBuilder<'_>,
         text: &str,
         span: Span,
     ) -> KeywordMatch<Vec<HostRef>> {
-        if let Some(target) = targets::by_role(build, text, span) {
+        if let Some(target) = targets::by_role(builder, text, span) {
             if target.is_some() {
-                build.out.refuse(span, "nobody is elected before the run", "name the hosts");
+                builder.out.refuse(span, "nobody is elected before the run", "name the hosts");
             }
             return Some(None);
         }
-        (text == ALL).then(|| Some(build.plan.browsers().collect()))
+        (text == ALL).then(|| Some(builder.plan.browsers().collect()))
     }
 
     fn target(
         &self,
-        build: &mut PlanBuilder<'_>,
+        builder: &mut PlanBuilder<'_>,
         text: &str,
         span: Span,
     ) -> KeywordMatch<HostTarget> {
-        targets::by_role(build, text, span)
+        targets::by_role(builder, text, span)
     }
 
     fn may_refer_to(&self, text: &str, sort: EntityKind) -> bool {
@@ -109,12 +109,12 @@ impl Setup for BrowserSetup {
 
     fn check_edit(
         &self,
-        build: &mut PlanBuilder<'_>,
+        builder: &mut PlanBuilder<'_>,
         hosts: &[HostRef],
         written: &RegistryValues<'_>,
     ) {
-        if let Some(plan) = hosts.iter().find_map(|&host| build.plan.browser_of(host).cloned()) {
-            check_values(build, &plan, written);
+        if let Some(plan) = hosts.iter().find_map(|&host| builder.plan.browser_of(host).cloned()) {
+            check_values(builder, &plan, written);
         }
     }
 
@@ -125,8 +125,8 @@ impl Setup for BrowserSetup {
         _: Option<&str>,
     ) -> Option<Vec<String>> {
         let words = match word {
-            "CAUSE" => ElectionCause::WORDS,
-            "FRAME" => FrameKind::WORDS,
+            "CAUSE" => ElectionCause::NAMES,
+            "FRAME" => FrameKind::NAMES,
             "SUBNET" => return Some(plan.subnets.iter().map(|it| it.name.clone()).collect()),
             _ => return None,
         };
@@ -148,13 +148,13 @@ impl Setup for BrowserSetup {
         }
     }
 
-    fn explain(&self, plan: &Plan, said: &mut ExplainSections) {
+    fn explain(&self, plan: &Plan, text: &mut ExplainSections) {
         let rows = plan.by_group().filter_map(|(host, hosts)| {
             let who = if hosts.len() > 1 { &plan.group_of(host).template } else { &hosts[0].name };
             let own = plan.browser_of(host)?;
             Some(vec![who.clone(), own.config.domain.text(), describe(plan, host, own)])
         });
-        said.after_hosts.push(("browsers", rows.collect()));
+        text.after_hosts.push(("browsers", rows.collect()));
     }
 
     fn install(&self, raw: &mut WorldBuilder<'_>) -> Result<(), NameError> {

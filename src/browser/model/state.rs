@@ -1,8 +1,8 @@
 //! State tables for browser roles and lists, and the label of a browser's timeline lane.
 
-use super::news::{BrowserEventKind, BrowserProtocolEvent};
+use super::descriptions::{describe_electorate, describe_role};
+use super::events::{BrowserEventKind, BrowserProtocolEvent};
 use super::service::{browser_statuses, lists};
-use super::telling::{describe_electorate, describe_role};
 use crate::ListKind;
 use winstorm_scenario::HostView;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
@@ -11,27 +11,24 @@ use winstorm_sim::HostEventKind;
 const ROLES: StateTableHeader = ("browsers", &["of", "role"]);
 const LISTS: StateTableHeader = ("browse lists", &["entry", "kind", "known by", "expires"]);
 
-pub(super) fn state(glance: &HostView<'_>, out: &mut StateTables) {
-    for post in browser_statuses(glance.me, glance.world) {
-        out.row(
-            ROLES,
-            &[&describe_electorate(glance.plan, &post.electorate), &describe_role(post)],
-        );
+pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
+    for post in browser_statuses(view.me, view.world) {
+        out.row(ROLES, &[&describe_electorate(view.plan, &post.electorate), &describe_role(post)]);
     }
     for (kind, word) in [(ListKind::Servers, "server"), (ListKind::Domains, "domain")] {
-        for entry in lists(glance.me, kind, glance.world).flat_map(|list| list.entries()) {
+        for entry in lists(view.me, kind, view.world).flat_map(|list| list.entries()) {
             let known = if entry.is_local() { "announcement" } else { "another list" };
             out.row(
                 LISTS,
-                &[&entry.name.text(), &word, &known, &glance.describe_time(entry.expires)],
+                &[&entry.name.text(), &word, &known, &view.describe_time(entry.expires)],
             );
         }
     }
 }
 
-pub(super) fn lane(what: &HostEventKind<'_>, glance: &HostView<'_>, out: &mut dyn LaneMarker) {
+pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {
     if let Some(BrowserProtocolEvent(_, BrowserEventKind::Status(_))) = what.protocol_event() {
-        let best = browser_statuses(glance.me, glance.world)
+        let best = browser_statuses(view.me, view.world)
             .filter(|post| post.keeps_list())
             .max_by_key(|post| post.role);
         let tone = |is_master| if is_master { LaneTone::Serving } else { LaneTone::On };

@@ -1,6 +1,6 @@
 //! Steps for browser administration, the browsing workload, and a probe of list lengths.
 
-use super::news::BrowserStatus;
+use super::events::BrowserStatus;
 use super::plan::{BrowserPlanExt, BrowsingHosts};
 use super::service::{BrowserService, browser_statuses, lists};
 use super::targets::{browsers_in, group, named_browsers};
@@ -21,25 +21,26 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("browse", Table(&ONCE), "Hosts ask for the list of servers."),
         "Somebody opens the Network Neighborhood, or types `net view`, once.",
-        |build, table| {
-            let (hosts, domain, says) = request(build, table, "host")?;
-            let step = Step::at_each(&hosts, says, unavailable_reason, move |host, stage| {
-                browse(host, domain, stage)
-            });
+        |builder, table| {
+            let (hosts, domain, description) = request(builder, table, "host")?;
+            let step =
+                Step::at_each(&hosts, description, unavailable_reason, move |host, context| {
+                    browse(host, domain, context)
+                });
             Some(step.with_fact(BrowsingHosts(hosts)))
         },
     ),
     keyword(
         key("force_election", Hosts, "Hosts call for a browser election on their subnets."),
         "An administrator who does not like the master types `browstat elect`, or `smbcontrol nmbd force-election`.",
-        |build, entry| {
+        |builder, entry| {
             at_browsers(
-                build,
+                builder,
                 &entry.node,
                 "an election is forced",
                 |_| None,
-                |service, desk| {
-                    service.handle_input(BrowserInput::ForceElection, desk);
+                |service, cx| {
+                    service.handle_input(BrowserInput::ForceElection, cx);
                 },
             )
         },
@@ -47,23 +48,23 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("stop_browser", Hosts, "Stops the browser until it or its host is started again."),
         "`net stop browser`: the machine keeps no list and stands in no election, and goes on announcing itself.",
-        |build, entry| {
+        |builder, entry| {
             let idle = |it: &BrowserStatus| {
                 (it.role == BrowserRole::NonBrowser).then_some("is no browser")
             };
-            at_browsers(build, &entry.node, "the browser is stopped", idle, |service, desk| {
-                service.handle_input(BrowserInput::Runs(false), desk);
+            at_browsers(builder, &entry.node, "the browser is stopped", idle, |service, cx| {
+                service.handle_input(BrowserInput::Runs(false), cx);
             })
         },
     ),
     keyword(
         key("start_browser", Hosts, "Starts the browser, which reads its registry anew."),
         "`net start browser`, such as after MaintainServerList or IsDomainMaster was changed.",
-        |build, entry| {
+        |builder, entry| {
             let idle = |it: &BrowserStatus| {
                 (it.role != BrowserRole::NonBrowser).then_some("runs it already")
             };
-            at_browsers(build, &entry.node, "the browser is started", idle, BrowserService::start)
+            at_browsers(builder, &entry.node, "the browser is started", idle, BrowserService::start)
         },
     ),
     table_keyword(
@@ -76,23 +77,23 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
 pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
     key("browsing", Table(&BROWSING), "Hosts ask for the list of servers, again and again."),
     "People look for a share or a printer in the Network Neighborhood. One who finds no master forces an election.",
-    |build, table| {
-        let (pace, request) = (WorkPace::read(build, table), request(build, table, "hosts"));
-        let (pace, (hosts, domain, says)) = (pace?, request?);
+    |builder, table| {
+        let (pace, request) = (WorkPace::read(builder, table), request(builder, table, "hosts"));
+        let (pace, (hosts, domain, description)) = (pace?, request?);
         let of = table.text("domain").map_or(String::new(), |name| format!(", domain = {name:?}"));
-        let work = move |host, stage: &mut ActionContext<'_>, stream: &mut RngStream| {
-            if stage.now() >= pace.until {
+        let work = move |host, context: &mut ActionContext<'_>, stream: &mut RngStream| {
+            if context.now() >= pace.until {
                 return NextWork::default();
             }
-            browse(host, domain, stage);
+            browse(host, domain, context);
             let keys = |host: &str| format!("browse = {{ host = {host:?}{of} }}");
-            stage.record_equivalent_entry("step", stage.now(), host, keys);
+            context.record_equivalent_entry("step", context.now(), host, keys);
             NextWork { returns_at: None, after: Some(pace.gap(stream)) }
         };
-        let says = format!("{says}, {}", pace.describe());
+        let description = format!("{description}, {}", pace.describe());
         let first = move |stream: &mut RngStream| pace.first(stream);
         Some(
-            Workload::new(says, hosts.clone(), first, Some(Box::new(work)))
+            Workload::new(description, hosts.clone(), first, Some(Box::new(work)))
                 .with_fact(BrowsingHosts(hosts)),
         )
     },
@@ -105,16 +106,17 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[keyword(
         "Servers in the list of each of these browsers; of several lists, the longest.",
     ),
     "What `browstat view` counts at one browser after the other, to find where a list gets stuck.",
-    |build, entry| {
-        let hosts = named_browsers(build, &entry.node)?;
-        let says = format!("servers in the browse list of {}", build.describer().hosts(&hosts));
-        let lines = hosts.iter().map(|&host| build.plan.name_of(host).to_string()).collect();
+    |builder, entry| {
+        let hosts = named_browsers(builder, &entry.node)?;
+        let description =
+            format!("servers in the browse list of {}", builder.describer().hosts(&hosts));
+        let lines = hosts.iter().map(|&host| builder.plan.name_of(host).to_string()).collect();
         let look = ProbeSource::World(Box::new(move |_, world| {
             let length =
                 |&host| lists(host, ListKind::Servers, world).map(|it| it.entries().len()).max();
             hosts.iter().map(|host| length(host).map_or(f64::NAN, |n| n as f64)).collect()
         }));
-        Some(Probe { lines, ..Probe::new(says, "servers", look) })
+        Some(Probe { lines, ..Probe::new(description, "servers", look) })
     },
 )];
 
@@ -141,46 +143,47 @@ static RESET: Spec = spec(
 
 /// Reads a browse request. Returns the requesting hosts, the domain, and a description.
 fn request(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     table: &Table,
     who: &str,
 ) -> Option<(Vec<HostRef>, Option<NetbiosName>, String)> {
-    let hosts = named_browsers(build, table.get(who)?);
-    let (domain, hosts) = (table.optional("domain", |node| group(build, node))?, hosts?);
+    let hosts = named_browsers(builder, table.get(who)?);
+    let (domain, hosts) = (table.optional("domain", |node| group(builder, node))?, hosts?);
     let of = domain.map_or(String::new(), |domain| format!(" of {}", domain.text()));
     let ask = if hosts.len() == 1 { "asks" } else { "ask" };
-    let says = format!("{} {ask} for the browse list{of}", build.describer().hosts(&hosts));
-    Some((hosts, domain, says))
+    let description =
+        format!("{} {ask} for the browse list{of}", builder.describer().hosts(&hosts));
+    Some((hosts, domain, description))
 }
 
-fn browse(host: HostRef, domain: Option<NetbiosName>, stage: &mut ActionContext<'_>) {
-    if unavailable_reason(host, stage.world).is_none() {
-        let request = stage.next_request();
-        stage.track_request(request);
-        stage.world.with(host.id(), stage.sched, |service: &mut BrowserService, desk| {
-            service.browse(request, domain, desk);
+fn browse(host: HostRef, domain: Option<NetbiosName>, context: &mut ActionContext<'_>) {
+    if unavailable_reason(host, context.world).is_none() {
+        let request = context.next_request();
+        context.track_request(request);
+        context.world.with(host.id(), context.sched, |service: &mut BrowserService, cx| {
+            service.browse(request, domain, cx);
         });
     }
 }
 
-fn reset(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+fn reset(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let to = table.optional("to", |node| {
-        build.host(node).filter(|_| named_browsers(build, node).is_some())
+        builder.host(node).filter(|_| named_browsers(builder, node).is_some())
     })?;
     let (bits, what) = match table.text("what") {
         Some("clear-all") => (RESET_CLEAR_ALL, "drop its lists"),
         _ => (RESET_STOP_MASTER, "be master no more"),
     };
-    let says =
-        format!("{} is told to {what}", to.map_or("each browser", |to| build.plan.name_of(to)));
-    let to = to.map(|to| build.plan.listed_as(to));
+    let description =
+        format!("{} is told to {what}", to.map_or("each browser", |to| builder.plan.name_of(to)));
+    let to = to.map(|to| builder.plan.listed_as(to));
     at_browsers(
-        build,
+        builder,
         table.get("from")?,
-        &says,
+        &description,
         |_| None,
-        move |service, desk| {
-            service.handle_input(BrowserInput::Reset(to, bits), desk);
+        move |service, cx| {
+            service.handle_input(BrowserInput::Reset(to, bits), cx);
         },
     )
 }
@@ -189,26 +192,26 @@ fn reset(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
 ///
 /// A host is skipped if `idle` returns a reason why the step would have no effect there.
 fn at_browsers(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     node: &Item,
     what: &str,
     idle: fn(&BrowserStatus) -> Option<&'static str>,
     act: impl Fn(&mut BrowserService, &mut HostContext<'_>) + Send + Sync + 'static,
 ) -> Option<Step> {
-    let target = browsers_in(build, node)?;
-    let (says, by) =
-        (format!("{}: {what}", build.describer().target(&target)), target.hosts.clone());
+    let target = browsers_in(builder, node)?;
+    let (description, by) =
+        (format!("{}: {what}", builder.describer().target(&target)), target.hosts.clone());
     let why_not = move |host, world: &World| {
         unavailable_reason(host, world).or(browser_statuses(host, world)
             .next()
             .map_or(Some("is not on the network yet"), idle))
     };
-    let mut step = Step::new(says, move |stage| {
-        let hosts = stage.targets(&target);
-        stage.note_no_effect(&hosts, why_not);
+    let mut step = Step::new(description, move |context| {
+        let hosts = context.targets(&target);
+        context.note_no_effect(&hosts, why_not);
         for host in hosts {
-            if why_not(host, stage.world).is_none() {
-                stage.world.with(host.id(), stage.sched, &act);
+            if why_not(host, context.world).is_none() {
+                context.world.with(host.id(), context.sched, &act);
             }
         }
     });

@@ -80,10 +80,10 @@ impl Bench {
         set(&mut profile);
         let (config, own) =
             (Arc::new(BrowserConfig { profile, domain: name("LAB", 0) }), format!("H{n}"));
-        let chance = (RngFactory::new(self.seed), SuspendedRngStream::new(&own));
+        let rng = (RngFactory::new(self.seed), SuspendedRngStream::new(&own));
         self.hosts.push((
             self.subnet,
-            Some(BrowserHost::new(config, name(&own, 0), role, &[address(n)], chance)),
+            Some(BrowserHost::new(config, name(&own, 0), role, &[address(n)], rng)),
         ));
         self.input(n, BrowserInput::Boot)
     }

@@ -43,9 +43,9 @@ fn check_list(steps: Vec<(usize, Vec<u8>)>) {
             list.merge(names.iter().map(entry).collect(), Some(from), 99)
         };
         for (name, is_new) in changes {
-            let is_news =
+            let is_notable =
                 if is_new { told.insert(name.base()[0]) } else { told.remove(&name.base()[0]) };
-            assert!(is_news);
+            assert!(is_notable);
         }
         assert!(
             list.entries().iter().map(|entry| (entry.name.base()[0], entry.from)).eq(model.clone())

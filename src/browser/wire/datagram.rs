@@ -280,14 +280,14 @@ fn read_data<'a>(
     reader: &mut ByteReader<'a, DatagramError>,
 ) -> Result<DatagramBody<'a>, DatagramError> {
     let (length, offset) = (reader.u16()?, reader.u16()?);
-    let (said, found) = (usize::from(length), usize::from(offset) + reader.remaining());
+    let (text, found) = (usize::from(length), usize::from(offset) + reader.remaining());
     let wrong_length = DatagramError::Length { said: length, found };
     if flags.has_more() || offset > 0 {
         let fragment = DatagramBody::Fragment { kind, length, offset, part: reader.rest() };
-        return if found <= said { Ok(fragment) } else { Err(wrong_length) };
+        return if found <= text { Ok(fragment) } else { Err(wrong_length) };
     }
-    let length_counts_header = said == found + HEADER_LEN;
-    let section = reader.take(if length_counts_header { found } else { said });
+    let length_counts_header = text == found + HEADER_LEN;
+    let section = reader.take(if length_counts_header { found } else { text });
     let section = DataSection::decode(section.map_err(|_| wrong_length)?)?;
     Ok(DatagramBody::Whole { kind, length_counts_header, section })
 }

@@ -213,8 +213,8 @@ impl Failover {
             match heirs.iter().position(|&node| node == step.me) {
                 Some(0) => self.claim_if_vacant(id, step),
                 Some(rank) if !self.timers.is_set(Timer::Claim(id)) => {
-                    let patience = CLAIM_DELAY.nanos().saturating_mul(rank as u64);
-                    let at = step.now.time + SimDuration::from_nanos(patience);
+                    let retry_policy = CLAIM_DELAY.nanos().saturating_mul(rank as u64);
+                    let at = step.now.time + SimDuration::from_nanos(retry_policy);
                     self.timers.set(Timer::Claim(id), at);
                 }
                 _ => {}

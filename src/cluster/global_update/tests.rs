@@ -277,10 +277,10 @@ fn a_join_fails_if_an_update_came_in_between() {
 
 #[test]
 fn arbitrary_messages_are_ignored_or_obeyed_but_never_a_panic() {
-    let mut chance = RngFactory::new(7).stream("bytes");
+    let mut rng = RngFactory::new(7).stream("bytes");
     for _ in 0..20_000 {
-        let mut lab_bytes = vec![chance.below(11) as u8];
-        lab_bytes.extend((0..chance.below(40)).map(|_| chance.below(6) as u8));
+        let mut lab_bytes = vec![rng.below(11) as u8];
+        lab_bytes.extend((0..rng.below(40)).map(|_| rng.below(6) as u8));
         let mut lab = UpdateLab::new(2, ClusterProfile::w2k(4), 1);
         let mut gum = GlobalUpdates::new(1);
         gum.members = lab.alive;

@@ -82,20 +82,20 @@ impl Channel {
     ) {
         self.fill(now);
         let (ack, also) = (self.received, self.selective_acks());
-        let mut told = false;
+        let mut reported = false;
         for piece in self.unacked.iter_mut().filter(|piece| !piece.acked && piece.due <= now) {
             let doubled = profile.rpc_retransmit * (1 << piece.attempts.min(10));
             piece.due = now + doubled.min(profile.rpc_retransmit_max);
             piece.attempts += 1;
             let MessagePiece { sequence, kind, flags, .. } = *piece;
             send(Segment { sequence, ack, selective_ack: also, kind, flags, bytes: &piece.bytes });
-            told = true;
+            reported = true;
         }
-        if !told && self.ack_due.is_some_and(|due| due <= now) {
+        if !reported && self.ack_due.is_some_and(|due| due <= now) {
             send(Segment { sequence: 0, ack, selective_ack: also, kind: 0, flags: 0, bytes: &[] });
-            told = true;
+            reported = true;
         }
-        if told {
+        if reported {
             self.ack_due = None;
         }
     }

@@ -24,8 +24,8 @@ pub(super) fn largest(rows: &[NodeSet], nodes: NodeSet, needed: NodeSet) -> Node
 pub(super) fn symmetric(rows: &[NodeSet]) -> Vec<NodeSet> {
     let both = |i: usize| {
         let me = NodeId(i as u8 + 1);
-        let heard = rows[i].iter().filter(|&other| row(rows, other).contains(me));
-        heard.chain([me]).collect()
+        let received = rows[i].iter().filter(|&other| row(rows, other).contains(me));
+        received.chain([me]).collect()
     };
     (0..rows.len()).map(both).collect()
 }
@@ -59,9 +59,9 @@ impl Search<'_> {
         let (mut chosen, mut open) = (chosen, open);
         // A node connected to all other candidates belongs to every largest clique.
         for node in open.iter() {
-            let mut heard = row(self.rows, node);
-            heard.insert(node);
-            if heard.is_superset(open) {
+            let mut received = row(self.rows, node);
+            received.insert(node);
+            if received.is_superset(open) {
                 chosen.insert(node);
             }
         }

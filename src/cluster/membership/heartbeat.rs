@@ -58,12 +58,12 @@ impl Membership {
         step: &mut ClusterContext<'_>,
     ) {
         let place = index(node) * step.config.networks.len() + network.0 as usize;
-        let heard = &mut self.last_received[place];
-        heard.at = step.now.time;
-        if heard.lost {
-            heard.lost = false;
+        let received = &mut self.last_received[place];
+        received.at = step.now.time;
+        if received.lost {
+            received.lost = false;
             if self.members.contains(node) {
-                step.log(ClusterEvent::InterfaceHeard { node, network });
+                step.log(ClusterEvent::InterfaceResponded { node, network });
             }
         }
     }
@@ -98,10 +98,10 @@ impl Membership {
                     ClusterBody::Heartbeat { epoch: self.epoch, members: self.members.bits() };
                 self.send_on(network, node, body, step);
                 let place = index(node) * config.networks.len() + network.0 as usize;
-                let heard = &mut self.last_received[place];
-                let silence = now.since(heard.at);
-                if silence >= interface_limit && !heard.lost {
-                    heard.lost = true;
+                let received = &mut self.last_received[place];
+                let silence = now.since(received.at);
+                if silence >= interface_limit && !received.lost {
+                    received.lost = true;
                     step.log(ClusterEvent::InterfaceLost { node, network });
                 }
                 silent &= silence >= node_limit;
@@ -159,10 +159,10 @@ impl Membership {
     pub(super) fn restart_silence_timers(&mut self, node: NodeId, step: &ClusterContext<'_>) {
         let networks = step.config.networks.len();
         let lost_after = step.config.profile.heartbeat;
-        for heard in &mut self.last_received[index(node) * networks..][..networks] {
-            let LastReceived { at, lost } = *heard;
+        for received in &mut self.last_received[index(node) * networks..][..networks] {
+            let LastReceived { at, lost } = *received;
             let stale = lost || step.now.time.since(at) > lost_after;
-            *heard = LastReceived { at: step.now.time, lost: stale };
+            *received = LastReceived { at: step.now.time, lost: stale };
         }
     }
 }

@@ -168,8 +168,8 @@ impl Membership {
     /// replies.
     pub fn leave(&mut self, step: &mut ClusterContext<'_>) {
         let sponsor = self.joining.as_ref().and_then(Joining::sponsor);
-        let told = self.members.union(sponsor.into_iter().collect());
-        for node in told.without(NodeSet::only(step.me)).iter() {
+        let reported = self.members.union(sponsor.into_iter().collect());
+        for node in reported.without(NodeSet::only(step.me)).iter() {
             self.send_everywhere(node, ClusterBody::Leave { epoch: self.epoch }, step);
         }
         self.reset();
@@ -440,9 +440,9 @@ impl Membership {
             let to = address(step, to, network).filter(|_| self.works(network, step))?;
             Some((network, to))
         };
-        let heard = |network: &NetworkId| !self.last_received_from(to, *network, step).lost;
+        let received = |network: &NetworkId| !self.last_received_from(to, *network, step).lost;
         let networks = || step.config.internal_networks();
-        networks().filter(heard).find_map(usable).or_else(|| networks().find_map(usable))
+        networks().filter(received).find_map(usable).or_else(|| networks().find_map(usable))
     }
 
     fn works(&self, network: NetworkId, step: &ClusterContext<'_>) -> bool {

@@ -68,7 +68,7 @@ pub(super) enum RegroupArbitration {
 }
 
 /// The result of evaluating a regroup stage.
-enum StageOutcome {
+enum RegroupStageOutcome {
     Stay,
     Enter(RegroupStage),
     Halt(HaltReason),
@@ -166,8 +166,8 @@ impl Membership {
             return self.poison(header, step);
         }
         self.record_reception(from, network, step);
-        let told = NodeSet::from_bits(packet.members);
-        let joins = told.contains(step.me) && told.contains(from);
+        let reported = NodeSet::from_bits(packet.members);
+        let joins = reported.contains(step.me) && reported.contains(from);
         if !self.members.contains(from) && !joins {
             return;
         }
@@ -217,10 +217,10 @@ impl Membership {
             let epoch = regroup.epoch;
             self.regroup = Some(regroup);
             match outcome {
-                StageOutcome::Stay => break,
-                StageOutcome::Enter(stage) => self.enter(stage, step),
-                StageOutcome::Halt(reason) => return self.halt(reason, step),
-                StageOutcome::Restart => {
+                RegroupStageOutcome::Stay => break,
+                RegroupStageOutcome::Enter(stage) => self.enter(stage, step),
+                RegroupStageOutcome::Halt(reason) => return self.halt(reason, step),
+                RegroupStageOutcome::Restart => {
                     self.start_regroup(epoch + 1, step);
                     break;
                 }
@@ -246,7 +246,7 @@ impl Membership {
         &mut self,
         regroup: &mut RegroupState,
         step: &mut ClusterContext<'_>,
-    ) -> StageOutcome {
+    ) -> RegroupStageOutcome {
         let waited = step.now.time.since(regroup.since);
         let timeout = step.config.profile.regroup_stage_timeout;
         match regroup.stage {
@@ -255,22 +255,22 @@ impl Membership {
                 let expected = expected.without(self.dead).without(NodeSet::only(step.me));
                 if regroup.rows[index(step.me)].is_superset(expected) || waited >= timeout {
                     regroup.frozen.insert(step.me);
-                    return StageOutcome::Enter(RegroupStage::Closing);
+                    return RegroupStageOutcome::Enter(RegroupStage::Closing);
                 }
-                StageOutcome::Stay
+                RegroupStageOutcome::Stay
             }
             RegroupStage::Closing => self.evaluate_closing(regroup, waited, step),
             stage => {
                 if regroup.all_at(stage, step.me) {
-                    return StageOutcome::Enter(match stage {
+                    return RegroupStageOutcome::Enter(match stage {
                         RegroupStage::Pruning => RegroupStage::Cleanup1,
                         RegroupStage::Cleanup1 => RegroupStage::Cleanup2,
                         _ => RegroupStage::Stabilized,
                     });
                 }
                 match waited >= timeout || regroup.has_silent_node(step) {
-                    true => StageOutcome::Restart,
-                    false => StageOutcome::Stay,
+                    true => RegroupStageOutcome::Restart,
+                    false => RegroupStageOutcome::Stay,
                 }
             }
         }
@@ -281,7 +281,7 @@ impl Membership {
         regroup: &mut RegroupState,
         waited: SimDuration,
         step: &mut ClusterContext<'_>,
-    ) -> StageOutcome {
+    ) -> RegroupStageOutcome {
         let profile = &step.config.profile;
         let timeout = profile.regroup_stage_timeout;
         let Some(proposal) = regroup.proposal else {
@@ -292,39 +292,39 @@ impl Membership {
                 // Stay for one more tick, so that the others learn the outcome before this node
                 // halts.
                 return if halts {
-                    StageOutcome::Stay
+                    RegroupStageOutcome::Stay
                 } else {
                     self.evaluate_closing(regroup, waited, step)
                 };
             }
             return match waited >= timeout * 2 {
-                true => StageOutcome::Restart,
-                false => StageOutcome::Stay,
+                true => RegroupStageOutcome::Restart,
+                false => RegroupStageOutcome::Stay,
             };
         };
         let set = NodeSet::from_bits(proposal.set);
         if set.is_empty() {
-            return StageOutcome::Halt(HaltReason::LostRegroup);
+            return RegroupStageOutcome::Halt(HaltReason::LostRegroup);
         }
         let too_long = waited >= timeout * 2 + profile.arbitration_max;
         if !set.contains(step.me) {
             if set.iter().any(|node| regroup.has_accepted(node, proposal.set)) {
-                return StageOutcome::Halt(HaltReason::Pruned);
+                return RegroupStageOutcome::Halt(HaltReason::Pruned);
             }
-            return if too_long { StageOutcome::Restart } else { StageOutcome::Stay };
+            return if too_long { RegroupStageOutcome::Restart } else { RegroupStageOutcome::Stay };
         }
         if too_long || regroup.has_silent_node(step) {
-            return StageOutcome::Restart;
+            return RegroupStageOutcome::Restart;
         }
         let arbiter = NodeId(proposal.arbiter);
         if proposal.arbiter == 0 || regroup.won.contains(arbiter) {
-            return StageOutcome::Enter(RegroupStage::Pruning);
+            return RegroupStageOutcome::Enter(RegroupStage::Pruning);
         }
         if arbiter == step.me && self.arbitration == RegroupArbitration::None {
             self.arbitration = RegroupArbitration::Pending;
             step.notice(Notice::Arbitrate);
         }
-        StageOutcome::Stay
+        RegroupStageOutcome::Stay
     }
 
     /// Returns a membership proposal if this node is the tie-breaker.
@@ -436,8 +436,8 @@ impl RegroupState {
     /// Merges another node's packet for the same regroup. If `hears` is `false`, the sender is not
     /// added to this node's row.
     fn merge(&mut self, from: NodeId, packet: &Regroup, hears: bool, step: &ClusterContext<'_>) {
-        let told = NodeSet::from_bits(packet.row_nodes).iter().zip(&packet.rows);
-        for (node, &row) in told {
+        let reported = NodeSet::from_bits(packet.row_nodes).iter().zip(&packet.rows);
+        for (node, &row) in reported {
             if node != step.me
                 && let Some(known) = self.rows.get_mut(index(node))
             {
@@ -463,7 +463,7 @@ impl RegroupState {
 
     /// Builds the packet that this node sends to the candidates.
     fn packet(&self) -> Regroup {
-        let told = (1u8..).map(NodeId).zip(&self.rows).filter(|(_, row)| !row.is_empty());
+        let reported = (1u8..).map(NodeId).zip(&self.rows).filter(|(_, row)| !row.is_empty());
         Regroup {
             epoch: self.epoch,
             stage: self.stage,
@@ -473,8 +473,8 @@ impl RegroupState {
             frozen: self.frozen.bits(),
             won: self.won.bits(),
             proposal: self.proposal.unwrap_or_default(),
-            row_nodes: told.clone().map(|(node, _)| node).collect::<NodeSet>().bits(),
-            rows: told.map(|(_, row)| row.bits()).collect(),
+            row_nodes: reported.clone().map(|(node, _)| node).collect::<NodeSet>().bits(),
+            rows: reported.map(|(_, row)| row.bits()).collect(),
         }
     }
 
@@ -483,8 +483,8 @@ impl RegroupState {
     fn is_matrix_final(&self, me: NodeId) -> bool {
         let mut either = self.rows.clone();
         for (node, row) in (1u8..).map(NodeId).zip(&self.rows) {
-            for heard in row.iter() {
-                if let Some(back) = either.get_mut(index(heard)) {
+            for received in row.iter() {
+                if let Some(back) = either.get_mut(index(received)) {
                     back.insert(node);
                 }
             }

@@ -1,16 +1,16 @@
 //! The scenario conditions that can be asserted about clusters.
 
+use super::current::{group_online, name_of, resource, state_of};
 use super::explain::{describe_group, describe_node, describe_nodes, describe_resource};
 use super::grammar::CLUSTER_SELECTOR;
-use super::now::{group_online, name_of, resource, state_of};
+use super::lowering::refs::group_named;
+use super::oracle::{ClusterOracle, KeyLoss, ObservedCluster};
 use super::plan::{ClusterPlanExt, ClusterRef};
-use super::reading::refs::group_named;
 use super::steps::checkpointed_key;
-use super::watch::{ClusterOracle, KeyLoss, ObservedCluster};
 use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, ClusteredHost};
-use crate::model::news::ClusterProtocolEvent;
-use crate::model::reading::node_of;
-use crate::model::reading::refs::{
+use crate::model::events::ClusterProtocolEvent;
+use crate::model::lowering::node_of;
+use crate::model::lowering::refs::{
     all_named, cluster_named, node_target, read_member, resource_named,
 };
 use crate::{GroupId, NodeId, ResourceId, ResourceState};
@@ -35,19 +35,20 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key("group_online", Either(ONLINE), ONLINE_DOC),
         "The application that users need is there, on whichever node.",
-        |build, entry| group_is_online(build, &entry.node),
+        |builder, entry| group_is_online(builder, &entry.node),
     ),
     table_keyword(
         key("group_owner", Table(&GROUP_OWNER), "A node owns a group."),
         "The node beside the group's name in Cluster Administrator.",
-        |build, table| {
-            let (cluster, group) = group_named(build, table.get("group")?)?;
-            let node = read_member(build, cluster, table.get("node")?)?;
-            let words = build.describer();
-            let owner = describe_node(&words, build.plan.cluster(cluster), node);
-            let says = format!("{owner} owns {}", describe_group(&words, cluster, group));
+        |builder, table| {
+            let (cluster, group) = group_named(builder, table.get("group")?)?;
+            let node = read_member(builder, cluster, table.get("node")?)?;
+            let describer = builder.describer();
+            let owner = describe_node(&describer, builder.plan.cluster(cluster), node);
+            let description =
+                format!("{owner} owns {}", describe_group(&describer, cluster, group));
             let now = move |site: &ClusterSite, _: &World| site.owner(group) == Some(node);
-            Some(level(build, cluster, says, now, move |site, view| {
+            Some(level(builder, cluster, description, now, move |site, view| {
                 Some(format!("its owner is {}", node_name(site, site.owner(group), view)))
             }))
         },
@@ -55,19 +56,19 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("resource_state", Table(&RESOURCE_STATE), "A resource is in a state."),
         "The word in the column \"State\" of Cluster Administrator.",
-        |build, table| {
-            let (cluster, id) = resource_named(build, table.get("resource")?)?;
+        |builder, table| {
+            let (cluster, id) = resource_named(builder, table.get("resource")?)?;
             let wanted = table.value("state")?;
-            let says = format!(
+            let description = format!(
                 "{} is {}",
-                describe_resource(&build.describer(), cluster, id),
+                describe_resource(&builder.describer(), cluster, id),
                 describe_state(wanted)
             );
             let state = move |site: &ClusterSite, world: &World| {
                 state_of(id, site, world).unwrap_or(ResourceState::Offline)
             };
             let now = move |site: &ClusterSite, world: &World| state(site, world) == wanted;
-            Some(level(build, cluster, says, now, move |site, view| {
+            Some(level(builder, cluster, description, now, move |site, view| {
                 let name = name_of(id, site, view.world);
                 Some(match resource(id, site, view.world) {
                     None => format!("{name} is deleted"),
@@ -83,9 +84,9 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
             "So many resources of a group are online.",
         ),
         "How much of a large group, such as a file server with a thousand shares, is there already.",
-        |build, table| {
-            let range = build.count_range(table, ["at_least", "at_most"], true);
-            let (cluster, group) = group_named(build, table.get("group")?)?;
+        |builder, table| {
+            let range = builder.count_range(table, ["at_least", "at_most"], true);
+            let (cluster, group) = group_named(builder, table.get("group")?)?;
             let there = move |site: &ClusterSite, world: &World| {
                 let owner = site.owner(group).and_then(|owner| site.host(owner));
                 let part = owner.and_then(|host| world.host(host).cluster());
@@ -93,11 +94,11 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
             };
             let (many, group) = (
                 amounts::limits(range, "resource"),
-                describe_group(&build.describer(), cluster, group),
+                describe_group(&builder.describer(), cluster, group),
             );
             let now = move |site: &ClusterSite, world: &World| range.holds(there(site, world));
             Some(level(
-                build,
+                builder,
                 cluster,
                 format!("{many} of {group} online"),
                 now,
@@ -108,12 +109,12 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key("one_owner", Either(ANY_CLUSTER), "No group has two owners."),
         "Never do two machines believe that the same disk is theirs: that would destroy what is on it.",
-        |build, entry| {
-            let cluster = cluster_named(build, Some(&entry.node), entry.key_span)?;
-            let name = &build.plan.cluster(cluster).name;
-            let says = format!("no group of {name} has two owners");
+        |builder, entry| {
+            let cluster = cluster_named(builder, Some(&entry.node), entry.key_span)?;
+            let name = &builder.plan.cluster(cluster).name;
+            let description = format!("no group of {name} has two owners");
             let now = |site: &ClusterSite, world: &World| contested(site, world).is_none();
-            Some(level(build, cluster, says, now, |site, view| {
+            Some(level(builder, cluster, description, now, |site, view| {
                 let (group, owners) = contested(site, view.world)?;
                 let name = &site.spec().config.groups[usize::from(group.0)].name;
                 Some(format!("{name} is owned by {}", hosts_by_name(view.plan, &owners)))
@@ -123,12 +124,12 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key("cluster_formed", Either(ANY_CLUSTER), "A node has formed the cluster."),
         "At least one node runs and has the quorum: there is a cluster to speak of.",
-        |build, entry| {
-            let cluster = cluster_named(build, Some(&entry.node), entry.key_span)?;
-            let says = format!("cluster {} is formed", build.plan.cluster(cluster).name);
+        |builder, entry| {
+            let cluster = cluster_named(builder, Some(&entry.node), entry.key_span)?;
+            let description = format!("cluster {} is formed", builder.plan.cluster(cluster).name);
             let now =
                 |site: &ClusterSite, world: &World| nodes_that_are_up(site, world).next().is_some();
-            let condition = level(build, cluster, says, now, |_, _| None);
+            let condition = level(builder, cluster, description, now, |_, _| None);
             // List no hosts, because this condition is meaningful even for nodes that never
             // started.
             Some(Condition { about: Vec::new(), ..condition })
@@ -137,18 +138,18 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key("nodes_up", Table(&NODES_UP), "Nodes are up in a cluster."),
         "How many nodes Cluster Administrator shows without a red cross.",
-        |build, entry| nodes_up(build, entry.node.table()?, entry.key_span),
+        |builder, entry| nodes_up(builder, entry.node.table()?, entry.key_span),
     ),
     table_keyword(
         key("checkpoint_equals", Table(&CHECKPOINT_EQUALS), CHECKPOINT_DOC),
         "If the machine died now, the other one would start the program with the same settings.",
-        |build, table| {
-            let (cluster, id) = resource_named(build, table.get("resource")?)?;
-            let key = checkpointed_key(build, cluster, id, table.get("key"))?;
+        |builder, table| {
+            let (cluster, id) = resource_named(builder, table.get("resource")?)?;
+            let key = checkpointed_key(builder, cluster, id, table.get("key"))?;
             let what = key.as_ref().map_or("every checkpoint".into(), |k| format!("`{k}`"));
-            let whose = describe_resource(&build.describer(), cluster, id);
-            let says = format!("{what} of {whose} is saved as its owner has it");
-            let about = build.plan.cluster(cluster).hosts.clone();
+            let whose = describe_resource(&builder.describer(), cluster, id);
+            let description = format!("{what} of {whose} is saved as its owner has it");
+            let about = builder.plan.cluster(cluster).hosts.clone();
             let concerns = |what: &HostEventKind| {
                 let key = matches!(what.protocol_event(), Some(ClusterProtocolEvent::Key { .. }));
                 key || what.moves_roles()
@@ -161,13 +162,13 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
                 let site = &view.world.clusters()[cluster.index()];
                 Some(checkpoint_equals(site, id, key.as_deref(), view.world).unwrap_or(false))
             };
-            Some(Condition::level(says, about, concerns, now, |_| None))
+            Some(Condition::level(description, about, concerns, now, |_| None))
         },
     ),
     keyword(
         key("lost_changes", Table(&LOST_CHANGES), "Changes of checkpointed keys that are lost."),
         "Settings that somebody made and that nobody has any more after a failover.",
-        |build, entry| lost_changes(build, entry.node.table()?, entry.key_span),
+        |builder, entry| lost_changes(builder, entry.node.table()?, entry.key_span),
     ),
     table_keyword(
         key("downtime", Table(&DOWNTIME), "The longest time without a group."),
@@ -177,32 +178,32 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key("no_violation", Either(ANY_CLUSTER), "No rule of a cluster is broken."),
         "Nothing happened that must never happen in a cluster, whatever breaks.",
-        |build, entry| {
-            let cluster = cluster_named(build, Some(&entry.node), entry.key_span)?;
-            Some(no_violation(build, cluster, Vec::new()))
+        |builder, entry| {
+            let cluster = cluster_named(builder, Some(&entry.node), entry.key_span)?;
+            Some(no_violation(builder, cluster, Vec::new()))
         },
     ),
     keyword(
         key("violation_only", Either(VIOLATION_ONLY), "None but by these documented faults."),
         "The version has a known bug, and nothing else goes wrong.",
-        |build, entry| {
+        |builder, entry| {
             let list = entry.node.or_key("only")?;
             let names: Vec<Option<String>> =
-                list.items().iter().map(|item| parse_article(build, item)).collect();
-            let cluster = cluster_named(build, entry.node.keys().get("cluster"), entry.key_span)?;
+                list.items().iter().map(|item| parse_article(builder, item)).collect();
+            let cluster = cluster_named(builder, entry.node.keys().get("cluster"), entry.key_span)?;
             let except: Option<Vec<String>> = names.into_iter().collect();
-            Some(no_violation(build, cluster, except?))
+            Some(no_violation(builder, cluster, except?))
         },
     ),
     keyword(
         key("violation_seen", Either(SEEN), SEEN_DOC),
         "The known bug shows, as its Knowledge Base article says.",
-        |build, entry| {
-            let quirk = parse_article(build, entry.node.or_key("by")?)?;
-            let cluster = cluster_named(build, entry.node.keys().get("cluster"), entry.key_span)?;
-            let name = &build.plan.cluster(cluster).name;
-            let says = format!("{quirk} breaks a rule of cluster {name}");
-            Some(violation_condition(build, cluster, says, vec![quirk], true))
+        |builder, entry| {
+            let quirk = parse_article(builder, entry.node.or_key("by")?)?;
+            let cluster = cluster_named(builder, entry.node.keys().get("cluster"), entry.key_span)?;
+            let name = &builder.plan.cluster(cluster).name;
+            let description = format!("{quirk} breaks a rule of cluster {name}");
+            Some(violation_condition(builder, cluster, description, vec![quirk], true))
         },
     ),
 ];
@@ -307,13 +308,13 @@ static VIOLATION: Spec = spec(
 
 /// Builds a condition on a cluster that is either true or false at each instant.
 fn level(
-    build: &PlanBuilder<'_>,
+    builder: &PlanBuilder<'_>,
     cluster: ClusterRef,
-    says: String,
+    description: String,
     now: impl Fn(&ClusterSite, &World) -> bool + Send + Sync + 'static,
     found: impl Fn(&ClusterSite, &View<'_>) -> Option<String> + Send + Sync + 'static,
 ) -> Condition {
-    let about = build.plan.cluster(cluster).hosts.clone();
+    let about = builder.plan.cluster(cluster).hosts.clone();
     let concerns = |what: &HostEventKind| {
         let service =
             what.moves_roles() || what.protocol_event() == Some(&ClusterProtocolEvent::Up);
@@ -321,22 +322,22 @@ fn level(
     };
     let site = cluster.index();
     let now = move |view: &View<'_>| Some(now(&view.world.clusters()[site], view.world));
-    Condition::level(says, about, concerns, now, move |view| {
+    Condition::level(description, about, concerns, now, move |view| {
         found(&view.world.clusters()[site], view)
     })
 }
 
 /// Builds a condition on a cluster that is evaluated from observations over a time interval.
 fn interval_condition(
-    build: &PlanBuilder<'_>,
+    builder: &PlanBuilder<'_>,
     cluster: ClusterRef,
-    says: String,
+    description: String,
     is_final: impl Fn(bool) -> bool + Send + Sync + 'static,
     judge: impl Fn(&ObservedCluster, (SimTime, SimTime)) -> (bool, String) + Send + Sync + 'static,
 ) -> Condition {
-    let about = build.plan.cluster(cluster).hosts.clone();
+    let about = builder.plan.cluster(cluster).hosts.clone();
     Condition::new(
-        says,
+        description,
         about,
         ConditionEvaluation::Interval(IntervalCondition {
             evaluate: Box::new(move |view, within| match view.seen::<ClusterOracle>() {
@@ -355,11 +356,11 @@ fn during(what: &str, (from, until): (SimTime, SimTime)) -> String {
 }
 
 /// Parses the number of the Knowledge Base article that documents a fault.
-fn parse_article(build: &mut PlanBuilder<'_>, node: &Item) -> Option<String> {
+fn parse_article(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<String> {
     let text = node.text()?;
     if !values::is_article(text) {
         let message = format!("`{text}` is no documented fault");
-        build.out.refuse(node.span, message, "write the number of its article: \"Q289863\"");
+        builder.out.refuse(node.span, message, "write the number of its article: \"Q289863\"");
         return None;
     }
     Some(text.to_string())
@@ -380,22 +381,23 @@ fn describe_state(state: ResourceState) -> &'static str {
     }
 }
 
-fn group_is_online(build: &mut PlanBuilder<'_>, node: &Item) -> Option<Condition> {
-    let (cluster, groups) = all_named(build, "group", node.or_key("group")?, group_named)?;
-    let on = node.keys().optional("on", |node| read_member(build, cluster, node))?;
-    let words = build.describer();
-    let names: Vec<String> = groups.iter().map(|g| describe_group(&words, cluster, *g)).collect();
-    let where_to = on.map(|on| describe_node(&words, build.plan.cluster(cluster), on));
+fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Condition> {
+    let (cluster, groups) = all_named(builder, "group", node.or_key("group")?, group_named)?;
+    let on = node.keys().optional("on", |node| read_member(builder, cluster, node))?;
+    let describer = builder.describer();
+    let names: Vec<String> =
+        groups.iter().map(|g| describe_group(&describer, cluster, *g)).collect();
+    let where_to = on.map(|on| describe_node(&describer, builder.plan.cluster(cluster), on));
     let where_to = where_to.map_or(String::new(), |on| format!(" on {on}"));
     let is = if names.len() == 1 { "is" } else { "are" };
-    let says = format!("{} {is} online{where_to}", names.join(", "));
+    let description = format!("{} {is} online{where_to}", names.join(", "));
     let there = move |group: GroupId, site: &ClusterSite, world: &World| {
         group_online(group, site, world) && on.is_none_or(|node| site.owner(group) == Some(node))
     };
     let all = groups.clone();
     let now =
         move |site: &ClusterSite, world: &World| all.iter().all(|group| there(*group, site, world));
-    Some(level(build, cluster, says, now, move |site, view| {
+    Some(level(builder, cluster, description, now, move |site, view| {
         let odd = groups.iter().find(|group| !there(**group, site, view.world));
         let group = *odd.or(groups.first())?;
         let name = site.spec().config.groups.get(usize::from(group.0))?.name.as_str();
@@ -434,32 +436,36 @@ fn nodes_that_are_up(site: &ClusterSite, world: &World) -> impl Iterator<Item = 
     })
 }
 
-fn nodes_up(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Condition> {
+fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Condition> {
     let nodes = table.get("nodes");
-    let range = build.count_range(table, ["at_least", "at_most"], false);
+    let range = builder.count_range(table, ["at_least", "at_most"], false);
     if nodes.is_none() && range.is_open() {
-        build.out.refuse(span, "nothing is said about the nodes", "add nodes, at_least or at_most");
+        builder.out.refuse(
+            span,
+            "nothing is said about the nodes",
+            "add nodes, at_least or at_most",
+        );
     }
     let (cluster, nodes) = match nodes {
         Some(node) => {
-            let (cluster, target) = node_target(build, node)?;
-            let plan = build.plan.cluster(cluster).clone();
-            let ids = target.hosts.iter().filter_map(|h| node_of(build, &plan, *h, node.span));
+            let (cluster, target) = node_target(builder, node)?;
+            let plan = builder.plan.cluster(cluster).clone();
+            let ids = target.hosts.iter().filter_map(|h| node_of(builder, &plan, *h, node.span));
             (cluster, ids.collect::<Vec<NodeId>>())
         }
-        None => (cluster_named(build, table.get("cluster"), span)?, Vec::new()),
+        None => (cluster_named(builder, table.get("cluster"), span)?, Vec::new()),
     };
-    let plan = build.plan.cluster(cluster);
+    let plan = builder.plan.cluster(cluster);
     let who = match nodes.is_empty() {
         true => amounts::limits(range, "node"),
-        false => describe_nodes(&build.describer(), plan, &nodes),
+        false => describe_nodes(&builder.describer(), plan, &nodes),
     };
-    let says = format!("{who} up in cluster {}", plan.name);
+    let description = format!("{who} up in cluster {}", plan.name);
     let now = move |site: &ClusterSite, world: &World| {
         let there: Vec<NodeId> = nodes_that_are_up(site, world).collect();
         nodes.iter().all(|node| there.contains(node)) && range.holds(there.len() as u64)
     };
-    let condition = level(build, cluster, says, now, |site, view| {
+    let condition = level(builder, cluster, description, now, |site, view| {
         let there = nodes_that_are_up(site, view.world).filter_map(|node| site.host(node));
         let there: Vec<HostRef> = there.map(|host| HostRef(host.0)).collect();
         Some(format!("up: {}", hosts_by_name(view.plan, &there)))
@@ -475,7 +481,7 @@ fn checkpoint_equals(
     key: Option<&str>,
     world: &World,
 ) -> Option<bool> {
-    let owner = super::now::owner_of(id, site, world).and_then(|owner| site.host(owner))?;
+    let owner = super::current::owner_of(id, site, world).and_then(|owner| site.host(owner))?;
     let host = world.host(owner);
     let (service, system) = (host.cluster()?.service()?, host.system()?);
     let disk = site.spec().config.quorum_disk().and_then(|disk| site.signature(disk))?;
@@ -491,19 +497,19 @@ fn checkpoint_equals(
     }))
 }
 
-fn lost_changes(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Condition> {
-    let found = table.optional("resource", |node| resource_named(build, node))?;
-    let range = build.count_range(table, ["at_least", "at_most"], true);
+fn lost_changes(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Condition> {
+    let found = table.optional("resource", |node| resource_named(builder, node))?;
+    let range = builder.count_range(table, ["at_least", "at_most"], true);
     let (cluster, id) = match found {
         Some((cluster, id)) => (cluster, Some(id)),
-        None => (cluster_named(build, table.get("cluster"), span)?, None),
+        None => (cluster_named(builder, table.get("cluster"), span)?, None),
     };
-    let name = || build.plan.cluster(cluster).name.clone();
-    let of = id.map_or_else(name, |id| describe_resource(&build.describer(), cluster, id));
+    let name = || builder.plan.cluster(cluster).name.clone();
+    let of = id.map_or_else(name, |id| describe_resource(&builder.describer(), cluster, id));
     let many = amounts::limits(range, "change");
-    let says = format!("{many} of checkpointed keys of {of} are lost");
+    let description = format!("{many} of checkpointed keys of {of} are lost");
     let is_final = move |holds| range.is_final(holds);
-    Some(interval_condition(build, cluster, says, is_final, move |seen, within| {
+    Some(interval_condition(builder, cluster, description, is_final, move |seen, within| {
         let lost: u64 = seen.lost(id, within).map(|loss| loss.count).sum();
         let mut losses = seen.lost(id, within);
         let named: Vec<String> = losses.by_ref().take(LOSSES_MAX).map(KeyLoss::text).collect();
@@ -516,25 +522,29 @@ fn lost_changes(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Optio
     }))
 }
 
-fn downtime(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let node = table.get("group")?;
-    let found = group_named(build, node);
-    let range = build.bounds(table, "a downtime", node.span);
+    let found = group_named(builder, node);
+    let range = builder.bounds(table, "a downtime", node.span);
     let (cluster, group) = found?;
     let (who, long) =
-        (describe_group(&build.describer(), cluster, group), range.describe(", ", amounts::time));
+        (describe_group(&builder.describer(), cluster, group), range.describe(", ", amounts::time));
     let is_final = move |holds| range.is_final(holds);
-    let says = format!("{who} is away for {long}");
-    let mut condition = interval_condition(build, cluster, says, is_final, move |seen, within| {
-        let absence = seen.longest_outage(group, within);
-        let longest = absence.map_or(SimDuration::ZERO, |(longest, _)| longest);
-        let why = absence.map_or(String::new(), |(_, absence)| {
-            let gave_up = absence.gave_up.iter().map(|text| format!("; {text}"));
-            let gave_up: String = gave_up.collect();
-            format!(": since {}: {}{gave_up}", absence.from, absence.why)
+    let description = format!("{who} is away for {long}");
+    let mut condition =
+        interval_condition(builder, cluster, description, is_final, move |seen, within| {
+            let absence = seen.longest_outage(group, within);
+            let longest = absence.map_or(SimDuration::ZERO, |(longest, _)| longest);
+            let why = absence.map_or(String::new(), |(_, absence)| {
+                let gave_up = absence.gave_up.iter().map(|text| format!("; {text}"));
+                let gave_up: String = gave_up.collect();
+                format!(": since {}: {}{gave_up}", absence.from, absence.why)
+            });
+            (
+                range.holds(longest),
+                during(&format!("not online for {longest} at most"), within) + &why,
+            )
         });
-        (range.holds(longest), during(&format!("not online for {longest} at most"), within) + &why)
-    });
     if let ConditionEvaluation::Interval(stretch) = &mut condition.evaluation {
         stretch.inconclusive_reason = Box::new(move |view| {
             let seen = &view.seen::<ClusterOracle>()?.sites[cluster.index()];
@@ -545,28 +555,29 @@ fn downtime(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
 }
 
 /// Builds the condition that no invariant is violated, except by the documented faults in `except`.
-fn no_violation(build: &PlanBuilder<'_>, cluster: ClusterRef, except: Vec<String>) -> Condition {
-    let name = &build.plan.cluster(cluster).name;
+fn no_violation(builder: &PlanBuilder<'_>, cluster: ClusterRef, except: Vec<String>) -> Condition {
+    let name = &builder.plan.cluster(cluster).name;
     let but = if except.is_empty() { "" } else { " but by " };
-    let says = format!("no rule of cluster {name} is broken{but}{}", except.join(", "));
-    violation_condition(build, cluster, says, except, false)
+    let description = format!("no rule of cluster {name} is broken{but}{}", except.join(", "));
+    violation_condition(builder, cluster, description, except, false)
 }
 
 /// Builds a condition on invariant violations. If `wanted` is set, one of the documented faults in
 /// `by` must cause a violation; otherwise nothing else may cause one.
 fn violation_condition(
-    build: &PlanBuilder<'_>,
+    builder: &PlanBuilder<'_>,
     of: ClusterRef,
-    says: String,
+    description: String,
     by: Vec<String>,
     wanted: bool,
 ) -> Condition {
     let (fact, is_final) = (ExpectedQuirks(of, by.clone()), move |holds| holds == wanted);
     let none = if wanted { "nothing of the kind" } else { "nothing broken" };
-    let condition = interval_condition(build, of, says, is_final, move |seen, within| {
+    let condition = interval_condition(builder, of, description, is_final, move |seen, within| {
         let is_listed = |quirk: Option<&str>| by.iter().any(|own| Some(&**own) == quirk);
-        let found = seen.violations(within).find(|breach| is_listed(breach.quirk) == wanted);
-        found.map_or_else(|| (!wanted, during(none, within)), |breach| (wanted, breach.text()))
+        let found = seen.violations(within).find(|violation| is_listed(violation.quirk) == wanted);
+        found
+            .map_or_else(|| (!wanted, during(none, within)), |violation| (wanted, violation.text()))
     });
     condition.with_fact(fact)
 }

@@ -2,13 +2,13 @@
 //! the cluster registry.
 
 use super::ClusterWorld;
+use super::current::{member, service};
 use super::explain::{describe_group, describe_resource};
 use super::grammar::CLUSTER_SELECTOR;
-use super::now::{member, service};
+use super::lowering::resources::{PROPERTIES, plain_kind};
 use super::plan::{ClusterPlanExt, ClusterRef};
-use super::reading::resources::{PROPERTIES, plain_kind};
 use super::steps::{THROUGH, control_step, request, through};
-use crate::model::reading::refs::{cluster_named, group_named, resource_named};
+use crate::model::lowering::refs::{cluster_named, group_named, resource_named};
 use crate::{
     ClusterVersion, Control, DbChange, DbData, GroupId, ResourceConfig, ResourceId, ResourceKind,
 };
@@ -22,25 +22,25 @@ use winstorm_scenario::{Keyword, PlanBuilder, Step, amounts, data_of, keyword, v
 pub(super) const CREATE_RESOURCE: Keyword<Step> = keyword(
     key("create_resource", Table(&CREATE_RESOURCE_KEYS), "Creates a resource."),
     "A new service or share is to go with the group from node to node.",
-    |build, entry| create_resource(build, entry.node.table()?, entry.key_span),
+    |builder, entry| create_resource(builder, entry.node.table()?, entry.key_span),
 );
 
 pub(super) const CREATE_SHARES: Keyword<Step> = keyword(
     key("create_shares", Table(&CREATE_SHARES_KEYS), "Creates many file shares."),
     "Every user gets a home directory of his own on the clustered file server.",
-    |build, entry| create_shares(build, entry.node.table()?, entry.key_span),
+    |builder, entry| create_shares(builder, entry.node.table()?, entry.key_span),
 );
 
 pub(super) const SET_PROPERTY: Keyword<Step> = keyword(
     key("set_property", Table(&SET_PROPERTY_KEYS), "Sets a property of a group or resource."),
     "An administrator changes how often a service is restarted before its group moves.",
-    |build, entry| set_property(build, entry.node.table()?, entry.key_span),
+    |builder, entry| set_property(builder, entry.node.table()?, entry.key_span),
 );
 
 pub(super) const CLUSTER_REGISTRY: Keyword<Step> = keyword(
     key("cluster_registry", Table(&CLUSTER_REGISTRY_KEYS), "Changes the cluster registry."),
     "A program that knows the cluster keeps its settings there: every node has them at once.",
-    |build, entry| cluster_registry(build, entry.node.table()?, entry.key_span),
+    |builder, entry| cluster_registry(builder, entry.node.table()?, entry.key_span),
 );
 
 static SET_PROPERTY_KEYS: Spec = spec(
@@ -124,7 +124,7 @@ const GROUP_PROPERTIES: [&str; 7] = [
 /// properties.
 const PRIVATE_PROPERTIES: [&str; 2] = ["RestartDelay", "EnableNetBIOS"];
 
-fn set_property(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
+fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
     /// A cluster object that has properties.
     #[derive(Copy, Clone)]
     enum Object {
@@ -132,23 +132,25 @@ fn set_property(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Optio
         Resource(ResourceId),
     }
     if table.get("resource").is_some() == table.get("group").is_some() {
-        build.out.refuse(span, "a property belongs to one thing", "write `resource` or `group`");
+        builder.out.refuse(span, "a property belongs to one thing", "write `resource` or `group`");
         return None;
     }
     let (cluster, object, what, known) = if let Some(node) = table.get("resource") {
-        let (cluster, id) = resource_named(build, node)?;
-        let is_ip = matches!(build.plan.cluster(cluster).kind(id), ResourceKind::IpAddress { .. });
+        let (cluster, id) = resource_named(builder, node)?;
+        let is_ip =
+            matches!(builder.plan.cluster(cluster).kind(id), ResourceKind::IpAddress { .. });
         let own: &[&str] = if is_ip { &ADDRESS_PROPERTIES } else { &[] };
         (cluster, Object::Resource(id), "resource", [&RESOURCE_PROPERTIES, own].concat())
     } else {
-        let (cluster, group) = group_named(build, table.get("group")?)?;
+        let (cluster, group) = group_named(builder, table.get("group")?)?;
         (cluster, Object::Group(group), "group", GROUP_PROPERTIES.to_vec())
     };
     let name = table.get("property")?;
     let property = name.text()?.to_string();
     if !known.contains(&property.as_str()) {
-        let mistake = Diagnostic::new(name.span, format!("a {what} has no property `{property}`"));
-        build.out.add(mistake.suggest_among(&property, "properties", &known));
+        let diagnostic =
+            Diagnostic::new(name.span, format!("a {what} has no property `{property}`"));
+        builder.out.add(diagnostic.suggest_among(&property, "properties", &known));
     }
     let data = match table.get("value").map(|n| &n.value) {
         Some(Toml::Integer(Some(n))) => u32::try_from(*n).ok().map(DbData::Number),
@@ -163,18 +165,18 @@ fn set_property(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Optio
     let Some(data) = data else {
         let span = table.span_or("value", name.span);
         let message = format!("`{property}` needs a value");
-        build.out.refuse(span, message, "write a number, a text or a list of texts");
+        builder.out.refuse(span, message, "write a number, a text or a list of texts");
         return None;
     };
     let whose = match object {
-        Object::Group(group) => describe_group(&build.describer(), cluster, group),
-        Object::Resource(resource) => describe_resource(&build.describer(), cluster, resource),
+        Object::Group(group) => describe_group(&builder.describer(), cluster, group),
+        Object::Resource(resource) => describe_resource(&builder.describer(), cluster, resource),
     };
-    let says = format!("{property} of {whose} set to {}", data_of(&Data::from(&data)));
-    Some(Step::new(says, move |stage| {
-        let host = member(&stage.world.clusters()[cluster.index()], stage.world);
-        let Some(service) = host.and_then(|host| service(host, stage.world)) else {
-            return stage.note("nothing comes of it: no node answers");
+    let description = format!("{property} of {whose} set to {}", data_of(&Data::from(&data)));
+    Some(Step::new(description, move |context| {
+        let host = member(&context.world.clusters()[cluster.index()], context.world);
+        let Some(service) = host.and_then(|host| service(host, context.world)) else {
+            return context.note("nothing comes of it: no node answers");
         };
         let (database, data) = (service.database(), data.clone());
         let change = match object {
@@ -184,16 +186,16 @@ fn set_property(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Optio
             }
             Object::Resource(id) => database.set_resource(id, &property, data),
         };
-        request(host, &Control::ChangeDatabase(vec![change]), stage);
+        request(host, &Control::ChangeDatabase(vec![change]), context);
     }))
 }
 
 /// Builds the step in which a cluster-aware program or an administrator changes the cluster hive.
-fn cluster_registry(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
-    let cluster = cluster_named(build, table.get("cluster"), span);
-    let path = table.get("key").and_then(|n| build.registry_key(n));
+fn cluster_registry(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
+    let cluster = cluster_named(builder, table.get("cluster"), span);
+    let path = table.get("key").and_then(|n| builder.registry_key(n));
     let name = table.text("value").unwrap_or_default().to_string();
-    let data = table.get("data").map(|n| (n, build.registry_data(n)));
+    let data = table.get("data").map(|n| (n, builder.registry_data(n)));
     let (cluster, path) = (cluster?, path?);
     let key = path.as_str().to_string();
     let of = format!("{} of {key}", value_name(&name));
@@ -212,33 +214,38 @@ fn cluster_registry(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> O
                 _ => {
                     let message = "the cluster registry has no such kind of value";
                     let hint = "write a number, a text, a list or { hex = .. }";
-                    build.out.refuse(node.span, message, hint);
+                    builder.out.refuse(node.span, message, hint);
                     return None;
                 }
             };
             (what, DbChange::SetValue { key, name, data })
         }
     };
-    let through = through(build, cluster, table);
+    let through = through(builder, cluster, table);
     let what = format!("the cluster registry is changed: {what}");
-    Some(control_step(build, cluster, through, what, Control::ChangeDatabase(vec![change]), |_| {
-        None
-    }))
+    Some(control_step(
+        builder,
+        cluster,
+        through,
+        what,
+        Control::ChangeDatabase(vec![change]),
+        |_| None,
+    ))
 }
 
 /// Reads a step's cluster, group and `depends_on` resources. The dependencies are `None` if any of
 /// them is invalid.
 fn group_and_dependencies(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     table: &Table,
 ) -> Option<(ClusterRef, GroupId, Option<Vec<ResourceId>>)> {
-    let (cluster, group) = group_named(build, table.get("group")?)?;
+    let (cluster, group) = group_named(builder, table.get("group")?)?;
     let found = table.items("depends_on").iter().map(|node| {
-        let (text, (other, resource)) = (node.text()?, resource_named(build, node)?);
-        let config = &build.plan.cluster(other).config;
+        let (text, (other, resource)) = (node.text()?, resource_named(builder, node)?);
+        let config = &builder.plan.cluster(other).config;
         if other != cluster || config.resources[usize::from(resource.0)].group != group {
             let message = format!("`{text}` is in another group");
-            build.out.refuse(node.span, message, "dependencies stay within a group (Q171791)");
+            builder.out.refuse(node.span, message, "dependencies stay within a group (Q171791)");
             return None;
         }
         Some(resource)
@@ -248,79 +255,79 @@ fn group_and_dependencies(
 
 /// Reports an error if a file share on NT 4.0 does not depend on a network name (Q171791).
 fn check_share_has_network_name(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     cluster: ClusterRef,
     depends_on: &[ResourceId],
     table: &Table,
     span: Span,
 ) {
-    let plan = build.plan.cluster(cluster);
+    let plan = builder.plan.cluster(cluster);
     let is_name = |on: &ResourceId| matches!(plan.kind(*on), ResourceKind::NetworkName { .. });
     let nt40 = plan.config.profile.version == ClusterVersion::Nt40;
     if nt40 && !depends_on.iter().any(is_name) {
         let span = table.span_or("depends_on", span);
         let message = "a file share depends on no network name";
-        build.out.refuse(span, message, "NT 4.0 demands one (Q171791): add it to `depends_on`");
+        builder.out.refuse(span, message, "NT 4.0 demands one (Q171791): add it to `depends_on`");
     }
 }
 
-fn create_resource(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
-    let (cluster, group, depends_on) = group_and_dependencies(build, table)?;
+fn create_resource(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
+    let (cluster, group, depends_on) = group_and_dependencies(builder, table)?;
     let word = table.text("type")?;
     let (_, needed, _) = PROPERTIES.iter().find(|(name, ..)| *name == word)?;
     for key in needed.iter().filter(|key| table.get(key).is_none()) {
-        build.report_error(span, format!("a {word} needs the key `{key}`"));
+        builder.report_error(span, format!("a {word} needs the key `{key}`"));
     }
     let kind =
         plain_kind(word, table).filter(|_| needed.iter().all(|k| table.text(k).is_some()))?;
     if let (ResourceKind::FileShare { .. }, Some(on)) = (&kind, &depends_on) {
-        check_share_has_network_name(build, cluster, on, table, span);
+        check_share_has_network_name(builder, cluster, on, table, span);
     }
     if let ResourceKind::GenericService { service, .. } = &kind {
-        let hosts = build.plan.cluster(cluster).hosts.clone();
-        build.require_program(&hosts, service, table.span("service"));
+        let hosts = builder.plan.cluster(cluster).hosts.clone();
+        builder.require_program(&hosts, service, table.span("service"));
     }
     let name = table.text("resource")?;
-    let config = &build.plan.cluster(cluster).config;
+    let config = &builder.plan.cluster(cluster).config;
     if config.resources.iter().any(|r| r.name == name) {
         let message = format!("there is a resource `{name}` already");
-        build.out.refuse(table.span("resource"), message, "error 5010");
+        builder.out.refuse(table.span("resource"), message, "error 5010");
     }
-    Some(create(build, cluster, vec![ResourceConfig::new(name, kind, group, depends_on?)]))
+    Some(create(builder, cluster, vec![ResourceConfig::new(name, kind, group, depends_on?)]))
 }
 
-fn create_shares(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
-    let (cluster, group, depends_on) = group_and_dependencies(build, table)?;
+fn create_shares(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
+    let (cluster, group, depends_on) = group_and_dependencies(builder, table)?;
     let depends_on = depends_on?;
-    check_share_has_network_name(build, cluster, &depends_on, table, span);
+    check_share_has_network_name(builder, cluster, &depends_on, table, span);
     let path = table.text("path")?;
     let share = table.text("share").unwrap_or("share-{n}");
     let count = table.count("count")?;
     if let (true, Some(node)) = (count > 1 && !share.contains("{n}"), table.get("share")) {
         let message = format!("{count} shares would be called `{share}`");
-        build.out.refuse(node.span, message, "use {n} in it");
+        builder.out.refuse(node.span, message, "use {n} in it");
     }
     let list = (1..=count).map(|n| {
         let fill = |text: &str| text.replace("{n}", &n.to_string());
         let kind = ResourceKind::FileShare { share: fill(share), path: fill(path) };
         ResourceConfig::new(fill(share), kind, group, depends_on.clone())
     });
-    Some(create(build, cluster, list.collect()))
+    Some(create(builder, cluster, list.collect()))
 }
 
 /// Builds a step that creates resources of one group in order, and brings them online if the group
 /// is online.
-fn create(build: &PlanBuilder<'_>, cluster: ClusterRef, resources: Vec<ResourceConfig>) -> Step {
+fn create(builder: &PlanBuilder<'_>, cluster: ClusterRef, resources: Vec<ResourceConfig>) -> Step {
     let first = resources.first().map_or("?", |r| r.name.as_str());
     let group = resources.first().map_or(GroupId(0), |r| r.group);
     let count = amounts::plural(resources.len(), "resource");
-    let says = format!(
+    let description = format!(
         "{count} created in {}: {first}...",
-        describe_group(&build.describer(), cluster, group)
+        describe_group(&builder.describer(), cluster, group)
     );
-    Step::new(says, move |stage| {
-        let host = member(&stage.world.clusters()[cluster.index()], stage.world);
-        let service = host.and_then(|host| service(host, stage.world));
+    Step::new(description, move |context| {
+        let host = member(&context.world.clusters()[cluster.index()], context.world);
+        let service = host.and_then(|host| service(host, context.world));
         let created = service.and_then(|service| {
             let database = service.database();
             let mut created = database.create_resources(&resources, service.config()).ok()?;
@@ -333,7 +340,7 @@ fn create(build: &PlanBuilder<'_>, cluster: ClusterRef, resources: Vec<ResourceC
             Some(created)
         });
         for (_, changes) in created.unwrap_or_default() {
-            request(host, &Control::CreateResource(changes), stage);
+            request(host, &Control::CreateResource(changes), context);
         }
     })
 }

@@ -8,16 +8,16 @@ use crate::{
     FAILOVER_THRESHOLD, Failback, GroupId, NetworkRole, NodeId, QuorumKind, ResourceConfig,
     ResourceId, ResourceKind, RestartAction, StartSwitches,
 };
-use winstorm_netbios::wins::model::explain::server_lines;
+use winstorm_netbios::wins::model::descriptions::server_lines;
 use winstorm_netbios::wins::model::plan::ClusteredWins;
 use winstorm_scenario::amounts::{drawn, plural, size, time};
 use winstorm_scenario::{Cells, Describer, changes};
 
 /// Returns the table row that describes a cluster.
-pub(super) fn cluster(words: &Describer<'_>, cluster: &ClusterPlan) -> Cells {
+pub(super) fn cluster(describer: &Describer<'_>, cluster: &ClusterPlan) -> Cells {
     let config = &cluster.config;
     let mut lines = vec![format!("{}, called {}", describe_profile(&config.profile), config.name)];
-    let nodes: Vec<&str> = cluster.hosts.iter().map(|h| words.host(*h)).collect();
+    let nodes: Vec<&str> = cluster.hosts.iter().map(|h| describer.host(*h)).collect();
     lines.push(format!("nodes {}", nodes.join(", ")));
     let networks: Vec<String> =
         config.networks.iter().map(|n| format!("{} {}", n.name, role(n.role))).collect();
@@ -38,13 +38,15 @@ pub(super) fn cluster(words: &Describer<'_>, cluster: &ClusterPlan) -> Cells {
 }
 
 /// Returns the table row that describes the group at index `place`.
-pub(super) fn group(words: &Describer<'_>, cluster: &ClusterPlan, place: usize) -> Cells {
+pub(super) fn group(describer: &Describer<'_>, cluster: &ClusterPlan, place: usize) -> Cells {
     let group = &cluster.config.groups[place];
     let own = cluster.config.resources.iter().filter(|r| usize::from(r.group.0) == place);
     let mut policy = Vec::new();
     if !group.preferred_owners.is_empty() {
-        policy
-            .push(format!("prefers {}", describe_nodes(&words, cluster, &group.preferred_owners)));
+        policy.push(format!(
+            "prefers {}",
+            describe_nodes(&describer, cluster, &group.preferred_owners)
+        ));
     }
     policy.push(match group.failback {
         Failback::Prevent => "never goes back".to_string(),
@@ -63,8 +65,8 @@ pub(super) fn group(words: &Describer<'_>, cluster: &ClusterPlan, place: usize) 
         policy.push("offline at the start".to_string());
     }
     let mut lines = vec![policy.join(", ")];
-    lines.extend(own.map(|resource| resource_line(words, cluster, resource)));
-    let name = match words.plan.clusters().len() {
+    lines.extend(own.map(|resource| resource_line(describer, cluster, resource)));
+    let name = match describer.plan.clusters().len() {
         1 => group.name.clone(),
         _ => format!("{}/{}", cluster.name, group.name),
     };
@@ -92,7 +94,7 @@ fn disks(cluster: &ClusterPlan) -> Option<String> {
 }
 
 fn resource_line(
-    words: &Describer<'_>,
+    describer: &Describer<'_>,
     cluster: &ClusterPlan,
     resource: &ResourceConfig,
 ) -> String {
@@ -106,7 +108,7 @@ fn resource_line(
     if !resource.possible_owners.is_empty() {
         text.push_str(&format!(
             "; only on {}",
-            describe_nodes(&words, cluster, &resource.possible_owners)
+            describe_nodes(&describer, cluster, &resource.possible_owners)
         ));
     }
     let profile = &config.profile;
@@ -121,8 +123,8 @@ fn resource_line(
         RestartAction::AffectGroup => {}
     }
     if let (ResourceKind::Wins { .. }, Some(index)) = (&resource.kind, cluster.wins) {
-        let wins = &words.plan.parts.of::<ClusteredWins>()[index].settings;
-        server_lines(words, wins).iter().for_each(|line| text.push_str(&format!("; {line}")));
+        let wins = &describer.plan.parts.of::<ClusteredWins>()[index].settings;
+        server_lines(describer, wins).iter().for_each(|line| text.push_str(&format!("; {line}")));
     }
     if resource.separate_monitor {
         text.push_str("; a monitor of its own");
@@ -166,24 +168,28 @@ fn kind(config: &ClusterConfig, kind: &ResourceKind) -> String {
 }
 
 /// Returns the name of a node's host.
-pub fn describe_node<'a>(words: &'a Describer<'_>, cluster: &ClusterPlan, node: NodeId) -> &'a str {
+pub fn describe_node<'a>(
+    describer: &'a Describer<'_>,
+    cluster: &ClusterPlan,
+    node: NodeId,
+) -> &'a str {
     let place = usize::from(node.0).wrapping_sub(1);
-    cluster.hosts.get(place).map_or("?", |host| words.host(*host))
+    cluster.hosts.get(place).map_or("?", |host| describer.host(*host))
 }
 
-pub fn describe_nodes(words: &Describer<'_>, cluster: &ClusterPlan, ids: &[NodeId]) -> String {
-    Vec::from_iter(ids.iter().map(|id| describe_node(&words, cluster, *id))).join(", ")
+pub fn describe_nodes(describer: &Describer<'_>, cluster: &ClusterPlan, ids: &[NodeId]) -> String {
+    Vec::from_iter(ids.iter().map(|id| describe_node(&describer, cluster, *id))).join(", ")
 }
 
-pub fn describe_quorum_of(words: &Describer<'_>, cluster: ClusterRef) -> String {
-    match words.plan.clusters().len() {
+pub fn describe_quorum_of(describer: &Describer<'_>, cluster: ClusterRef) -> String {
+    match describer.plan.clusters().len() {
         1 => "the quorum".to_string(),
-        _ => format!("the quorum of {}", words.plan.cluster(cluster).name),
+        _ => format!("the quorum of {}", describer.plan.cluster(cluster).name),
     }
 }
 
-pub fn describe_group(words: &Describer<'_>, cluster: ClusterRef, group: GroupId) -> String {
-    let groups = &words.plan.cluster(cluster).config.groups;
+pub fn describe_group(describer: &Describer<'_>, cluster: ClusterRef, group: GroupId) -> String {
+    let groups = &describer.plan.cluster(cluster).config.groups;
     let name = groups.get(usize::from(group.0)).map_or("?", |g| g.name.as_str());
     match name {
         "Cluster Group" => "the Cluster Group".to_string(),
@@ -192,17 +198,17 @@ pub fn describe_group(words: &Describer<'_>, cluster: ClusterRef, group: GroupId
 }
 
 pub fn describe_resource(
-    words: &Describer<'_>,
+    describer: &Describer<'_>,
     cluster: ClusterRef,
     resource: ResourceId,
 ) -> String {
-    let resources = &words.plan.cluster(cluster).config.resources;
+    let resources = &describer.plan.cluster(cluster).config.resources;
     let name = resources.get(usize::from(resource.0)).map_or("?", |r| r.name.as_str());
     format!("resource {name}")
 }
 
-pub fn describe_disks(words: &Describer<'_>, cluster: ClusterRef, disks: &[DiskId]) -> String {
-    let all = &words.plan.cluster(cluster).config.disks;
+pub fn describe_disks(describer: &Describer<'_>, cluster: ClusterRef, disks: &[DiskId]) -> String {
+    let all = &describer.plan.cluster(cluster).config.disks;
     let name = |d: &DiskId| all.get(usize::from(d.0)).map_or("?", |d| d.name.as_str());
     let names: Vec<&str> = disks.iter().map(name).collect();
     format!("disk {}", names.join(", "))

@@ -1,12 +1,12 @@
 //! Cluster faults, which affect network adapters, the shared bus and its disks, and resource
 //! monitors.
 
+use super::current::owner_of;
 use super::explain::{describe_disks, describe_resource};
-use super::now::owner_of;
+use super::lowering::refs::disk_named;
 use super::plan::{ClusterPlanExt, ClusterRef};
-use super::reading::refs::disk_named;
 use super::{ANY_CLUSTER, ClusterWorld};
-use crate::model::reading::refs::{
+use crate::model::lowering::refs::{
     all_named, cluster_named, network_named, node_target, resource_named,
 };
 use winstorm_base::{ActorId, Odds};
@@ -31,20 +31,20 @@ pub static FAULTS: &[Keyword<Fault>] = &[
         ),
         "The cable of a network card is out, or its port at the switch is dead. Some cards fail by halves: they \
          still send, and hear nothing, or the other way round.",
-        |build, entry| cut_network(build, &entry.node),
+        |builder, entry| cut_network(builder, &entry.node),
     ),
     keyword(
         key("bus_reset", Either(ANY_CLUSTER), "Every reservation on the shared bus is broken."),
         "A SCSI adapter resets the shared bus, as it does after an error: all reservations of disks are gone, and \
          whoever owned one has to take it again before another does.",
-        |build, entry| {
-            let site = cluster_named(build, Some(&entry.node), entry.key_span)?.index();
-            let says = format!("the bus of {} is reset", build.plan.clusters()[site].name);
-            let fault = Fault::new(says, move |_, stage| {
-                let mut hosts = stage.world.clusters()[site].spec().hosts.iter();
-                let up = hosts.position(|&host| stage.world.host(host).state() == HostState::On);
+        |builder, entry| {
+            let site = cluster_named(builder, Some(&entry.node), entry.key_span)?.index();
+            let description = format!("the bus of {} is reset", builder.plan.clusters()[site].name);
+            let fault = Fault::new(description, move |_, context| {
+                let mut hosts = context.world.clusters()[site].spec().hosts.iter();
+                let up = hosts.position(|&host| context.world.host(host).state() == HostState::On);
                 if let Some(node) = up {
-                    stage.world.reset_bus_by_fault(site, Initiator(node as u8), stage.sched);
+                    context.world.reset_bus_by_fault(site, Initiator(node as u8), context.sched);
                 }
                 Undo::NOTHING
             });
@@ -54,29 +54,31 @@ pub static FAULTS: &[Keyword<Fault>] = &[
     keyword(
         key("cable_pulled", Hosts, "Nodes are cut off from the shared disks."),
         "The cable between a node and the shared disks comes loose: the node is well, and sees none of them.",
-        |build, entry| {
-            let (cluster, nodes) = node_target(build, &entry.node)?;
-            let who = build.describer().target(&nodes);
-            let fault =
-                Fault::new(format!("{who} is cut off from the shared disks"), move |hit, stage| {
-                    pull_cables(cluster, hit, true, stage);
-                    Undo::by(move |hit, stage| {
-                        if off_already(&hit.hosts, stage.world).is_none() {
+        |builder, entry| {
+            let (cluster, nodes) = node_target(builder, &entry.node)?;
+            let who = builder.describer().target(&nodes);
+            let fault = Fault::new(
+                format!("{who} is cut off from the shared disks"),
+                move |hit, context| {
+                    pull_cables(cluster, hit, true, context);
+                    Undo::by(move |hit, context| {
+                        if off_already(&hit.hosts, context.world).is_none() {
                             // The node was powered on during the fault, so the fault did have an
                             // effect.
                             hit.no_effect_reason = None;
                         }
-                        pull_cables(cluster, hit, false, stage);
+                        pull_cables(cluster, hit, false, context);
                     })
-                });
+                },
+            );
             Some(Fault { hosts: Some(nodes), ..fault }.needs_power())
         },
     ),
     keyword(
         key("disk_failed", Refs("disk"), "Shared disks answer nobody."),
         "A shared disk, or the whole array behind it, is dead for every node.",
-        |build, entry| {
-            disks(build, &entry.node, ("failed", "fails"), |disk, begins| {
+        |builder, entry| {
+            disks(builder, &entry.node, ("failed", "fails"), |disk, begins| {
                 Some(BusFault::DiskFailed { disk, failed: begins })
             })
         },
@@ -84,8 +86,8 @@ pub static FAULTS: &[Keyword<Fault>] = &[
     keyword(
         key("disk_full", Refs("disk"), "Shared disks accept no further write."),
         "The last free space of a shared disk is used up. On the quorum disk that stops the whole cluster.",
-        |build, entry| {
-            disks(build, &entry.node, ("full", "is full"), |disk, begins| {
+        |builder, entry| {
+            disks(builder, &entry.node, ("full", "is full"), |disk, begins| {
                 Some(BusFault::DiskFull { disk, full: begins })
             })
         },
@@ -93,10 +95,10 @@ pub static FAULTS: &[Keyword<Fault>] = &[
     table_keyword(
         key("disk_slow", Table(&SLOWER), "Operations on shared disks take longer."),
         "The array rebuilds itself after a disk was replaced, or a backup reads all of it.",
-        |build, table| {
+        |builder, table| {
             let factor = u32::try_from(table.count("factor")?).unwrap_or(u32::MAX);
-            let says = format!("takes {factor} times as long");
-            disks(build, table.get("disk")?, ("slow", &says), move |disk, begins| {
+            let description = format!("takes {factor} times as long");
+            disks(builder, table.get("disk")?, ("slow", &description), move |disk, begins| {
                 Some(BusFault::DiskSlow { disk, factor: if begins { factor } else { 1 } })
             })
         },
@@ -105,27 +107,28 @@ pub static FAULTS: &[Keyword<Fault>] = &[
         key("dirty_volume", Refs("disk"), "Volumes are marked dirty: the next mount checks them."),
         "A volume was not closed properly. Whoever takes it next has chkdsk look through it first, which can take \
          hours, and the group waits.",
-        |build, entry| {
-            let fault = disks(build, &entry.node, ("dirty", "is marked dirty"), |disk, begins| {
-                begins.then_some(BusFault::Media { disk, error: MediaError::Dirty })
-            })?;
-            let says = format!("the volume of {}", fault.description);
-            Some(Fault { description: says, ..fault }.instantaneous())
+        |builder, entry| {
+            let fault =
+                disks(builder, &entry.node, ("dirty", "is marked dirty"), |disk, begins| {
+                    begins.then_some(BusFault::Media { disk, error: MediaError::Dirty })
+                })?;
+            let description = format!("the volume of {}", fault.description);
+            Some(Fault { description, ..fault }.instantaneous())
         },
     ),
     keyword(
         key("monitor_dies", Ref("resource"), "The resource monitor of a resource dies."),
         "The process that watches a cluster's resources (resrcmon.exe) ends with an error, and takes with it what \
          it had started.",
-        |build, entry| {
-            let (cluster, id) = resource_named(build, &entry.node)?;
-            let resource = describe_resource(&build.describer(), cluster, id);
-            let says = format!("the resource monitor of {resource} dies");
-            let fault = Fault::new(says, move |hit, stage| {
-                let site = &stage.world.clusters()[cluster.index()];
-                let owner = owner_of(id, site, stage.world).and_then(|owner| site.host(owner));
+        |builder, entry| {
+            let (cluster, id) = resource_named(builder, &entry.node)?;
+            let resource = describe_resource(&builder.describer(), cluster, id);
+            let description = format!("the resource monitor of {resource} dies");
+            let fault = Fault::new(description, move |hit, context| {
+                let site = &context.world.clusters()[cluster.index()];
+                let owner = owner_of(id, site, context.world).and_then(|owner| site.host(owner));
                 if let Some(host) = owner {
-                    stage.world.kill_monitor(host, id, stage.sched);
+                    context.world.kill_monitor(host, id, context.sched);
                     hit.hosts.push(HostRef(host.0));
                 }
                 Undo::NOTHING
@@ -158,18 +161,18 @@ static SLOWER: Spec = spec(
 /// The key under which a fault holds a host's cut adapter.
 const ADAPTER: &str = "adapter";
 
-fn cut_network(build: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
-    let (cluster, network) = network_named(build, node.or_key("network")?)?;
+fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
+    let (cluster, network) = network_named(builder, node.or_key("network")?)?;
     let nodes = match node.keys().get("nodes") {
         Some(node) => {
-            let (other, nodes) = node_target(build, node)?;
+            let (other, nodes) = node_target(builder, node)?;
             if other != cluster {
-                build.report_error(node.span, "these are nodes of another cluster");
+                builder.report_error(node.span, "these are nodes of another cluster");
             }
             nodes
         }
         None => {
-            let hosts = build.plan.cluster(cluster).hosts.clone();
+            let hosts = builder.plan.cluster(cluster).hosts.clone();
             HostTarget { hosts, selection: Selection::All }
         }
     };
@@ -178,24 +181,25 @@ fn cut_network(build: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
         Some("in") => ("does not hear, but is heard", Some(RuleScope::Received)),
         _ => ("neither sends nor hears", None),
     };
-    let plan = build.plan.cluster(cluster);
+    let plan = builder.plan.cluster(cluster);
     let name = &plan.config.networks[usize::from(network.0)].name;
-    let says = format!("{} {is} on network {name}", build.describer().target(&nodes));
-    let fault = Fault::new(says, move |hit, stage| {
+    let description = format!("{} {is} on network {name}", builder.describer().target(&nodes));
+    let fault = Fault::new(description, move |hit, context| {
         let Some(scope) = scope else {
-            hit.silences_hosts(stage.world);
-            return hit.for_each_host(stage, move |host, begins, stage| {
-                if stage.hold(host, ADAPTER, u32::from(network.0), begins) {
-                    stage.world.set_adapter(host.id(), network, !begins, stage.sched);
+            hit.silences_hosts(context.world);
+            return hit.for_each_host(context, move |host, begins, context| {
+                if context.hold(host, ADAPTER, u32::from(network.0), begins) {
+                    context.world.set_adapter(host.id(), network, !begins, context.sched);
                 }
             });
         };
-        let subnet = stage.world.clusters()[cluster.index()].spec().subnets[usize::from(network.0)];
+        let subnet =
+            context.world.clusters()[cluster.index()].spec().subnets[usize::from(network.0)];
         let how = Impairment::Loss(Odds { numerator: 1, denominator: 1 });
         for host in hit.hosts.clone() {
             let effect =
                 RuleEffect::Impair { scope: scope(ActorId(host.0), subnet), impairment: how };
-            hit.add_rule(&format!("/{}", host.0), effect, stage);
+            hit.add_rule(&format!("/{}", host.0), effect, context);
         }
         Undo::NOTHING
     });
@@ -205,15 +209,15 @@ fn cut_network(build: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
 /// The key under which a fault holds a host's pulled cable to the shared disks.
 const CABLE: &str = "cable";
 
-fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, stage: &mut ActionContext<'_>) {
+fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, context: &mut ActionContext<'_>) {
     for host in &hit.hosts {
-        if !stage.hold(*host, CABLE, 0, out) {
+        if !context.hold(*host, CABLE, 0, out) {
             continue;
         }
-        let hosts = &stage.world.clusters()[cluster.index()].spec().hosts;
+        let hosts = &context.world.clusters()[cluster.index()].spec().hosts;
         if let Some(node) = hosts.iter().position(|node| *node == host.id()) {
             let fault = BusFault::NodeCable { node: Initiator(node as u8), out };
-            stage.world.bus_fault(cluster.index(), &fault, stage.sched);
+            context.world.bus_fault(cluster.index(), &fault, context.sched);
         }
     }
 }
@@ -223,31 +227,32 @@ fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, stage: &mut Act
 /// `what` is the key under which the fault is held while it lasts. `fault` returns the bus fault to
 /// apply to each disk when the fault begins (`true`) or ends (`false`).
 fn disks(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     node: &Item,
-    (what, says): (&'static str, &str),
+    (what, description): (&'static str, &str),
     fault: impl Fn(Signature, bool) -> Option<BusFault> + Copy + Send + Sync + 'static,
 ) -> Option<Fault> {
-    let (cluster, disks) = all_named(build, "disk", node, disk_named)?;
-    let says = format!("{} {says}", describe_disks(&build.describer(), cluster, &disks));
+    let (cluster, disks) = all_named(builder, "disk", node, disk_named)?;
+    let description =
+        format!("{} {description}", describe_disks(&builder.describer(), cluster, &disks));
     // A shared disk belongs to no host, so its holds are counted at the first node.
-    let first = *build.plan.cluster(cluster).hosts.first()?;
-    Some(Fault::new(says, move |_, stage| {
+    let first = *builder.plan.cluster(cluster).hosts.first()?;
+    Some(Fault::new(description, move |_, context| {
         let disks = disks.clone();
-        let set_all = move |begins, stage: &mut ActionContext<'_>| {
+        let set_all = move |begins, context: &mut ActionContext<'_>| {
             for disk in &disks {
-                if !stage.hold(first, what, disk.0.into(), begins) {
+                if !context.hold(first, what, disk.0.into(), begins) {
                     continue;
                 }
                 // Look up the current signature, which may have changed since setup.
-                let bus = stage.world.bus(cluster.index());
+                let bus = context.world.bus(cluster.index());
                 let disk = bus.signatures().nth(usize::from(disk.0));
                 if let Some(fault) = disk.and_then(|disk| fault(disk, begins)) {
-                    stage.world.bus_fault(cluster.index(), &fault, stage.sched);
+                    context.world.bus_fault(cluster.index(), &fault, context.sched);
                 }
             }
         };
-        set_all(true, stage);
-        Undo::by(move |_, stage| set_all(false, stage))
+        set_all(true, context);
+        Undo::by(move |_, context| set_all(false, context))
     }))
 }

@@ -1,9 +1,9 @@
 //! The scenario keys for clusters: nodes, networks, disks, groups, resources and version-specific
 //! behaviour.
 
-use super::words::PARAMETERS;
+use super::keywords::PARAMETERS;
 use crate::{NetworkRole, RestartAction};
-use winstorm_netbios::wins::model::words::SERVER;
+use winstorm_netbios::wins::model::keywords::SERVER;
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, Key, Spec, key, required_key, spec};
 use winstorm_scenario::language::DISK_PARAMETERS;

@@ -1,20 +1,22 @@
 //! The binding of the cluster service to the simulator and the scenario language. The service
 //! itself depends on neither.
 
-mod acting;
-mod asked;
+mod admin;
 mod conditions;
 mod configuration;
+pub mod current;
+mod dispatch;
+mod events;
 mod explain;
 mod faults;
 mod grammar;
-pub mod measures;
-mod news;
-pub mod now;
+pub mod keywords;
+mod lowering;
+pub mod metrics;
+pub mod oracle;
 mod packets;
 pub mod plan;
 mod publish;
-mod reading;
 mod registry;
 mod repairs;
 mod resources;
@@ -24,15 +26,13 @@ mod setup;
 mod site;
 mod steps;
 mod storage;
-pub mod watch;
-pub mod words;
 
-pub use asked::{ClusterWorld, ClusteredHost};
-pub use news::{ClusterProtocolEvent, KeyEvent, key_number};
+pub use admin::{ClusterWorld, ClusteredHost};
+pub use events::{ClusterProtocolEvent, KeyEvent, key_number};
 pub use service::{CLUSTER_KEY, ClusterHost};
 pub use site::{ClusterSite, ClusterSpec};
 
-use crate::model::reading::servers::check_ineffective_cluster_settings;
+use crate::model::lowering::servers::check_ineffective_cluster_settings;
 use plan::ClusterPlanExt;
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::metrics::catalogue::InvariantGroup;
@@ -45,25 +45,25 @@ pub static CLUSTER: Plugin = Plugin {
     steps: steps::STEPS,
     conditions: conditions::CONDITIONS,
     instrumentation: Instrumentation {
-        oracle: watch::oracle,
-        collector: measures::collector,
-        metrics: &[(Heading::Failover, measures::MEASURES)],
+        oracle: oracle::oracle,
+        collector: metrics::collector,
+        metrics: &[(Heading::Failover, metrics::METRICS)],
         ranks: &[("cluster.", Rank::First(30))],
         charts: &[("owners-", "Which node owns the groups of ", "group: owner")],
-        events: news::events,
+        events: events::events,
         invariant_sets: &[],
         builtin_invariants: Some(BuiltinInvariants {
             group: InvariantGroup {
                 title: "clusters keep their rules",
-                names: measures::RULES,
-                breaches: &measures::BREACHES,
+                names: metrics::RULES,
+                violations: &metrics::VIOLATIONS,
             },
             apply_to: |plan| !plan.clusters().is_empty(),
         }),
-        formatter: watch::formatter,
+        formatter: oracle::formatter,
         packet: packets::packet,
-        state: watch::state,
-        lane: watch::lane,
+        state: oracle::state,
+        lane: oracle::lane,
     },
     aliases: &[
         (&["owner"], &["group_owner"]),
@@ -79,7 +79,7 @@ pub static CLUSTER: Plugin = Plugin {
         (&["failover", "move"], &["move_group", "roam", "roaming"]),
     ],
     setup: Some(&scenario::ClusterSetup),
-    checks: &[|build| check_ineffective_cluster_settings(build)],
+    checks: &[|builder| check_ineffective_cluster_settings(builder)],
     ..Plugin::EMPTY
 };
 

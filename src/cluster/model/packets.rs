@@ -17,11 +17,11 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
     Some(match packet.body {
         ClusterBody::Heartbeat { .. } => PacketDescription::routine("heartbeat", "a heartbeat"),
         ClusterBody::Regroup(it) => {
-            let says =
+            let description =
                 format!("its part in regroup {}, stage {:?}", it.epoch, it.stage).to_lowercase();
             PacketDescription {
                 transaction: Some(!round(it.epoch)),
-                ..PacketDescription::new("regroup", says)
+                ..PacketDescription::new("regroup", description)
             }
         }
         ClusterBody::Poison { .. } => {
@@ -55,7 +55,7 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
 
 fn describe_call(segment: &Segment<'_>) -> Option<PacketDescription> {
     if segment.kind == KIND_JOIN {
-        let says = match JoinMessage::decode(segment.bytes).ok()? {
+        let description = match JoinMessage::decode(segment.bytes).ok()? {
             JoinMessage::Snapshot { sequence, .. } => {
                 format!("the database as of update {sequence}")
             }
@@ -67,7 +67,7 @@ fn describe_call(segment: &Segment<'_>) -> Option<PacketDescription> {
             JoinMessage::End { joiner, .. } => format!("the end of the join of node {}", joiner.0),
             JoinMessage::Unknown { .. } => return None,
         };
-        return Some(PacketDescription::new("join", says));
+        return Some(PacketDescription::new("join", description));
     }
     Some(match RpcKind::decode(&[segment.kind]).ok()? {
         RpcKind::GlobalUpdate => {
@@ -94,10 +94,10 @@ fn describe_call(segment: &Segment<'_>) -> Option<PacketDescription> {
 }
 
 fn describe_update_message(message: &UpdateMessage) -> PacketDescription {
-    let numbered = |label: &str, sequence: u64, says: String| PacketDescription {
+    let numbered = |label: &str, sequence: u64, description: String| PacketDescription {
         about: vec![format!("update {sequence}")],
         transaction: Some(sequence),
-        ..PacketDescription::new(label, says)
+        ..PacketDescription::new(label, description)
     };
     match *message {
         UpdateMessage::Ask { ref update, .. } => {

@@ -1,7 +1,7 @@
 //! Records in the plan what other plugins need to know about a cluster.
 
 use super::ClusterWorld;
-use super::now::{address_of, state_of};
+use super::current::{address_of, state_of};
 use super::plan::{ClusterPlan, ClusterPlanExt};
 use crate::{ResourceId, ResourceKind, ResourceState};
 use winstorm_netbios::wins::model::plan::{ClusteredWins, WinsPlan};

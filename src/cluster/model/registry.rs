@@ -3,7 +3,7 @@
 
 use super::service::{CLUSTER_KEY, ClusterHost};
 use crate::database::change_hive;
-use crate::model::news::{ClusterProtocolEvent, KeyEvent, key_number};
+use crate::model::events::{ClusterProtocolEvent, KeyEvent, key_number};
 use crate::{ClusterInput, RegistryAction, RegistryReply, Ticket};
 use winstorm_registry::{Caller, Checks, KeyPath, RestoreOptions, WatchFilter};
 use winstorm_sim::HostContext;
@@ -17,16 +17,16 @@ impl ClusterHost {
         &mut self,
         ticket: Ticket,
         action: RegistryAction,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
-        let Some(registry) = desk.registry_mut() else { return };
+        let Some(registry) = cx.registry_mut() else { return };
         match action {
             RegistryAction::Save(key) => {
                 let saved = registry.save(&key, CALLER);
                 let digest = registry.digest(&key);
                 let event = if saved.is_ok() { KeyEvent::Saved } else { KeyEvent::NotSaved };
                 self.answers.push_back(answer(ticket, RegistryReply::Saved(saved)));
-                desk.emit_event(ClusterProtocolEvent::Key { key: key_number(&key), event, digest });
+                cx.emit_event(ClusterProtocolEvent::Key { key: key_number(&key), event, digest });
             }
             RegistryAction::Restore { key, bytes, checked } => {
                 let how = RestoreOptions {
@@ -43,8 +43,8 @@ impl ClusterHost {
                     Err(_) => KeyEvent::Spoilt,
                 };
                 self.answers.push_back(answer(ticket, RegistryReply::Restored(restored)));
-                desk.registry_changed();
-                desk.emit_event(ClusterProtocolEvent::Key { key: key_number(&key), event, digest });
+                cx.registry_changed();
+                cx.emit_event(ClusterProtocolEvent::Key { key: key_number(&key), event, digest });
             }
             RegistryAction::Watch(key) => {
                 if let Some((old, _)) = self.watches.remove(&ticket) {
@@ -61,7 +61,7 @@ impl ClusterHost {
                 let digest = registry.digest(&key);
                 if let Ok(watch) = registry.watch(&there, true, WatchFilter::ALL) {
                     let event = KeyEvent::Watched;
-                    desk.emit_event(ClusterProtocolEvent::Key {
+                    cx.emit_event(ClusterProtocolEvent::Key {
                         key: key_number(&key),
                         event,
                         digest,
@@ -73,7 +73,7 @@ impl ClusterHost {
                 if let Some((old, key)) = self.watches.remove(&ticket) {
                     let _ = registry.unwatch(old);
                     let (digest, event) = (registry.digest(&key), KeyEvent::Unwatched);
-                    desk.emit_event(ClusterProtocolEvent::Key {
+                    cx.emit_event(ClusterProtocolEvent::Key {
                         key: key_number(&key),
                         event,
                         digest,
@@ -86,8 +86,8 @@ impl ClusterHost {
                     // this view becomes stale.
                     let _ = change_hive(registry, &change);
                 }
-                desk.registry_changed();
-                self.take_signals(desk);
+                cx.registry_changed();
+                self.take_signals(cx);
             }
             RegistryAction::LoadClusterHive(bytes) => {
                 let id = registry.hive(CLUSTER_KEY);
@@ -95,14 +95,14 @@ impl ClusterHost {
                     let _ = registry.load(id, &bytes, Checks::None);
                 }
                 registry.take_dirtied();
-                desk.registry_changed();
+                cx.registry_changed();
             }
         }
     }
 
     /// Forwards the signals of registry watches to the service.
-    pub(super) fn take_signals(&mut self, desk: &mut HostContext<'_>) {
-        let Some(registry) = desk.registry_mut().filter(|registry| registry.has_signals()) else {
+    pub(super) fn take_signals(&mut self, cx: &mut HostContext<'_>) {
+        let Some(registry) = cx.registry_mut().filter(|registry| registry.has_signals()) else {
             return;
         };
         for signal in registry.take_signals() {
@@ -113,15 +113,15 @@ impl ClusterHost {
 
     /// Emits a change event for each watched key that contains `key`, or for all watched keys if
     /// `key` is `None`.
-    pub(super) fn emit_key_changes(&self, key: Option<&KeyPath>, desk: &mut HostContext<'_>) {
+    pub(super) fn emit_key_changes(&self, key: Option<&KeyPath>, cx: &mut HostContext<'_>) {
         let concerned = self.watches.values().map(|(_, watched)| watched);
         let mut keys: Vec<&KeyPath> =
             concerned.filter(|watched| key.is_none_or(|key| key.is_within(watched))).collect();
         keys.sort_unstable();
         keys.dedup();
         for key in keys {
-            let digest = desk.registry().map_or(0, |registry| registry.digest(key));
-            desk.emit_event(ClusterProtocolEvent::Key {
+            let digest = cx.registry().map_or(0, |registry| registry.digest(key));
+            cx.emit_event(ClusterProtocolEvent::Key {
                 key: key_number(key),
                 event: KeyEvent::Changed,
                 digest,

@@ -1,14 +1,14 @@
 //! Scenario steps that act directly on a cluster's services, files and disks, bypassing the cluster
 //! API.
 
+use super::current::service;
 use super::explain::{describe_disks, describe_resource};
 use super::grammar::{CLUSTER_SELECTOR, SWITCHES};
-use super::now::service;
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::steps::checkpointed_key;
 use super::{ANY_CLUSTER, ClusterSite, ClusterWorld};
-use crate::model::reading::refs::{cluster_named, disk_named, one_cluster, resource_named};
-use crate::model::reading::{signature_in, start_switches};
+use crate::model::lowering::refs::{cluster_named, disk_named, one_cluster, resource_named};
+use crate::model::lowering::{signature_in, start_switches};
 use crate::{ClusterNode, DiskId, ResourceId, quorum};
 use winstorm_registry::KeyPath;
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
@@ -27,12 +27,13 @@ pub static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("stop_cluster_service", Hosts, "Stops the cluster service."),
         "Somebody types `net stop clussvc`: the node hands over what it owns, and leaves.",
-        |build, entry| {
-            let (_, nodes) = nodes_of(build, &entry.node)?;
+        |builder, entry| {
+            let (_, nodes) = nodes_of(builder, &entry.node)?;
             let all = (nodes.selection == Selection::All).then(|| nodes.hosts.clone());
-            let step = at_services(build, nodes, "is stopped", why_not_running, |host, stage| {
-                stage.world.stop_cluster_service(host.id(), stage.sched);
-            });
+            let step =
+                at_services(builder, nodes, "is stopped", why_not_running, |host, context| {
+                    context.world.stop_cluster_service(host.id(), context.sched);
+                });
             Some(match all {
                 Some(hosts) => {
                     step.with_removal_check(move |world| !hosts.iter().any(|h| runs(*h, world)))
@@ -44,32 +45,32 @@ pub static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("start_cluster_service", Either(START_KINDS), "Starts the cluster service."),
         "Somebody types `net start clussvc`, perhaps with a switch that repairs the quorum (KB 258078).",
-        |build, entry| start_service(build, &entry.node),
+        |builder, entry| start_service(builder, &entry.node),
     ),
     keyword(
         key("kill_cluster_service", Hosts, "Ends the process of the cluster service."),
         "The cluster service crashes, or somebody ends it in Task Manager: it hands nothing over.",
-        |build, entry| {
-            let (_, nodes) = nodes_of(build, &entry.node)?;
-            Some(at_services(build, nodes, "is killed", why_not_running, |host, stage| {
-                stage.world.kill_cluster_service(host.id(), stage.sched);
+        |builder, entry| {
+            let (_, nodes) = nodes_of(builder, &entry.node)?;
+            Some(at_services(builder, nodes, "is killed", why_not_running, |host, context| {
+                context.world.kill_cluster_service(host.id(), context.sched);
             }))
         },
     ),
     keyword(
         key("hang_cluster_service", Either(HANG_KINDS), "The cluster service stands still."),
         "The machine is so busy that its cluster service gets no time: to the others it looks dead.",
-        |build, entry| {
-            let (_, nodes) = nodes_of(build, entry.node.or_key("on")?)?;
+        |builder, entry| {
+            let (_, nodes) = nodes_of(builder, entry.node.or_key("on")?)?;
             let lasts = entry.node.keys().parse("lasts", values::range);
             let long = lasts.map_or("for good".into(), |l| format!("for {}", amounts::drawn(l)));
             let how = format!("hangs {long}");
-            Some(at_services(build, nodes, &how, why_not_running, move |host, stage| {
-                stage.world.hang_cluster_service(host.id(), true, stage.sched);
+            Some(at_services(builder, nodes, &how, why_not_running, move |host, context| {
+                context.world.hang_cluster_service(host.id(), true, context.sched);
                 if let Some(DurationRange { low, high }) = lasts {
-                    let at = stage.now() + stage.rng("lasts").duration(low, high);
-                    stage.defer(at, host, move |stage| {
-                        stage.world.hang_cluster_service(host.id(), false, stage.sched);
+                    let at = context.now() + context.rng("lasts").duration(low, high);
+                    context.defer(at, host, move |context| {
+                        context.world.hang_cluster_service(host.id(), false, context.sched);
                     });
                 }
             }))
@@ -79,34 +80,36 @@ pub static STEPS: &[Keyword<Step>] = &[
         key("change_password", Either(ANY_CLUSTER), "The services' account gets a new password."),
         "The password of the account under which the cluster services run is changed in the domain: who starts \
          anew with the old one is let in nowhere (Q317232).",
-        |build, entry| {
+        |builder, entry| {
             let node = &entry.node;
-            let cluster = cluster_named(build, Some(node), node.span)?;
-            let name = &build.plan.cluster(cluster).name;
-            let says = format!("the account of the services of {name} gets a new password");
-            Some(Step::new(says, move |stage| stage.world.change_password(cluster.index())))
+            let cluster = cluster_named(builder, Some(node), node.span)?;
+            let name = &builder.plan.cluster(cluster).name;
+            let description = format!("the account of the services of {name} gets a new password");
+            Some(Step::new(description, move |context| {
+                context.world.change_password(cluster.index())
+            }))
         },
     ),
     keyword(
         key("delete_file", Table(&FILE), "Deletes a file of a cluster."),
         "Somebody cleans up the quorum disk, or a virus scanner does.",
-        |build, entry| {
+        |builder, entry| {
             if let Some(how) = entry.node.table()?.get("how") {
-                build.report_error(how.span, "a deleted file has no `how`");
+                builder.report_error(how.span, "a deleted file has no `how`");
             }
-            change_file(build, entry, "is deleted", |_| None)
+            change_file(builder, entry, "is deleted", |_| None)
         },
     ),
     keyword(
         key("damage_file", Table(&FILE), "Damages a file of a cluster."),
         "A bad sector, or a power cut in the middle of a write: the file is there, and wrong.",
-        |build, entry| match entry.node.table()?.text("how") {
-            Some("truncate") => change_file(build, entry, "is cut in half", |mut bytes| {
+        |builder, entry| match entry.node.table()?.text("how") {
+            Some("truncate") => change_file(builder, entry, "is cut in half", |mut bytes| {
                 bytes.truncate(bytes.len() / 2);
                 Some(bytes)
             }),
-            Some("empty") => change_file(build, entry, "is emptied", |_| None),
-            _ => change_file(build, entry, "is damaged", |mut bytes| {
+            Some("empty") => change_file(builder, entry, "is emptied", |_| None),
+            _ => change_file(builder, entry, "is damaged", |mut bytes| {
                 let middle = bytes.len() / 2;
                 let end = (middle + 16).min(bytes.len());
                 bytes[middle..end].iter_mut().for_each(|byte| *byte = !*byte);
@@ -118,24 +121,24 @@ pub static STEPS: &[Keyword<Step>] = &[
         key("replace_disk", Ref("disk"), "Puts a new, empty disk in the place of a shared one."),
         "A shared disk has died and a new one is in its place. The cluster knows disks by their signatures, and \
          does not know this one (Q243195).",
-        |build, entry| {
-            let (cluster, disk) = disk_named(build, &entry.node)?;
-            let says = format!(
+        |builder, entry| {
+            let (cluster, disk) = disk_named(builder, &entry.node)?;
+            let description = format!(
                 "{} is replaced by a new one",
-                describe_disks(&build.describer(), cluster, &[disk])
+                describe_disks(&builder.describer(), cluster, &[disk])
             );
             let place = usize::from(disk.0);
-            Some(Step::new(says, move |stage| {
+            Some(Step::new(description, move |context| {
                 let site = cluster.index();
-                let spec = stage.world.clusters()[site].spec().disks.get(place).copied();
+                let spec = context.world.clusters()[site].spec().disks.get(place).copied();
                 let replace = |bus: &mut SharedBus, now| {
                     let old = bus.signatures().nth(place);
                     let (old, spec) = old.zip(spec)?;
                     let signature = Signature(old.0 ^ NEW_DISK);
                     bus.replace_disk(old, SharedDiskSpec { signature, ..spec }, now).ok()
                 };
-                if stage.world.with_bus(site, replace, stage.sched).is_none() {
-                    stage.note("nothing comes of it: the disk is not there");
+                if context.world.with_bus(site, replace, context.sched).is_none() {
+                    context.note("nothing comes of it: the disk is not there");
                 }
             }))
         },
@@ -143,18 +146,18 @@ pub static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("set_signature", Table(&SIGNATURE), "Changes the signature of a shared disk."),
         "An administrator writes the old signature onto the new disk with dumpcfg, so that the cluster knows it.",
-        |build, table| {
-            let (cluster, disk) = disk_named(build, table.get("disk")?)?;
-            let signature = signature_in(build, table.get("signature")?)?;
-            let whose = describe_disks(&build.describer(), cluster, &[disk]);
-            let says = format!("{whose} gets the signature {signature:08X}");
-            Some(Step::new(says, move |stage| {
+        |builder, table| {
+            let (cluster, disk) = disk_named(builder, table.get("disk")?)?;
+            let signature = signature_in(builder, table.get("signature")?)?;
+            let whose = describe_disks(&builder.describer(), cluster, &[disk]);
+            let description = format!("{whose} gets the signature {signature:08X}");
+            Some(Step::new(description, move |context| {
                 let sign = |bus: &mut SharedBus, now| {
                     let old = bus.signatures().nth(usize::from(disk.0))?;
                     bus.set_signature(old, Signature(signature), now).ok()
                 };
-                if stage.world.with_bus(cluster.index(), sign, stage.sched).is_none() {
-                    stage.note("nothing comes of it: another disk has that signature");
+                if context.world.with_bus(cluster.index(), sign, context.sched).is_none() {
+                    context.note("nothing comes of it: another disk has that signature");
                 }
             }))
         },
@@ -216,40 +219,41 @@ fn why_not_running(host: HostRef, world: &World) -> Option<&'static str> {
 }
 
 /// Reads the target nodes of a step, which must all belong to one cluster.
-fn nodes_of(build: &mut PlanBuilder<'_>, node: &Item) -> Option<(ClusterRef, HostTarget)> {
-    let target = build.step_hosts(node)?;
-    let cluster = one_cluster(build, &target, node.span)?;
+fn nodes_of(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<(ClusterRef, HostTarget)> {
+    let target = builder.step_hosts(node)?;
+    let cluster = one_cluster(builder, &target, node.span)?;
     Some((cluster, target))
 }
 
 /// Builds a step that runs `act` on the cluster service of each target node. `why_not` supplies a
 /// warning for nodes on which it has no effect.
 fn at_services(
-    build: &PlanBuilder<'_>,
+    builder: &PlanBuilder<'_>,
     nodes: HostTarget,
     how: &str,
     why_not: fn(HostRef, &World) -> Option<&'static str>,
     act: impl Fn(HostRef, &mut ActionContext<'_>) + Send + Sync + 'static,
 ) -> Step {
-    let says = format!("the cluster service of {} {how}", build.describer().target(&nodes));
-    Step::new(says, move |stage| {
-        let hosts = stage.targets(&nodes);
-        stage.note_no_effect(&hosts, why_not);
-        hosts.into_iter().for_each(|host| act(host, stage));
+    let description =
+        format!("the cluster service of {} {how}", builder.describer().target(&nodes));
+    Step::new(description, move |context| {
+        let hosts = context.targets(&nodes);
+        context.note_no_effect(&hosts, why_not);
+        hosts.into_iter().for_each(|host| act(host, context));
     })
 }
 
-fn start_service(build: &mut PlanBuilder<'_>, node: &Item) -> Option<Step> {
-    let (cluster, nodes) = nodes_of(build, node.or_key("on")?)?;
-    let switches = start_switches(build, &build.plan.cluster(cluster).clone(), node.keys());
+fn start_service(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Step> {
+    let (cluster, nodes) = nodes_of(builder, node.or_key("on")?)?;
+    let switches = start_switches(builder, &builder.plan.cluster(cluster).clone(), node.keys());
     let with = super::explain::start_switches(&switches);
     let how = if with.is_empty() { "is started".into() } else { format!("is started with {with}") };
     let why_not = |host, world: &World| {
         unavailable_reason(host, world)
             .or(runs(host, world).then_some("runs the cluster service already"))
     };
-    Some(at_services(build, nodes, &how, why_not, move |host, stage| {
-        stage.world.start_cluster_service(host.id(), switches, stage.sched);
+    Some(at_services(builder, nodes, &how, why_not, move |host, context| {
+        context.world.start_cluster_service(host.id(), switches, context.sched);
     }))
 }
 
@@ -261,7 +265,7 @@ type FileEdit = fn(Vec<u8>) -> Option<Vec<u8>>;
 type FileLocator = Box<dyn Fn(&ClusterSite, &World) -> Option<(usize, Vec<String>)> + Send + Sync>;
 
 fn change_file(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     entry: &Entry,
     is: &str,
     edit: FileEdit,
@@ -271,30 +275,30 @@ fn change_file(
     let text = node.text()?;
     if text == "checkpoint" {
         let Some(of) = table.get("resource") else {
-            build.out.refuse(node.span, "whose checkpoint?", "add `resource`");
+            builder.out.refuse(node.span, "whose checkpoint?", "add `resource`");
             return None;
         };
-        let (cluster, resource) = resource_named(build, of)?;
-        let key = checkpointed_key(build, cluster, resource, table.get("key"))?;
+        let (cluster, resource) = resource_named(builder, of)?;
+        let key = checkpointed_key(builder, cluster, resource, table.get("key"))?;
         let which = key.as_ref().map_or("every key".to_string(), |key| format!("`{key}`"));
-        let whose = describe_resource(&build.describer(), cluster, resource);
-        let says = format!("the checkpoint of {which} of {whose} {is}");
+        let whose = describe_resource(&builder.describer(), cluster, resource);
+        let description = format!("the checkpoint of {which} of {whose} {is}");
         let find: FileLocator = Box::new(move |site, world| {
             Some((quorum_disk_index(site)?, checkpoints(resource, key.as_deref(), site, world)))
         });
-        return Some(tamper(cluster, says, find, edit));
+        return Some(tamper(cluster, description, find, edit));
     }
     let nodes = match table.get("on").filter(|_| text == "clusdb") {
-        Some(on) => Some(nodes_of(build, on)?),
+        Some(on) => Some(nodes_of(builder, on)?),
         None => None,
     };
     let cluster = match &nodes {
         Some((cluster, _)) => *cluster,
-        None => cluster_named(build, table.get("cluster"), entry.key_span)?,
+        None => cluster_named(builder, table.get("cluster"), entry.key_span)?,
     };
-    let plan = build.plan.cluster(cluster);
+    let plan = builder.plan.cluster(cluster);
     let name = &plan.name;
-    let (says, find): (String, FileLocator) = match text {
+    let (description, find): (String, FileLocator) = match text {
         "quorum-log" => {
             let log = vec![quorum::LOG.to_string()];
             let find =
@@ -313,10 +317,10 @@ fn change_file(
         "clusdb" => {
             let all = || HostTarget { hosts: plan.hosts.clone(), selection: Selection::All };
             let nodes = nodes.map_or_else(all, |(_, nodes)| nodes);
-            let says = format!("CLUSDB of {} {is}", build.describer().target(&nodes));
-            return Some(Step::new(says, move |stage| {
-                for host in stage.targets(&nodes) {
-                    stage.world.rewrite_clusdb(host.id(), edit, stage.sched);
+            let description = format!("CLUSDB of {} {is}", builder.describer().target(&nodes));
+            return Some(Step::new(description, move |context| {
+                for host in context.targets(&nodes) {
+                    context.world.rewrite_clusdb(host.id(), edit, context.sched);
                 }
             }));
         }
@@ -324,31 +328,31 @@ fn change_file(
             let letter = path.chars().next().unwrap_or(' ').to_ascii_uppercase();
             let disk = plan.config.disks.iter().position(|d| d.letter == letter);
             let (Some(disk), Some((_, path))) = (disk, path.split_once(":\\")) else {
-                let words = ["quorum-log", "hive-checkpoint", "checkpoint", "clusdb"];
-                let mistake =
+                let describer = ["quorum-log", "hive-checkpoint", "checkpoint", "clusdb"];
+                let diagnostic =
                     Diagnostic::new(node.span, format!("`{text}` is no file of the cluster"));
-                let mistake = mistake.suggest(nearest(text, words.into_iter()));
-                build.out.add(mistake.note(format!(
+                let diagnostic = diagnostic.suggest(nearest(text, describer.into_iter()));
+                builder.out.add(diagnostic.note(format!(
                     "write {}, or a path on a shared disk such as Q:\\MSCS\\quolog.log",
-                    words.join(", ")
+                    describer.join(", ")
                 )));
                 return None;
             };
             let paths = vec![path.to_string()];
-            let whose = describe_disks(&build.describer(), cluster, &[DiskId(disk as u16)]);
+            let whose = describe_disks(&builder.describer(), cluster, &[DiskId(disk as u16)]);
             (format!("{path} of {whose}"), Box::new(move |_, _| Some((disk, paths.clone()))))
         }
     };
-    Some(tamper(cluster, format!("{says} {is}"), find, edit))
+    Some(tamper(cluster, format!("{description} {is}"), find, edit))
 }
 
 /// Builds a step that edits files on a shared disk.
-fn tamper(cluster: ClusterRef, says: String, find: FileLocator, edit: FileEdit) -> Step {
-    Step::new(says, move |stage| {
-        let site = &stage.world.clusters()[cluster.index()];
-        let (place, paths) = find(site, stage.world).unwrap_or_default();
+fn tamper(cluster: ClusterRef, description: String, find: FileLocator, edit: FileEdit) -> Step {
+    Step::new(description, move |context| {
+        let site = &context.world.clusters()[cluster.index()];
+        let (place, paths) = find(site, context.world).unwrap_or_default();
         if paths.is_empty() {
-            stage.note("nothing comes of it: there is no such file");
+            context.note("nothing comes of it: there is no such file");
         }
         let rewrite = |bus: &mut SharedBus, _| {
             let Some(disk) = bus.signatures().nth(place) else { return };
@@ -356,7 +360,7 @@ fn tamper(cluster: ClusterRef, says: String, find: FileLocator, edit: FileEdit) 
                 bus.tamper(disk, &path, edit);
             }
         };
-        stage.world.with_bus(cluster.index(), rewrite, stage.sched);
+        context.world.with_bus(cluster.index(), rewrite, context.sched);
     })
 }
 

@@ -1,14 +1,14 @@
 //! The scenario setup hooks for clusters: their additions to the language and the plan, and their
 //! installation in a world.
 
-use super::measures::RULES;
+use super::lowering::servers::clustered_server;
+use super::metrics::RULES;
 use super::plan::{ClusterPlan, ClusterPlanExt};
-use super::reading::servers::clustered_server;
 use super::{ClusterSpec, ClusterWorld, explain, grammar};
 use crate::ClusterProfile;
-use crate::model::reading::refs::{cluster_named, dynamic_node_target};
-use crate::model::reading::servers::clustered_servers;
-use crate::model::reading::{read_clusters, reserve_virtual_addresses};
+use crate::model::lowering::refs::{cluster_named, dynamic_node_target};
+use crate::model::lowering::servers::clustered_servers;
+use crate::model::lowering::{read_clusters, reserve_virtual_addresses};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
@@ -40,11 +40,11 @@ impl Setup for ClusterSetup {
         (table == "cluster").then_some(EntityKind::HostComposite)
     }
 
-    fn read(&self, build: &mut PlanBuilder<'_>, pass: ReadPass) {
+    fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {
         match pass {
-            ReadPass::BeforeHosts => reserve_virtual_addresses(build),
-            ReadPass::AfterHosts => read_clusters(build),
-            ReadPass::Settings => clustered_servers(build),
+            ReadPass::BeforeHosts => reserve_virtual_addresses(builder),
+            ReadPass::AfterHosts => read_clusters(builder),
+            ReadPass::Settings => clustered_servers(builder),
         }
     }
 
@@ -54,27 +54,27 @@ impl Setup for ClusterSetup {
 
     fn select(
         &self,
-        build: &mut PlanBuilder<'_>,
+        builder: &mut PlanBuilder<'_>,
         text: &str,
         span: Span,
     ) -> KeywordMatch<Vec<HostRef>> {
         let name = text_node(text.strip_prefix("cluster ")?.trim(), span);
-        let cluster = cluster_named(build, Some(&name), span);
-        Some(cluster.map(|cluster| build.plan.cluster(cluster).hosts.clone()))
+        let cluster = cluster_named(builder, Some(&name), span);
+        Some(cluster.map(|cluster| builder.plan.cluster(cluster).hosts.clone()))
     }
 
     fn target(
         &self,
-        build: &mut PlanBuilder<'_>,
+        builder: &mut PlanBuilder<'_>,
         text: &str,
         span: Span,
     ) -> KeywordMatch<HostTarget> {
-        dynamic_node_target(build, text, span)
+        dynamic_node_target(builder, text, span)
     }
 
     fn may_refer_to(&self, text: &str, sort: EntityKind) -> bool {
-        let words = ["both-nodes", "all-nodes", "quorum-owner"];
-        sort == EntityKind::HostComposite && words.iter().any(|word| text.contains(word))
+        let describer = ["both-nodes", "all-nodes", "quorum-owner"];
+        sort == EntityKind::HostComposite && describer.iter().any(|word| text.contains(word))
     }
 
     fn virtual_server(&self, plan: &WorldPlan, text: &str) -> Option<(Ipv4Addr, HostRef)> {
@@ -99,12 +99,12 @@ impl Setup for ClusterSetup {
         })
     }
 
-    fn explain(&self, plan: &Plan, said: &mut ExplainSections) {
-        let (words, all) = (&Describer { plan }, plan.clusters().iter());
-        let clusters = all.clone().map(|cluster| explain::cluster(words, cluster)).collect();
+    fn explain(&self, plan: &Plan, text: &mut ExplainSections) {
+        let (describer, all) = (&Describer { plan }, plan.clusters().iter());
+        let clusters = all.clone().map(|cluster| explain::cluster(describer, cluster)).collect();
         let groups =
-            all.flat_map(|c| (0..c.config.groups.len()).map(|at| explain::group(words, c, at)));
-        said.after_hosts.extend([("clusters", clusters), ("cluster groups", groups.collect())]);
+            all.flat_map(|c| (0..c.config.groups.len()).map(|at| explain::group(describer, c, at)));
+        text.after_hosts.extend([("clusters", clusters), ("cluster groups", groups.collect())]);
     }
 
     fn join(&self, WorldBuilder { plan, world, sched, actor_names }: &mut WorldBuilder<'_>) {

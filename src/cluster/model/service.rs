@@ -6,7 +6,7 @@
 
 use super::resources::Dll;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
-use crate::model::news::{ClusterProtocolEvent, ENDED_WITH_ERROR};
+use crate::model::events::{ClusterProtocolEvent, ENDED_WITH_ERROR};
 use crate::{
     CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, GroupId,
     HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches,
@@ -176,8 +176,8 @@ impl ClusterHost {
 /// Access to the node's hardware and shared state.
 impl ClusterHost {
     /// Returns the state that the cluster's nodes share.
-    pub(super) fn site<'a>(&self, desk: &'a mut HostContext<'_>) -> &'a mut ClusterSite {
-        &mut desk.shared::<Clusters>().0[self.site]
+    pub(super) fn site<'a>(&self, cx: &'a mut HostContext<'_>) -> &'a mut ClusterSite {
+        &mut cx.shared::<Clusters>().0[self.site]
     }
 
     /// Returns the adapters of `node`, indexed by network.
@@ -202,32 +202,32 @@ impl ClusterHost {
         &mut self,
         network: NetworkId,
         works: bool,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
         let Some((card, _)) = self.card(network) else { return };
-        let on = !matches!(desk.host_state(), HostState::Off | HostState::Booting);
+        let on = !matches!(cx.host_state(), HostState::Off | HostState::Booting);
         self.dead_cards.retain(|dead| *dead != card);
         if !works {
             self.dead_cards.push(card);
         }
-        desk.set_adapter_up(card, works && on);
+        cx.set_adapter_up(card, works && on);
         if self.spec.config.profile.detects_link_failure && on {
             self.answers.push_back(ClusterInput::Interface { network, works });
         }
-        self.addresses_follow_adapter(network, works, desk);
-        self.drain(desk);
+        self.addresses_follow_adapter(network, works, cx);
+        self.drain(cx);
     }
 }
 
 /// The lifecycle of the service's process.
 impl ClusterHost {
     /// Starts the cluster service with the given switches.
-    pub(super) fn start_with(&mut self, switches: StartSwitches, desk: &mut HostContext<'_>) {
+    pub(super) fn start_with(&mut self, switches: StartSwitches, cx: &mut HostContext<'_>) {
         self.switches = Some(switches);
-        self.start(desk);
+        self.start(cx);
     }
 
-    fn start(&mut self, desk: &mut HostContext<'_>) {
+    fn start(&mut self, cx: &mut HostContext<'_>) {
         self.start_at = None;
         if self.machine.is_some() {
             return;
@@ -235,55 +235,55 @@ impl ClusterHost {
         let cards = self.cards_of(self.node).iter().enumerate();
         let cards =
             cards.filter_map(|(network, card)| Some((NetworkId(network as u8), (*card)?.0)));
-        let (up, down): (Vec<_>, Vec<_>) = cards.partition(|(_, card)| desk.is_up(*card));
+        let (up, down): (Vec<_>, Vec<_>) = cards.partition(|(_, card)| cx.is_up(*card));
         if up.is_empty() && !down.is_empty() {
             // RPC has nothing to listen on (Q171450).
             self.switches = None;
             self.halted = Some(HaltReason::CannotStart);
 
-            desk.emit(HostEventKind::Logged(ENDED_WITH_ERROR));
-            return self.restart_later(desk);
+            cx.emit(HostEventKind::Logged(ENDED_WITH_ERROR));
+            return self.restart_later(cx);
         }
         let switches = self.switches.take().unwrap_or(self.spec.switches);
-        let switches = StartSwitches { account: self.site(desk).account, ..switches };
+        let switches = StartSwitches { account: self.site(cx).account, ..switches };
         self.machine = Some(Box::new(ClusterNode::new(self.spec.config.clone(), self.node)));
         (self.hung, self.halted) = (false, None);
-        desk.emit_event(ClusterProtocolEvent::Up);
-        let clusdb = ClusterHost::read_own(CLUSDB, desk);
-        self.input(ClusterInput::Start { hive: clusdb.as_deref(), switches }, desk);
+        cx.emit_event(ClusterProtocolEvent::Up);
+        let clusdb = ClusterHost::read_own(CLUSDB, cx);
+        self.input(ClusterInput::Start { hive: clusdb.as_deref(), switches }, cx);
         if self.spec.config.profile.detects_link_failure {
             self.answers.extend(
                 down.iter().map(|&(network, _)| ClusterInput::Interface { network, works: false }),
             );
         }
-        self.drain(desk);
+        self.drain(cx);
     }
 
     /// Stops the cluster service gracefully.
-    pub(super) fn stop_service(&mut self, desk: &mut HostContext<'_>) {
+    pub(super) fn stop_service(&mut self, cx: &mut HostContext<'_>) {
         self.start_at = None;
-        self.input(ClusterInput::Stop { shutting_down: false }, desk);
-        self.drain(desk);
+        self.input(ClusterInput::Stop { shutting_down: false }, cx);
+        self.drain(cx);
     }
 
     /// Kills the service's process. The service control manager may restart it.
-    pub(super) fn kill(&mut self, desk: &mut HostContext<'_>) {
+    pub(super) fn kill(&mut self, cx: &mut HostContext<'_>) {
         if self.machine.is_some() {
-            self.on_process_exit(None, desk);
-            self.restart_later(desk);
+            self.on_process_exit(None, cx);
+            self.restart_later(cx);
         }
     }
 
     /// Hangs or resumes the service. Only its drivers run during a hang.
-    pub(super) fn hang(&mut self, hung: bool, desk: &mut HostContext<'_>) {
+    pub(super) fn hang(&mut self, hung: bool, cx: &mut HostContext<'_>) {
         let Some(machine) = self.machine.as_mut().filter(|_| self.hung != hung) else { return };
         machine.hang(hung);
         self.hung = hung;
         if !hung {
-            self.resumed_at = Some(desk.time());
-            if desk.host_state() == HostState::On {
-                self.drain(desk);
-                self.on_deadline(desk);
+            self.resumed_at = Some(cx.time());
+            if cx.host_state() == HostState::On {
+                self.drain(cx);
+                self.on_deadline(cx);
             }
         }
     }
@@ -293,36 +293,36 @@ impl ClusterHost {
         &mut self,
         request: u32,
         control: &Control,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) -> bool {
         let awake = self.is_awake();
         if awake {
-            self.input(ClusterInput::Control { request, control }, desk);
-            self.drain(desk);
+            self.input(ClusterInput::Control { request, control }, cx);
+            self.drain(cx);
         }
         awake
     }
 
-    fn restart_later(&mut self, desk: &HostContext<'_>) {
-        if desk.host_state() == HostState::On {
-            self.start_at = self.spec.restarts_after.map(|after| desk.time() + after);
+    fn restart_later(&mut self, cx: &HostContext<'_>) {
+        if cx.host_state() == HostState::On {
+            self.start_at = self.spec.restarts_after.map(|after| cx.time() + after);
         }
     }
 
     /// Handles the service stopping, or halting for the reason `why`. Lets a pending host shutdown
     /// continue.
-    pub(super) fn on_stopped(&mut self, why: Option<HaltReason>, desk: &mut HostContext<'_>) {
-        self.on_process_exit(why, desk);
+    pub(super) fn on_stopped(&mut self, why: Option<HaltReason>, cx: &mut HostContext<'_>) {
+        self.on_process_exit(why, cx);
         if self.stop_by.take().is_some() {
-            desk.stopped();
+            cx.stopped();
         } else if why.is_some() {
-            self.restart_later(desk);
+            self.restart_later(cx);
         }
     }
 
     /// Cleans up after the process has ended: terminates its resources and takes away its disks and
     /// addresses.
-    fn on_process_exit(&mut self, why: Option<HaltReason>, desk: &mut HostContext<'_>) {
+    fn on_process_exit(&mut self, why: Option<HaltReason>, cx: &mut HostContext<'_>) {
         if self.machine.take().is_none() {
             return;
         }
@@ -331,21 +331,21 @@ impl ClusterHost {
         self.due.clear();
         self.states.fill(ResourceState::Offline);
         self.owns.fill(false);
-        if let Some(registry) = desk.registry_mut() {
+        if let Some(registry) = cx.registry_mut() {
             for (watch, _) in std::mem::take(&mut self.watches).into_values() {
                 // Ignore errors: a reloaded registry no longer knows the watch.
                 let _ = registry.unwatch(watch);
             }
         }
-        self.end_all_resources(desk);
-        desk.on_bus(|bus, me, now| {
+        self.end_all_resources(cx);
+        cx.on_bus(|bus, me, now| {
             self.spec.disks.iter().for_each(|disk| bus.abandon_mount(me, disk.signature, now));
         });
         let me = self.node;
-        let site = self.site(desk);
+        let site = self.site(cx);
         site.locks.retain(|_, locker| *locker != me);
         site.owners.iter_mut().for_each(|owner| *owner = owner.filter(|owner| *owner != me));
-        desk.emit_event(ClusterProtocolEvent::Down(why));
+        cx.emit_event(ClusterProtocolEvent::Down(why));
     }
 }
 
@@ -354,13 +354,17 @@ impl Service for ClusterHost {
         port == PORT
     }
 
-    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
-        let (from, to) = (*heard.from.ip(), *heard.to.ip());
+    fn on_datagram(
+        &mut self,
+        received: &Received<'_>,
+        cx: &mut HostContext<'_>,
+    ) -> Option<CpuWork> {
+        let (from, to) = (*received.from.ip(), *received.to.ip());
         let is_there = |card: &Card| card.is_some_and(|(_, own)| own == to);
         if let Some(network) = self.cards_of(self.node).iter().position(is_there) {
             let network = NetworkId(network as u8);
-            self.input(ClusterInput::Datagram { network, from, bytes: heard.bytes }, desk);
-            self.drain(desk);
+            self.input(ClusterInput::Datagram { network, from, bytes: received.bytes }, cx);
+            self.drain(cx);
         }
         None
     }
@@ -371,84 +375,84 @@ impl Service for ClusterHost {
         machine.into_iter().chain(due).chain(self.start_at).chain(self.stop_by).min()
     }
 
-    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
-        let now = desk.now();
+    fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
+        let now = cx.now();
         let is_due = |at: Option<SimTime>| at.is_some_and(|at| at <= now.time);
         while let Some(first) = self.due.first_entry().filter(|first| first.key().0 <= now.time) {
             let what = first.remove();
-            self.on_due(what, desk);
-            self.drain(desk);
+            self.on_due(what, cx);
+            self.drain(cx);
         }
         if is_due(self.start_at) {
-            self.start(desk);
+            self.start(cx);
         }
         if let Some(machine) = &mut self.machine
             && is_due(machine.next_deadline())
         {
             let mut out = std::mem::take(&mut self.out);
             machine.on_deadline(now, &mut out);
-            self.outputs(out, desk);
-            self.drain(desk);
+            self.outputs(out, cx);
+            self.drain(cx);
         }
         if is_due(self.stop_by) {
-            self.on_stopped(None, desk);
+            self.on_stopped(None, cx);
         }
     }
 
-    fn boot(&mut self, desk: &mut HostContext<'_>) {
-        self.dead_cards.iter().for_each(|&card| desk.set_adapter_up(card, false));
+    fn boot(&mut self, cx: &mut HostContext<'_>) {
+        self.dead_cards.iter().for_each(|&card| cx.set_adapter_up(card, false));
         let (low, high) = self.spec.starts_after;
-        let mut chance = desk.rng_factory().resume(self.rng);
-        self.start_at = Some(desk.time() + chance.duration(low, high));
-        self.rng = chance.suspend();
+        let mut rng = cx.rng_factory().resume(self.rng);
+        self.start_at = Some(cx.time() + rng.duration(low, high));
+        self.rng = rng.suspend();
         self.switches = None;
     }
 
-    fn stop(&mut self, desk: &mut HostContext<'_>) -> bool {
+    fn stop(&mut self, cx: &mut HostContext<'_>) -> bool {
         self.start_at = None;
-        self.input(ClusterInput::Stop { shutting_down: true }, desk);
-        self.drain(desk);
+        self.input(ClusterInput::Stop { shutting_down: true }, cx);
+        self.drain(cx);
         let budget = self.spec.config.profile.shutdown_budget + STOP_GRACE;
-        self.stop_by = self.machine.as_ref().map(|_| desk.time() + budget);
+        self.stop_by = self.machine.as_ref().map(|_| cx.time() + budget);
         self.machine.is_none()
     }
 
-    fn on_host_down(&mut self, _how: StopKind, desk: &mut HostContext<'_>) {
-        self.on_process_exit(None, desk);
+    fn on_host_down(&mut self, _how: StopKind, cx: &mut HostContext<'_>) {
+        self.on_process_exit(None, cx);
         (self.start_at, self.stop_by) = (None, None);
         // Locks on this host's files end with the host.
         let me = self.node;
-        self.site(desk).locks.retain(|(owner, _), _| *owner != me);
+        self.site(cx).locks.retain(|(owner, _), _| *owner != me);
     }
 
-    fn resumed(&mut self, desk: &mut HostContext<'_>) {
-        self.resumed_at = Some(desk.time());
+    fn resumed(&mut self, cx: &mut HostContext<'_>) {
+        self.resumed_at = Some(cx.time());
     }
 
-    fn registry_changed(&mut self, key: Option<&KeyPath>, desk: &mut HostContext<'_>) {
-        self.emit_key_changes(key, desk);
-        self.take_signals(desk);
-        self.drain(desk);
+    fn registry_changed(&mut self, key: Option<&KeyPath>, cx: &mut HostContext<'_>) {
+        self.emit_key_changes(key, cx);
+        self.take_signals(cx);
+        self.drain(cx);
     }
 
-    fn notice(&mut self, notice: &HostNotice, desk: &mut HostContext<'_>) {
+    fn notice(&mut self, notice: &HostNotice, cx: &mut HostContext<'_>) {
         match notice {
             HostNotice::NameStatusChanged { number, name, state } => {
-                self.on_name_state(*number, *name, *state, desk)
+                self.on_name_state(*number, *name, *state, cx)
             }
-            HostNotice::Running(name) => self.on_program_state(name, true, desk),
-            HostNotice::NotRunning(name) => self.on_program_state(name, false, desk),
+            HostNotice::Running(name) => self.on_program_state(name, true, cx),
+            HostNotice::NotRunning(name) => self.on_program_state(name, false, cx),
             HostNotice::Write { key, name, data } => {
                 let (hive, key) = key.as_str().split_once('\\').unwrap_or((key.as_str(), ""));
                 if names_equal(hive, CLUSTER_KEY) {
                     let (key, name, data) = (key.into(), name.clone(), data.into());
                     let change = DbChange::SetValue { key, name, data };
                     let control = &Control::ChangeDatabase(vec![change]);
-                    self.input(ClusterInput::Control { request: OWN_REQUEST, control }, desk);
+                    self.input(ClusterInput::Control { request: OWN_REQUEST, control }, cx);
                 }
             }
             _ => {}
         }
-        self.drain(desk);
+        self.drain(cx);
     }
 }

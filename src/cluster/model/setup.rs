@@ -4,7 +4,7 @@ use super::registry::CALLER;
 use super::service::{CLUSTER_KEY, Card, ClusterHost};
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use super::storage::own_path;
-use crate::model::news::{ClusterProtocolEvent, KeyEvent, key_number};
+use crate::model::events::{ClusterProtocolEvent, KeyEvent, key_number};
 use crate::{CLUSDB, Database, NodeId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -41,7 +41,7 @@ pub(super) fn set_up(
     for (&host, node) in spec.hosts.iter().zip(1..) {
         let service = ClusterHost::new(site, NodeId(node), spec.clone(), cards.clone());
         world.add_service(host, Box::new(service));
-        world.with(host, sched, |_: &mut ClusterHost, desk| desk.take_over_hive(CLUSTER_KEY));
+        world.with(host, sched, |_: &mut ClusterHost, cx| cx.take_over_hive(CLUSTER_KEY));
         if let Some(system) = world.host(host).system() {
             let written = system.disk().replace_file(&own_path(CLUSDB), &clusdb);
             debug_assert!(written.is_ok(), "a new disk is neither full nor failed");
@@ -99,6 +99,6 @@ fn first_checkpoints(world: &mut World, spec: &ClusterSpec, bus: usize, sched: &
         world.with_bus(bus, |bus, _| bus.tamper(signature, &path, |_| Some(bytes)), sched);
         let what =
             ClusterProtocolEvent::Key { key: key_number(&key), event: KeyEvent::Saved, digest };
-        world.with(host, sched, |_: &mut ClusterHost, desk| desk.emit_event(what));
+        world.with(host, sched, |_: &mut ClusterHost, cx| cx.emit_event(what));
     }
 }

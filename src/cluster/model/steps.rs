@@ -1,12 +1,12 @@
 //! Scenario steps for the requests that administrators send to a cluster. Direct actions on its
 //! services, files and disks are in [`super::repairs`].
 
+use super::current::{group_online, member, service, state_at, state_of};
 use super::explain::{describe_group, describe_node, describe_resource};
 use super::grammar::CLUSTER_SELECTOR;
-use super::now::{group_online, member, service, state_at, state_of};
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, configuration};
-use crate::model::reading::refs::{
+use crate::model::lowering::refs::{
     cluster_named, group_named, node_named, read_member, resource_named,
 };
 use crate::{ClusterNode, Control, GroupId, NodeId, QuorumKind, ResourceId, ResourceState};
@@ -31,35 +31,48 @@ pub static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("online_group", Ref("group"), "Brings a group online."),
         "An administrator right-clicks a group and chooses \"Bring Online\".",
-        |build, entry| {
-            let (cluster, id) = group_named(build, &entry.node)?;
+        |builder, entry| {
+            let (cluster, id) = group_named(builder, &entry.node)?;
             let what =
-                format!("{} is brought online", describe_group(&build.describer(), cluster, id));
-            Some(control_step(build, cluster, None, what, Control::OnlineGroup(id), move |seen| {
-                let name = seen.group(id)?;
-                // `GetClusterGroupState` reports an empty group as offline.
-                if seen.service.resources_of(id).next().is_none() {
-                    return Some(format!("{name} has no resources"));
-                }
-                let online = group_online(id, seen.site, seen.world);
-                online.then(|| format!("{name} is online already"))
-            }))
+                format!("{} is brought online", describe_group(&builder.describer(), cluster, id));
+            Some(control_step(
+                builder,
+                cluster,
+                None,
+                what,
+                Control::OnlineGroup(id),
+                move |seen| {
+                    let name = seen.group(id)?;
+                    // `GetClusterGroupState` reports an empty group as offline.
+                    if seen.service.resources_of(id).next().is_none() {
+                        return Some(format!("{name} has no resources"));
+                    }
+                    let online = group_online(id, seen.site, seen.world);
+                    online.then(|| format!("{name} is online already"))
+                },
+            ))
         },
     ),
     keyword(
         key("offline_group", Ref("group"), "Takes a group offline."),
         "An application is to be updated: all that belongs to it is stopped in order.",
-        |build, entry| {
-            let (cluster, id) = group_named(build, &entry.node)?;
+        |builder, entry| {
+            let (cluster, id) = group_named(builder, &entry.node)?;
             let what =
-                format!("{} is taken offline", describe_group(&build.describer(), cluster, id));
-            let step =
-                control_step(build, cluster, None, what, Control::OfflineGroup(id), move |seen| {
+                format!("{} is taken offline", describe_group(&builder.describer(), cluster, id));
+            let step = control_step(
+                builder,
+                cluster,
+                None,
+                what,
+                Control::OfflineGroup(id),
+                move |seen| {
                     let mut states =
                         seen.service.resources_of(id).map(|resource| seen.state(resource));
                     let all_offline = states.all(|state| state == Some(ResourceState::Offline));
                     all_offline.then_some(format!("{} is offline already", seen.group(id)?))
-                });
+                },
+            );
             Some(step.with_removal_check(move |world| {
                 let site = &world.clusters()[cluster.index()];
                 let all = (0u16..).map(ResourceId).zip(&site.spec().config.resources);
@@ -71,12 +84,14 @@ pub static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("online_resource", Ref("resource"), "Brings a resource online."),
         "One part of an application is started again, without the others.",
-        |build, entry| {
-            let (cluster, id) = resource_named(build, &entry.node)?;
-            let what =
-                format!("{} is brought online", describe_resource(&build.describer(), cluster, id));
+        |builder, entry| {
+            let (cluster, id) = resource_named(builder, &entry.node)?;
+            let what = format!(
+                "{} is brought online",
+                describe_resource(&builder.describer(), cluster, id)
+            );
             Some(control_step(
-                build,
+                builder,
                 cluster,
                 None,
                 what,
@@ -92,13 +107,15 @@ pub static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("offline_resource", Ref("resource"), "Takes a resource offline."),
         "One part of an application is stopped, and with it whatever depends on it.",
-        |build, entry| {
-            let (cluster, id) = resource_named(build, &entry.node)?;
-            refuse_quorum(build, cluster, id, ("taken offline", 5020), entry.node.span);
-            let what =
-                format!("{} is taken offline", describe_resource(&build.describer(), cluster, id));
+        |builder, entry| {
+            let (cluster, id) = resource_named(builder, &entry.node)?;
+            refuse_quorum(builder, cluster, id, ("taken offline", 5020), entry.node.span);
+            let what = format!(
+                "{} is taken offline",
+                describe_resource(&builder.describer(), cluster, id)
+            );
             let step = control_step(
-                build,
+                builder,
                 cluster,
                 None,
                 what,
@@ -121,12 +138,12 @@ pub static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("fail_resource", Ref("resource"), "Initiates a failure of a resource."),
         "\"Initiate Failure\" in Cluster Administrator: the way to see whether a restart or a failover works.",
-        |build, entry| {
-            let (cluster, id) = resource_named(build, &entry.node)?;
+        |builder, entry| {
+            let (cluster, id) = resource_named(builder, &entry.node)?;
             let what =
-                format!("{} is made to fail", describe_resource(&build.describer(), cluster, id));
+                format!("{} is made to fail", describe_resource(&builder.describer(), cluster, id));
             let step =
-                control_step(build, cluster, None, what, Control::FailResource(id), |_| None);
+                control_step(builder, cluster, None, what, Control::FailResource(id), |_| None);
             Some(stops(step, cluster, id))
         },
     ),
@@ -135,44 +152,45 @@ pub static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("delete_resource", Ref("resource"), "Deletes a resource."),
         "A share or service is no longer needed.",
-        |build, entry| {
-            let (cluster, id) = resource_named(build, &entry.node)?;
-            refuse_quorum(build, cluster, id, ("deleted", 5068), entry.node.span);
-            let what = format!("{} is deleted", describe_resource(&build.describer(), cluster, id));
-            Some(control_step(build, cluster, None, what, Control::DeleteResource(id), |_| None))
+        |builder, entry| {
+            let (cluster, id) = resource_named(builder, &entry.node)?;
+            refuse_quorum(builder, cluster, id, ("deleted", 5068), entry.node.span);
+            let what =
+                format!("{} is deleted", describe_resource(&builder.describer(), cluster, id));
+            Some(control_step(builder, cluster, None, what, Control::DeleteResource(id), |_| None))
         },
     ),
     table_keyword(
         key("add_checkpoint", Table(&CHECKPOINT), "Adds a registry key to those of a resource."),
         "A program keeps its settings in the registry: from now on they go with it to the other node.",
-        |build, table| {
-            let (cluster, resource, key, through) = checkpoint(build, table)?;
-            let whose = describe_resource(&build.describer(), cluster, resource);
+        |builder, table| {
+            let (cluster, resource, key, through) = checkpoint(builder, table)?;
+            let whose = describe_resource(&builder.describer(), cluster, resource);
             let what = format!("{whose} gets a checkpoint of {key}");
             let control = Control::AddCheckpoint { resource, key: key.clone() };
-            let step = control_step(build, cluster, through, what, control, |_| None);
+            let step = control_step(builder, cluster, through, what, control, |_| None);
             Some(step.with_fact(AddedKey(key)))
         },
     ),
     table_keyword(
         key("remove_checkpoint", Table(&CHECKPOINT), "Removes one."),
         "A key no longer goes with its program: each node keeps what it has.",
-        |build, table| {
-            let (cluster, resource, key, through) = checkpoint(build, table)?;
-            let whose = describe_resource(&build.describer(), cluster, resource);
+        |builder, table| {
+            let (cluster, resource, key, through) = checkpoint(builder, table)?;
+            let whose = describe_resource(&builder.describer(), cluster, resource);
             let what = format!("{whose} loses its checkpoint of {key}");
             let control = Control::DeleteCheckpoint { resource, key };
-            Some(control_step(build, cluster, through, what, control, |_| None))
+            Some(control_step(builder, cluster, through, what, control, |_| None))
         },
     ),
     keyword(
         key("recover_checkpoints", Either(ANY_CLUSTER), "Makes every checkpoint anew."),
         "The files on the quorum disk are lost or wrong; the tool ClusterRecovery writes them anew from what the \
          nodes have.",
-        |build, entry| {
-            let cluster = cluster_named(build, Some(&entry.node), entry.node.span)?;
+        |builder, entry| {
+            let cluster = cluster_named(builder, Some(&entry.node), entry.node.span)?;
             let what = "every checkpoint is made anew from its owner's registry".to_string();
-            Some(control_step(build, cluster, None, what, Control::RecoverCheckpoints, |_| None))
+            Some(control_step(builder, cluster, None, what, Control::RecoverCheckpoints, |_| None))
         },
     ),
     configuration::SET_PROPERTY,
@@ -180,8 +198,8 @@ pub static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("pause_node", Ref("host"), "Pauses a node: it takes no groups."),
         "Before maintenance: what runs there goes on, and nothing new comes.",
-        |build, entry| {
-            node_control_step(build, &entry.node, "is paused", Control::PauseNode, |id, seen| {
+        |builder, entry| {
+            node_control_step(builder, &entry.node, "is paused", Control::PauseNode, |id, seen| {
                 seen.service.is_paused(id).then_some("is paused already")
             })
         },
@@ -189,30 +207,39 @@ pub static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("resume_node", Ref("host"), "Resumes it."),
         "Maintenance is over.",
-        |build, entry| {
-            node_control_step(build, &entry.node, "is resumed", Control::ResumeNode, |id, seen| {
-                (!seen.service.is_paused(id)).then_some("is not paused")
-            })
+        |builder, entry| {
+            node_control_step(
+                builder,
+                &entry.node,
+                "is resumed",
+                Control::ResumeNode,
+                |id, seen| (!seen.service.is_paused(id)).then_some("is not paused"),
+            )
         },
     ),
     keyword(
         key("evict_node", Ref("host"), "Evicts a node."),
         "A machine leaves the cluster for good, to be replaced or used elsewhere.",
-        |build, entry| {
-            node_control_step(build, &entry.node, "is evicted", Control::EvictNode, |_, _| None)
+        |builder, entry| {
+            node_control_step(builder, &entry.node, "is evicted", Control::EvictNode, |_, _| None)
         },
     ),
     keyword(
         key("set_quorum_log_max", Table(&QUORUM_LOG), "Sets the size of the quorum log."),
         "With many resources the log is full too soon (Q225081): an administrator allows it to grow.",
-        |build, entry| {
+        |builder, entry| {
             let table = entry.node.table()?;
-            let cluster = cluster_named(build, table.get("cluster"), entry.key_span)?;
+            let cluster = cluster_named(builder, table.get("cluster"), entry.key_span)?;
             let bytes = u32::try_from(table.parse("size", values::size)?).unwrap_or(u32::MAX);
             let what = format!("the quorum log may have {}", amounts::size(u64::from(bytes)));
-            Some(control_step(build, cluster, None, what, Control::SetQuorumLogMax(bytes), |_| {
-                None
-            }))
+            Some(control_step(
+                builder,
+                cluster,
+                None,
+                what,
+                Control::SetQuorumLogMax(bytes),
+                |_| None,
+            ))
         },
     ),
 ];
@@ -263,7 +290,7 @@ impl RequestView<'_> {
 /// is up. `idle` returns the reason why the request will have no effect, if that is known in
 /// advance.
 pub(super) fn control_step(
-    build: &PlanBuilder<'_>,
+    builder: &PlanBuilder<'_>,
     cluster: ClusterRef,
     through: Option<NodeId>,
     what: String,
@@ -271,46 +298,46 @@ pub(super) fn control_step(
     idle: impl Fn(&RequestView<'_>) -> Option<String> + Send + Sync + 'static,
 ) -> Step {
     let node = through.map(|node| {
-        describe_node(&build.describer(), build.plan.cluster(cluster), node).to_string()
+        describe_node(&builder.describer(), builder.plan.cluster(cluster), node).to_string()
     });
     let node = node.map_or(String::new(), |name| format!(", through {name}"));
-    Step::new(format!("{what}{node}"), move |stage| {
-        let site = &stage.world.clusters()[cluster.index()];
+    Step::new(format!("{what}{node}"), move |context| {
+        let site = &context.world.clusters()[cluster.index()];
         let host = match through {
             Some(node) => site.host(node),
-            None => member(site, stage.world),
+            None => member(site, context.world),
         };
-        let service = host.and_then(|host| service(host, stage.world));
+        let service = host.and_then(|host| service(host, context.world));
         let service = service.filter(|service| service.is_member());
         let why =
-            service.and_then(|service| idle(&RequestView { service, site, world: stage.world }));
+            service.and_then(|service| idle(&RequestView { service, site, world: context.world }));
         if let Some(why) = why {
-            stage.note(format!("nothing comes of it: {why}"));
+            context.note(format!("nothing comes of it: {why}"));
         }
-        request(host, &control, stage);
+        request(host, &control, context);
     })
 }
 
-pub(super) fn request(host: Option<HostId>, control: &Control, stage: &mut ActionContext<'_>) {
-    let request = stage.next_request();
-    let mut ask = |host| stage.world.send_cluster_control(host, request, control, stage.sched);
+pub(super) fn request(host: Option<HostId>, control: &Control, context: &mut ActionContext<'_>) {
+    let request = context.next_request();
+    let mut ask = |host| context.world.send_cluster_control(host, request, control, context.sched);
     match host.is_some_and(&mut ask) {
-        true => stage.track_request(request),
-        false => stage.note("nothing comes of it: no node answers"),
+        true => context.track_request(request),
+        false => context.note("nothing comes of it: no node answers"),
     }
 }
 
 /// Builds a step that sends a control request concerning a node.
 fn node_control_step(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     node: &Item,
     is: &str,
     control: fn(NodeId) -> Control,
     idle: fn(NodeId, &RequestView<'_>) -> Option<&'static str>,
 ) -> Option<Step> {
-    let (cluster, id) = node_named(build, node)?;
+    let (cluster, id) = node_named(builder, node)?;
     let name = node.text()?.to_string();
-    Some(control_step(build, cluster, None, format!("{name} {is}"), control(id), move |seen| {
+    Some(control_step(builder, cluster, None, format!("{name} {is}"), control(id), move |seen| {
         let why = idle(id, seen).filter(|_| seen.service.members().contains(id));
         why.map(|why| format!("{name} {why}"))
     }))
@@ -330,37 +357,37 @@ fn stops(step: Step, cluster: ClusterRef, id: ResourceId) -> Step {
 /// Reports an error if `resource` is the quorum resource, which can be neither taken offline nor
 /// deleted.
 fn refuse_quorum(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     cluster: ClusterRef,
     resource: ResourceId,
     (what, error): (&str, u32),
     span: Span,
 ) {
-    if build.plan.cluster(cluster).config.quorum == QuorumKind::Disk(resource) {
+    if builder.plan.cluster(cluster).config.quorum == QuorumKind::Disk(resource) {
         let message = format!("the quorum resource cannot be {what}");
-        build.out.refuse(span, message, format!("error {error} (Q186548)"));
+        builder.out.refuse(span, message, format!("error {error} (Q186548)"));
     }
 }
 
 /// Reads the optional `through` key, which must name a node of the cluster.
 pub(super) fn through(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     cluster: ClusterRef,
     table: &Table,
 ) -> Option<NodeId> {
-    read_member(build, cluster, table.get("through")?)
+    read_member(builder, cluster, table.get("through")?)
 }
 
-fn move_group(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let (cluster, group) = group_named(build, table.get("group")?)?;
-    let to = table.optional("to", |node| read_member(build, cluster, node))?;
-    let through = through(build, cluster, table);
-    let words = build.describer();
-    let there = to.map(|to| describe_node(&words, build.plan.cluster(cluster), to));
-    let what = describe_group(&words, cluster, group);
+fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let (cluster, group) = group_named(builder, table.get("group")?)?;
+    let to = table.optional("to", |node| read_member(builder, cluster, node))?;
+    let through = through(builder, cluster, table);
+    let describer = builder.describer();
+    let there = to.map(|to| describe_node(&describer, builder.plan.cluster(cluster), to));
+    let what = describe_group(&describer, cluster, group);
     let what = format!("{what} is moved to {}", there.unwrap_or("the best other node"));
     let control = Control::MoveGroup { group, to };
-    let step = control_step(build, cluster, through, what, control, move |seen| {
+    let step = control_step(builder, cluster, through, what, control, move |seen| {
         let is_there = to.is_some() && seen.site.owner(group) == to;
         is_there.then_some(format!("{} is there already", seen.group(group)?))
     });
@@ -380,37 +407,37 @@ fn move_group(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
 
 /// Reads the cluster, resource, key and `through` node of a checkpoint step.
 fn checkpoint(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     table: &Table,
 ) -> Option<(ClusterRef, ResourceId, KeyPath, Option<NodeId>)> {
-    let found = resource_named(build, table.get("resource")?);
-    let key = table.get("key").and_then(|n| build.registry_key(n));
+    let found = resource_named(builder, table.get("resource")?);
+    let key = table.get("key").and_then(|n| builder.registry_key(n));
     let ((cluster, resource), key) = (found?, key?);
-    Some((cluster, resource, key, through(build, cluster, table)))
+    Some((cluster, resource, key, through(builder, cluster, table)))
 }
 
 /// Reads a key that `resource` checkpoints. Returns `Some(None)`, meaning all keys, if none is
 /// given, and `None` after reporting an error.
 pub fn checkpointed_key(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     cluster: ClusterRef,
     resource: ResourceId,
     node: Option<&Item>,
 ) -> Option<Option<String>> {
     let Some(node) = node else { return Some(None) };
-    let path = build.registry_key(node)?;
-    let config = &build.plan.cluster(cluster).config;
+    let path = builder.registry_key(node)?;
+    let config = &builder.plan.cluster(cluster).config;
     let resource = &config.resources[usize::from(resource.0)];
     let keys = &resource.checkpoints;
     let is = |key: &&String| KeyPath::parse(key).is_ok_and(|key| key == path);
     // Also accept a key that a step adds. Only the run can show whether it exists at the time.
-    let added = build.plan.facts::<AddedKey>().any(|(_, checkpoint)| checkpoint.0 == path);
+    let added = builder.plan.facts::<AddedKey>().any(|(_, checkpoint)| checkpoint.0 == path);
     if !added && !keys.iter().any(|key| is(&key)) {
-        let mistake = Diagnostic::new(node.span, format!("`{path}` is not checkpointed"));
+        let diagnostic = Diagnostic::new(node.span, format!("`{path}` is not checkpointed"));
         let name = &resource.name;
-        let mistake =
-            mistake.suggest_among(path.as_str(), &format!("checkpoints of `{name}`"), keys);
-        build.out.add(mistake.if_none(&format!("resource `{name}` has no `checkpoints`")));
+        let diagnostic =
+            diagnostic.suggest_among(path.as_str(), &format!("checkpoints of `{name}`"), keys);
+        builder.out.add(diagnostic.if_none(&format!("resource `{name}` has no `checkpoints`")));
         return None;
     }
     Some(Some(path.as_str().to_string()))

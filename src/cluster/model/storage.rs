@@ -40,10 +40,10 @@ impl ClusterHost {
         ticket: Ticket,
         disk: DiskId,
         command: ScsiCommand,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
         let signature = self.signature(disk);
-        let done = desk.on_bus(|bus, me, now| command_disk(bus, (me, signature), command, now));
+        let done = cx.on_bus(|bus, me, now| command_disk(bus, (me, signature), command, now));
         if let Some((at, result)) = done {
             let answer = |result| ScheduledWork::Answer(ClusterInput::Scsi { ticket, result });
             self.later(at, result.map_or(ScheduledWork::Mounted(ticket, disk), answer));
@@ -51,9 +51,9 @@ impl ClusterHost {
     }
 
     /// Completes a mount and returns its result.
-    pub(super) fn mounted(&mut self, disk: DiskId, desk: &mut HostContext<'_>) -> ScsiResult {
+    pub(super) fn mounted(&mut self, disk: DiskId, cx: &mut HostContext<'_>) -> ScsiResult {
         let signature = self.signature(disk);
-        let mounted = desk.on_bus(|bus, me, now| bus.finish_mount(me, signature, now));
+        let mounted = cx.on_bus(|bus, me, now| bus.finish_mount(me, signature, now));
         mounted.map_or(ScsiResult::Failed, |mounted| {
             mounted.map_or_else(mount_result, |_| ScsiResult::Done)
         })
@@ -98,8 +98,8 @@ fn command_disk(
 /// File operations.
 impl ClusterHost {
     /// Reads a file from the node's local disk without delay.
-    pub(super) fn read_own(path: &str, desk: &HostContext<'_>) -> Option<Vec<u8>> {
-        desk.system()?.disk().read_file(&own_path(path)).ok().flatten()
+    pub(super) fn read_own(path: &str, cx: &HostContext<'_>) -> Option<Vec<u8>> {
+        cx.system()?.disk().read_file(&own_path(path)).ok().flatten()
     }
 
     pub(super) fn file(
@@ -109,24 +109,24 @@ impl ClusterHost {
         path: &str,
         operation: FileOperation,
 
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
-        let now = desk.time();
+        let now = cx.time();
         let (result, at) = match place {
             FileLocation::Own => {
-                let Some(system) = desk.system() else { return };
+                let Some(system) = cx.system() else { return };
                 let done = on_own_disk(system.disk(), path, operation, now);
                 system.disk().settle(now);
                 done
             }
-            FileLocation::Replica(owner) => self.on_replica(owner, path, operation, desk),
+            FileLocation::Replica(owner) => self.on_replica(owner, path, operation, cx),
             FileLocation::Disk(disk) => {
                 let disk = self.signature(disk);
-                let done = desk
-                    .on_bus(|bus, me, now| on_shared_disk(bus, (me, disk), path, operation, now));
+                let done =
+                    cx.on_bus(|bus, me, now| on_shared_disk(bus, (me, disk), path, operation, now));
                 let Some(done) = done else { return };
                 if let Ok(FileResult::Content(Some(bytes))) = &done.result {
-                    desk.fold(hash_bytes(bytes));
+                    cx.fold(hash_bytes(bytes));
                 }
                 let result = done.result.unwrap_or_else(|why| match why {
                     FileError::Full => FileResult::Full,
@@ -146,14 +146,14 @@ impl ClusterHost {
         path: &str,
         operation: FileOperation,
 
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) -> (FileResult, SimTime) {
-        let (me, now) = (self.node, desk.time());
+        let (me, now) = (self.node, cx.time());
         let pairs = self.cards_of(me).iter().zip(self.cards_of(owner));
         let ways = pairs.filter_map(|(own, other)| Some(((*own)?.0, (*other)?.0)));
-        let there = self.site(desk).host(owner);
-        let disk = there.and_then(|there| desk.folders_of(there, ways)).cloned();
-        let locks = &mut self.site(desk).locks;
+        let there = self.site(cx).host(owner);
+        let disk = there.and_then(|there| cx.folders_of(there, ways)).cloned();
+        let locks = &mut self.site(cx).locks;
         let Some(disk) = disk else {
             // A lock on an unreachable host is lost.
             locks.retain(|(whose, _), by| *whose != owner || *by != me);

@@ -12,9 +12,9 @@
 //! released. It does not restart by itself.
 
 mod control;
-mod custody;
 mod database;
-mod entering;
+mod quorum_disk;
+mod startup;
 
 use super::checkpoint::Checkpoints;
 use super::disks::DiskDriver;

@@ -301,13 +301,13 @@ impl QuorumJournal {
     /// Runs queued jobs until one has to wait for the disk.
     pub fn run_jobs(&mut self, on: &mut JournalContext<'_, '_>) -> Option<JournalEvent> {
         self.forget_saved(on.database);
-        let mut told = None;
+        let mut reported = None;
         while self.is_open && self.activity.is_none() {
             let Some(job) = self.jobs.pop_front() else { break };
             let now = self.do_job(job, on);
-            told = told.or(now);
+            reported = reported.or(now);
         }
-        told
+        reported
     }
 
     fn do_job(&mut self, job: JournalJob, on: &mut JournalContext<'_, '_>) -> Option<JournalEvent> {

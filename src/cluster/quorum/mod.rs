@@ -472,11 +472,11 @@ impl Quorum {
                 self.dispatch_file_requests(step);
             }
             FilePurpose::Journal => {
-                let told = self.journal.ended(
+                let reported = self.journal.ended(
                     &outcome,
                     &mut JournalContext { volume: &mut self.volume, database, step },
                 );
-                self.formed(told, step);
+                self.formed(reported, step);
                 self.run_journal(database, step);
             }
         }
@@ -563,9 +563,9 @@ impl Quorum {
         {
             return;
         }
-        let told =
+        let reported =
             self.journal.run_jobs(&mut JournalContext { volume: &mut self.volume, database, step });
-        self.formed(told, step);
+        self.formed(reported, step);
         if self.is_leaving && !self.journal.is_open() {
             self.close_volume(step);
         }

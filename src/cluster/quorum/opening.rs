@@ -360,18 +360,18 @@ impl Quorum {
         let number = opening.newest_checkpoint().unwrap_or(0);
         self.journal.open(number, 0, false, opening.other_checkpoints(number), step);
         self.journal.checkpoint_first(CheckpointReason::Form);
-        let told = self.journal.run_jobs(&mut JournalContext {
+        let reported = self.journal.run_jobs(&mut JournalContext {
             volume: &mut self.volume,
             database: &database,
             step,
         });
         opening.phase = OpeningPhase::Writing { database };
         self.opening = Some(opening);
-        self.formed(told, step);
+        self.formed(reported, step);
     }
 
-    pub(super) fn formed(&mut self, told: Option<JournalEvent>, step: &mut ClusterContext<'_>) {
-        let Some(JournalEvent::Formed(result)) = told else { return };
+    pub(super) fn formed(&mut self, reported: Option<JournalEvent>, step: &mut ClusterContext<'_>) {
+        let Some(JournalEvent::Formed(result)) = reported else { return };
         let Some(opening) = self.opening.take() else { return };
         let OpeningPhase::Writing { database } = opening.phase else { return };
         match result {

@@ -27,7 +27,7 @@ macro_rules! errors {
         $(#[doc = concat!("Error ", $number, ": ", $words, ".")]
         pub const $name: ClusterError = ClusterError($number);)*
 
-        const WORDS: &[(u32, &str)] = &[$(($number, $words)),*];
+        const NAMES: &[(u32, &str)] = &[$(($number, $words)),*];
     };
 }
 
@@ -80,7 +80,7 @@ errors! {
 impl fmt::Display for ClusterError {
     /// Formats the error as in `there is no such group (error 5013)`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match WORDS.iter().find(|(number, _)| *number == self.0) {
+        match NAMES.iter().find(|(number, _)| *number == self.0) {
             Some((_, words)) => write!(f, "{words} (error {})", self.0),
             None => write!(f, "Windows error {}", self.0),
         }

@@ -88,8 +88,8 @@ impl Lease {
         // RFC 2131 4.4.5: T1 and T2 default to 1/2 and 7/8 of the lease, unless the server sends
         // consistent values.
         let part = |eighths: u64| (u64::from(lasts) * eighths / 8) as u32;
-        let said = (options.number(OptionCode::Renewal), options.number(OptionCode::Rebinding));
-        let (renews, rebinds) = match said {
+        let text = (options.number(OptionCode::Renewal), options.number(OptionCode::Rebinding));
+        let (renews, rebinds) = match text {
             _ if lasts == Lease::INFINITE => (lasts, lasts),
             (Some(renews), Some(rebinds)) if renews < rebinds && rebinds < lasts => {
                 (renews, rebinds)

@@ -62,14 +62,14 @@ struct HostName {
 impl DhcpClient {
     /// Creates a stopped client.
     ///
-    /// `host_name` is truncated to [`HOST_NAME_MAX`] bytes. `chance` is the client's own random
+    /// `host_name` is truncated to [`HOST_NAME_MAX`] bytes. `rng` is the client's own random
     /// stream (`host/NAME/dhcp`).
     pub fn new(
         profile: Arc<ClientProfile>,
         adapter: [u8; 6],
         host_name: &[u8],
         streams: RngFactory,
-        chance: SuspendedRngStream,
+        rng: SuspendedRngStream,
     ) -> DhcpClient {
         let length = host_name.len().min(HOST_NAME_MAX);
         let mut bytes = [0; HOST_NAME_MAX];
@@ -78,7 +78,7 @@ impl DhcpClient {
             profile,
             lease: None,
             streams,
-            rng: chance,
+            rng,
             began: SimTime::ZERO,
             deadline: SimTime::MAX,
             requested_address: Ipv4Addr::UNSPECIFIED,

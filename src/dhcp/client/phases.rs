@@ -17,8 +17,8 @@
 use super::io::{ClientOutput, LeaseOrigin, LossReason};
 use super::lease::{Lease, LeaseOptions};
 use super::{DhcpClient, after};
+use crate::injected_bugs::DhcpClientInjectedBug;
 use crate::message::{DhcpMessage, HardwareAddress};
-use crate::planted::DhcpClientInjectedBug;
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 use std::sync::Arc;

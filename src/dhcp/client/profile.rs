@@ -3,7 +3,7 @@
 //! Each field can be set individually; the constructors supply the documented defaults. Where no
 //! documentation was found, the field's comment notes that its value was chosen.
 
-use crate::planted::DhcpClientInjectedBug;
+use crate::injected_bugs::DhcpClientInjectedBug;
 use winstorm_base::SimDuration;
 
 /// The behaviour of one version of the Windows DHCP client.

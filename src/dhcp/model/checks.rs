@@ -77,36 +77,36 @@ pub(super) fn locate_error(
 }
 
 /// Validates the finished plan, emitting errors and warnings.
-pub(super) fn check(build: &mut PlanBuilder<'_>) {
-    let mut mistakes = static_address_conflicts(build);
-    mistakes.extend(relays_to_non_servers(&build.plan));
-    mistakes.extend(cluster_mismatches(&build.plan));
-    mistakes.into_iter().for_each(|mistake| build.out.add(mistake));
-    let mut remarks = overlapping_ranges(&build.plan);
-    remarks.extend(unused_reservations(&build.plan));
-    remarks.extend(unserved_subnets(&build.plan));
-    remarks.extend(relay_port_conflicts(&build.plan));
-    remarks.extend(ineffective_settings(&build.plan));
-    remarks.into_iter().for_each(|remark| build.out.warn(remark));
+pub(super) fn check(builder: &mut PlanBuilder<'_>) {
+    let mut diagnostics = static_address_conflicts(builder);
+    diagnostics.extend(relays_to_non_servers(&builder.plan));
+    diagnostics.extend(cluster_mismatches(&builder.plan));
+    diagnostics.into_iter().for_each(|diagnostic| builder.out.add(diagnostic));
+    let mut warnings = overlapping_ranges(&builder.plan);
+    warnings.extend(unused_reservations(&builder.plan));
+    warnings.extend(unserved_subnets(&builder.plan));
+    warnings.extend(relay_port_conflicts(&builder.plan));
+    warnings.extend(ineffective_settings(&builder.plan));
+    warnings.into_iter().for_each(|warning| builder.out.warn(warning));
 }
 
 /// Reports DHCP clients that also have a static address, or that are servers and so need one.
-fn static_address_conflicts(build: &PlanBuilder<'_>) -> Vec<Diagnostic> {
+fn static_address_conflicts(builder: &PlanBuilder<'_>) -> Vec<Diagnostic> {
     let mut found = Vec::new();
-    for (host, table) in build.first_hosts() {
-        let asks = facts::<ClientFact>(&build.plan).find(|(hosts, _)| hosts.contains(&host));
+    for (host, table) in builder.first_hosts() {
+        let asks = facts::<ClientFact>(&builder.plan).find(|(hosts, _)| hosts.contains(&host));
         let Some((_, ClientFact(span))) = asks else { continue };
         if let Some(node) = table.get("address") {
-            let mistake =
+            let diagnostic =
                 Diagnostic::new(node.span, "an address beside `dhcp`, which brings another one");
-            found.push(mistake.hint("remove one of them, or reserve the address at the server"));
+            found.push(diagnostic.hint("remove one of them, or reserve the address at the server"));
         }
-        let serves = build.plan.part_of_group::<NeedsFixedAddress>(host).is_some()
-            || ServerFact::on(&build.plan, host).is_some()
-            || build.plan.failover_set_of(host).is_some();
+        let serves = builder.plan.part_of_group::<NeedsFixedAddress>(host).is_some()
+            || ServerFact::on(&builder.plan, host).is_some()
+            || builder.plan.failover_set_of(host).is_some();
         if serves {
-            let mistake = Diagnostic::new(*span, "a server whose address comes by DHCP");
-            found.push(mistake.hint("others know it by its address: give it one of its own"));
+            let diagnostic = Diagnostic::new(*span, "a server whose address comes by DHCP");
+            found.push(diagnostic.hint("others know it by its address: give it one of its own"));
         }
     }
     found
@@ -117,7 +117,7 @@ fn static_address_conflicts(build: &PlanBuilder<'_>) -> Vec<Diagnostic> {
 fn cluster_mismatches(plan: &Plan) -> Vec<Diagnostic> {
     let has_resource =
         |host| plan.failover_set_of(host).is_some_and(|set| set.services.contains(&dhcp::SERVICE));
-    let mistake = |(hosts, serves): (&[HostRef], &ServerFact)| {
+    let diagnostic = |(hosts, serves): (&[HostRef], &ServerFact)| {
         let odd = hosts.iter().find(|&&host| has_resource(host) != serves.clustered.is_some())?;
         let name = plan.name_of(*odd);
         Some(match serves.clustered {
@@ -131,7 +131,7 @@ fn cluster_mismatches(plan: &Plan) -> Vec<Diagnostic> {
             }
         })
     };
-    ServerFact::of(plan).filter_map(mistake).collect()
+    ServerFact::of(plan).filter_map(diagnostic).collect()
 }
 
 /// Reports fully excluded scopes, and relay agents that forward to an address that no host has.
@@ -146,8 +146,8 @@ fn ineffective_settings(plan: &Plan) -> Vec<Diagnostic> {
     let is_a_clusters = |at| plan.failover_sets().iter().any(|set| set.addresses.contains(&at));
     for (_, RelayFact { span, servers }) in facts(plan) {
         for at in servers.iter().filter(|&&at| host_at(plan, at).is_none() && !is_a_clusters(at)) {
-            let remark = Diagnostic::new(*span, format!("nobody has the address {at}"));
-            found.push(remark.hint("name a host with `dhcp_server`"));
+            let warning = Diagnostic::new(*span, format!("nobody has the address {at}"));
+            found.push(warning.hint("name a host with `dhcp_server`"));
         }
     }
     found
@@ -158,14 +158,14 @@ fn ineffective_settings(plan: &Plan) -> Vec<Diagnostic> {
 fn relay_port_conflicts(plan: &Plan) -> Vec<Diagnostic> {
     let agents = facts::<RelayFact>(plan)
         .filter(|(agents, _)| ServerFact::of(plan).any(|(servers, _)| servers[0] == agents[0]));
-    let remark = |(_, relays): (_, &RelayFact)| {
+    let warning = |(_, relays): (_, &RelayFact)| {
         Diagnostic::new(
             relays.span,
             "the DHCP server beside this relay agent hears nothing (Q180557)",
         )
         .hint("the agent belongs on another machine, or on none")
     };
-    agents.map(remark).collect()
+    agents.map(warning).collect()
 }
 
 /// Reports relay agents that forward to a host without a DHCP server. Unknown addresses are
@@ -177,8 +177,9 @@ fn relays_to_non_servers(plan: &Plan) -> Vec<Diagnostic> {
             let Some(host) = host_at(plan, server) else { continue };
             if ServerFact::on(plan, host).is_none() {
                 let name = plan.name_of(host);
-                let mistake = Diagnostic::new(relays.span, format!("`{name}` is no DHCP server"));
-                found.push(mistake.hint("give it `dhcp_server`, or name another host"));
+                let diagnostic =
+                    Diagnostic::new(relays.span, format!("`{name}` is no DHCP server"));
+                found.push(diagnostic.hint("give it `dhcp_server`, or name another host"));
             }
         }
     }
@@ -217,8 +218,9 @@ fn overlapping_ranges(plan: &Plan) -> Vec<Diagnostic> {
                 let Some(address) = shared_address(scope, other) else { continue };
                 let [one, two] = [other_host, *host].map(|h| &plan.hosts[h.index()].name);
                 let message = format!("`{one}` and `{two}` both give out {address}");
-                let remark = Diagnostic::new(*span, message).hint("split the range with `exclude`");
-                found.push(remark.note(
+                let warning =
+                    Diagnostic::new(*span, message).hint("split the range with `exclude`");
+                found.push(warning.note(
                     "neither knows the other's leases: a client finds its new address in use, and asks again",
                 ));
             }

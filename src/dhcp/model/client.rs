@@ -35,12 +35,12 @@ pub(super) enum ClientProtocolEvent {
 }
 
 /// Returns the installation of a DHCP client ("obtain an IP address automatically"), with the
-/// injected bugs `planted`.
+/// injected bugs `injected`.
 pub(super) fn install_client(
     releases_at_shutdown: bool,
     planted: Vec<DhcpClientInjectedBug>,
 ) -> InstalledService {
-    let says = "gets its address and WINS servers by DHCP".to_string();
+    let description = "gets its address and WINS servers by DHCP".to_string();
     let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
         open_ports(world);
         let version = profile_of(plan.group_of(host).profile);
@@ -49,17 +49,17 @@ pub(super) fn install_client(
             world,
         );
         let name = &plan.hosts[host.index()].name;
-        let chance = SuspendedRngStream::new(&format!("host/{name}/dhcp"));
+        let rng = SuspendedRngStream::new(&format!("host/{name}/dhcp"));
         let computer = plan.hosts[host.index()].computer.as_bytes();
         let machine =
-            |streams| DhcpClient::new(profile, adapter_of(host.0), computer, streams, chance);
+            |streams| DhcpClient::new(profile, adapter_of(host.0), computer, streams, rng);
         let client = machine(world.rng_factory());
         world.add_service(
             host.id(),
             Box::new(ClientService { client, remembered: None, was_moved: false }),
         );
     };
-    InstalledService { is_first: true, ..InstalledService::new(says, install) }
+    InstalledService { is_first: true, ..InstalledService::new(description, install) }
 }
 
 /// Interns `profile`, so that all clients with an equal profile share one copy.
@@ -97,26 +97,26 @@ struct ClientService {
 }
 
 impl ClientService {
-    fn handle_input(&mut self, input: ClientInput<'_>, desk: &mut HostContext<'_>) {
-        let now = desk.now();
-        let mut out = desk.shared::<SpareOutbox<_>>().take();
+    fn handle_input(&mut self, input: ClientInput<'_>, cx: &mut HostContext<'_>) {
+        let now = cx.now();
+        let mut out = cx.shared::<SpareOutbox<_>>().take();
         self.client.handle(input, now, &mut out);
-        self.outputs(out, desk);
+        self.outputs(out, cx);
     }
 
-    fn outputs(&mut self, out: Box<Outbox<ClientOutput>>, desk: &mut HostContext<'_>) {
+    fn outputs(&mut self, out: Box<Outbox<ClientOutput>>, cx: &mut HostContext<'_>) {
         let mut found = Vec::new();
         for item in &out.items {
             match item {
                 ClientOutput::Send { from, to, bytes } => {
                     let source = SocketAddrV4::new(*from, CLIENT_PORT);
                     let header = PacketHeader::udp(source, SocketAddrV4::new(*to, SERVER_PORT));
-                    desk.send(desk.adapter().0, &header, out.bytes(*bytes));
+                    cx.send(cx.adapter().0, &header, out.bytes(*bytes));
                 }
                 ClientOutput::Configured { lease, origin: how } => {
-                    self.client.share(desk.shared::<SharedOptions>());
+                    self.client.share(cx.shared::<SharedOptions>());
                     let options = &self.client.lease().unwrap_or(lease).options;
-                    desk.notify(HostNotice::Network {
+                    cx.notify(HostNotice::Network {
                         name_servers: options.wins_servers.clone(),
                         node_type: options.node_type,
                         scope: options.scope.clone(),
@@ -124,58 +124,52 @@ impl ClientService {
                         domain_servers: options.dns_servers.clone(),
                         domain: options.domain.clone(),
                     });
-                    if desk.set_address(Some(lease.address)) {
-                        desk.emit_event(ClientProtocolEvent::Has(
-                            lease.address,
-                            lease.server,
-                            *how,
-                        ));
+                    if cx.set_address(Some(lease.address)) {
+                        cx.emit_event(ClientProtocolEvent::Has(lease.address, lease.server, *how));
                         self.remembered = self.client.lease().cloned();
                     } else {
                         found.push(ClientInput::AddressInUse { address: lease.address });
                     }
                 }
                 ClientOutput::Private { address } => {
-                    desk.set_address(None);
-                    desk.emit_event(ClientProtocolEvent::Private(*address));
+                    cx.set_address(None);
+                    cx.emit_event(ClientProtocolEvent::Private(*address));
                 }
                 ClientOutput::Lost { address, reason: why } => {
-                    desk.set_address(None);
+                    cx.set_address(None);
                     if *why != LossReason::Moved {
                         self.remembered = None;
                     }
-                    desk.emit_event(ClientProtocolEvent::Lost(*address, *why));
+                    cx.emit_event(ClientProtocolEvent::Lost(*address, *why));
                     match why {
-                        LossReason::Refused => {
-                            desk.emit(HostEventKind::Logged(events::WAS_REFUSED))
-                        }
-                        LossReason::InUse => desk.emit(HostEventKind::Logged(events::IN_USE)),
+                        LossReason::Refused => cx.emit(HostEventKind::Logged(events::WAS_REFUSED)),
+                        LossReason::InUse => cx.emit(HostEventKind::Logged(events::IN_USE)),
                         LossReason::Expired | LossReason::Released | LossReason::Moved => {}
                     }
                 }
                 ClientOutput::ProbeAddress { address } => {
-                    if desk.is_arp_answered(*address) {
+                    if cx.is_arp_answered(*address) {
                         found.push(ClientInput::AddressInUse { address: *address });
                     }
                 }
                 ClientOutput::PingRouter { router } => {
-                    if desk.is_arp_answered(*router) || desk.has_router(*router) {
+                    if cx.is_arp_answered(*router) || cx.has_router(*router) {
                         found.push(ClientInput::RouterAnswered);
                     }
                 }
                 ClientOutput::NoServer => {
-                    desk.emit_event(ClientProtocolEvent::NoServer);
-                    desk.emit(HostEventKind::Logged(events::NO_SERVER));
+                    cx.emit_event(ClientProtocolEvent::NoServer);
+                    cx.emit(HostEventKind::Logged(events::NO_SERVER));
                 }
             }
         }
-        desk.shared::<SpareOutbox<_>>().put_back(out);
-        found.into_iter().for_each(|input| self.handle_input(input, desk));
+        cx.shared::<SpareOutbox<_>>().put_back(out);
+        found.into_iter().for_each(|input| self.handle_input(input, cx));
     }
 
-    fn listen(&self, how: Subscription, desk: &mut HostContext<'_>) {
-        let topic = topic_of(adapter_of(desk.host().0));
-        desk.listen(desk.adapter().1, CLIENT_PORT, topic, how);
+    fn listen(&self, how: Subscription, cx: &mut HostContext<'_>) {
+        let topic = topic_of(adapter_of(cx.host().0));
+        cx.listen(cx.adapter().1, CLIENT_PORT, topic, how);
     }
 }
 
@@ -188,9 +182,13 @@ impl Service for ClientService {
         true
     }
 
-    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
-        if !heard.broadcast || desk.reaches_host(heard) {
-            self.handle_input(ClientInput::Datagram { bytes: heard.bytes }, desk);
+    fn on_datagram(
+        &mut self,
+        received: &Received<'_>,
+        cx: &mut HostContext<'_>,
+    ) -> Option<CpuWork> {
+        if !received.broadcast || cx.reaches_host(received) {
+            self.handle_input(ClientInput::Datagram { bytes: received.bytes }, cx);
         }
         None
     }
@@ -199,62 +197,57 @@ impl Service for ClientService {
         self.client.next_deadline()
     }
 
-    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
-        let now = desk.now();
-        let mut out = desk.shared::<SpareOutbox<_>>().take();
+    fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
+        let now = cx.now();
+        let mut out = cx.shared::<SpareOutbox<_>>().take();
         self.client.on_deadline(now, &mut out);
-        self.outputs(out, desk);
+        self.outputs(out, cx);
     }
 
-    fn boot(&mut self, desk: &mut HostContext<'_>) {
-        self.listen(Subscription::Exclusive, desk);
-        desk.emit_event(ClientProtocolEvent::Starts);
-        self.handle_input(ClientInput::Start { remembered: self.remembered.clone() }, desk);
+    fn boot(&mut self, cx: &mut HostContext<'_>) {
+        self.listen(Subscription::Exclusive, cx);
+        cx.emit_event(ClientProtocolEvent::Starts);
+        self.handle_input(ClientInput::Start { remembered: self.remembered.clone() }, cx);
     }
 
-    fn stop(&mut self, desk: &mut HostContext<'_>) -> bool {
-        self.handle_input(ClientInput::ShutDown, desk);
+    fn stop(&mut self, cx: &mut HostContext<'_>) -> bool {
+        self.handle_input(ClientInput::ShutDown, cx);
         true
     }
 
-    fn on_host_down(&mut self, how: StopKind, desk: &mut HostContext<'_>) {
+    fn on_host_down(&mut self, how: StopKind, cx: &mut HostContext<'_>) {
         self.was_moved = false;
-        self.listen(Subscription::Unsubscribed, desk);
-        desk.set_address(None);
+        self.listen(Subscription::Unsubscribed, cx);
+        cx.set_address(None);
         if how == StopKind::Wipe {
             self.remembered = None;
         }
     }
 
-    fn moved(&mut self, from: SubnetId, desk: &mut HostContext<'_>) {
-        if matches!(desk.host_state(), HostState::Off | HostState::Booting) {
+    fn moved(&mut self, from: SubnetId, cx: &mut HostContext<'_>) {
+        if matches!(cx.host_state(), HostState::Off | HostState::Booting) {
             return;
         }
-        desk.listen(
-            from,
-            CLIENT_PORT,
-            topic_of(adapter_of(desk.host().0)),
-            Subscription::Unsubscribed,
-        );
-        self.listen(Subscription::Exclusive, desk);
+        cx.listen(from, CLIENT_PORT, topic_of(adapter_of(cx.host().0)), Subscription::Unsubscribed);
+        self.listen(Subscription::Exclusive, cx);
         self.was_moved = true;
-        if desk.host_state() != HostState::Paused {
-            self.resumed(desk);
+        if cx.host_state() != HostState::Paused {
+            self.resumed(cx);
         }
     }
 
-    fn resumed(&mut self, desk: &mut HostContext<'_>) {
+    fn resumed(&mut self, cx: &mut HostContext<'_>) {
         if !std::mem::take(&mut self.was_moved) {
             return;
         }
         // An address belongs to a subnet, so the host has none here until a server assigns one.
-        desk.set_address(None);
-        desk.emit_event(ClientProtocolEvent::Carried(false));
-        self.handle_input(ClientInput::LinkUp, desk);
+        cx.set_address(None);
+        cx.emit_event(ClientProtocolEvent::Carried(false));
+        self.handle_input(ClientInput::LinkUp, cx);
         // The exception is a host that is back on its old subnet and never noticed that it was
         // away.
-        if self.client.address().is_some_and(|own| desk.set_address(Some(own))) {
-            desk.emit_event(ClientProtocolEvent::Carried(true));
+        if self.client.address().is_some_and(|own| cx.set_address(Some(own))) {
+            cx.emit_event(ClientProtocolEvent::Carried(true));
         }
     }
 }

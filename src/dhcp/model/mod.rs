@@ -4,14 +4,14 @@
 mod checks;
 mod client;
 mod events;
-mod narrator;
+mod formatter;
+mod invariants;
+mod keywords;
+mod metrics;
 mod packets;
 mod relay;
-mod rules;
 mod server;
 mod state;
-mod watch;
-mod words;
 
 use super::{CLIENT_PORT, ClientId, HardwareAddress, SERVER_PORT};
 use winstorm_scenario::metrics::{Heading, Rank};
@@ -20,22 +20,22 @@ use winstorm_sim::{Addressees, Topic, World};
 
 /// The DHCP plugin.
 pub static DHCP: Plugin = Plugin {
-    hosts: words::HOSTS,
-    routers: words::ROUTERS,
-    obtains_address: words::is_client,
-    address_pools: words::ranges,
+    hosts: keywords::HOSTS,
+    routers: keywords::ROUTERS,
+    obtains_address: keywords::is_client,
+    address_pools: keywords::ranges,
     setup: Some(&checks::DhcpSetup),
-    steps: words::STEPS,
+    steps: keywords::STEPS,
     checks: &[checks::check],
     instrumentation: Instrumentation {
-        collector: watch::collector,
-        metrics: &[(Heading::Names, watch::MEASURES)],
+        collector: metrics::collector,
+        metrics: &[(Heading::Names, metrics::METRICS)],
         events: events::all,
         ranks: &[("dhcp.", Rank::First(25))],
-        formatter: narrator::formatter,
+        formatter: formatter::formatter,
         packet: packets::packet,
         state: state::state,
-        invariant_sets: rules::INVARIANT_SETS,
+        invariant_sets: invariants::INVARIANT_SETS,
         lane: state::lane,
         ..Instrumentation::EMPTY
     },

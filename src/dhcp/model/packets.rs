@@ -15,12 +15,12 @@ pub(super) fn packet(
     let label = format!("DHCP{:?}", message.kind).to_uppercase();
     let address = [message.yours, message.client].into_iter().find(|it| !it.is_unspecified());
     let address = address.or(message.requested()).map(|address| address.to_string());
-    let mut says = format!("a {label}");
-    says.extend(address.iter().map(|address| format!(" of {address}")));
-    says.extend(
+    let mut description = format!("a {label}");
+    description.extend(address.iter().map(|address| format!(" of {address}")));
+    description.extend(
         super::owner_of(message.hardware.as_bytes(), plan).map(|client| format!(" for {client}")),
     );
-    says.extend(
+    description.extend(
         message
             .options
             .number(OptionCode::AddressLeaseTime)
@@ -29,12 +29,13 @@ pub(super) fn packet(
     // RFC 2131 4.3.6: a request with `ciaddr` set is a renewal if unicast, and a rebinding if
     // broadcast.
     if message.kind == MessageType::Request && !message.client.is_unspecified() {
-        says += if header.destination.ip().is_broadcast() { " (rebinding)" } else { " (renewing)" };
+        description +=
+            if header.destination.ip().is_broadcast() { " (rebinding)" } else { " (renewing)" };
     }
     let transaction = Some(message.xid.into());
     Some(PacketDescription {
         about: address.into_iter().collect(),
         transaction,
-        ..PacketDescription::new(label, says)
+        ..PacketDescription::new(label, description)
     })
 }

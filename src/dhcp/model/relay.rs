@@ -15,9 +15,9 @@ use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{HostContext, HostId, Received, Service, StopKind, Subscription, World};
 
 /// Returns the installation of a relay agent that forwards to `servers`.
-pub(super) fn relay(says: String, servers: Vec<Ipv4Addr>) -> InstalledService {
+pub(super) fn relay(description: String, servers: Vec<Ipv4Addr>) -> InstalledService {
     InstalledService::new(
-        says,
+        description,
         move |_: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
             open_ports(world);
             let (servers, agent) = (servers.clone(), None);
@@ -38,9 +38,9 @@ struct Relay {
 }
 
 impl Relay {
-    fn listen(&self, how: Subscription, desk: &mut HostContext<'_>) {
-        let all: Vec<_> = desk.adapters().map(|(_, on, _)| on).collect();
-        all.into_iter().for_each(|on| desk.listen(on, SERVER_PORT, SERVERS, how));
+    fn listen(&self, how: Subscription, cx: &mut HostContext<'_>) {
+        let all: Vec<_> = cx.adapters().map(|(_, on, _)| on).collect();
+        all.into_iter().for_each(|on| cx.listen(on, SERVER_PORT, SERVERS, how));
     }
 }
 
@@ -49,18 +49,22 @@ impl Service for Relay {
         port == SERVER_PORT
     }
 
-    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
-        let interface = match heard.broadcast {
-            false => *heard.to.ip(),
-            true => desk.receiving_adapter(heard)?.2,
+    fn on_datagram(
+        &mut self,
+        received: &Received<'_>,
+        cx: &mut HostContext<'_>,
+    ) -> Option<CpuWork> {
+        let interface = match received.broadcast {
+            false => *received.to.ip(),
+            true => cx.receiving_adapter(received)?.2,
         };
-        let now = desk.now();
+        let now = cx.now();
         let agent = self.agent.as_mut()?;
         let mut out = Outbox::default();
-        agent.handle(RelayInput { interface, bytes: heard.bytes }, now, &mut out);
+        agent.handle(RelayInput { interface, bytes: received.bytes }, now, &mut out);
         for item in &out.items {
             let RelayOutput::Send { interface, to, bytes } = item;
-            send(*interface, *to, out.bytes(*bytes), desk);
+            send(*interface, *to, out.bytes(*bytes), cx);
         }
         None
     }
@@ -71,18 +75,18 @@ impl Service for Relay {
 
     fn on_deadline(&mut self, _: &mut HostContext<'_>) {}
 
-    fn boot(&mut self, desk: &mut HostContext<'_>) {
-        let own = desk.adapters().map(|(.., address)| address).collect();
+    fn boot(&mut self, cx: &mut HostContext<'_>) {
+        let own = cx.adapters().map(|(.., address)| address).collect();
         self.agent = Some(RelayAgent::new(RelayConfig::new(self.servers.clone()), own));
-        self.listen(Subscription::Exclusive, desk);
-        let host = desk.host();
-        desk.shared::<RelayHosts>().0.insert(host);
+        self.listen(Subscription::Exclusive, cx);
+        let host = cx.host();
+        cx.shared::<RelayHosts>().0.insert(host);
     }
 
-    fn on_host_down(&mut self, _: StopKind, desk: &mut HostContext<'_>) {
-        self.listen(Subscription::Unsubscribed, desk);
-        let host = desk.host();
-        desk.shared::<RelayHosts>().0.remove(&host);
+    fn on_host_down(&mut self, _: StopKind, cx: &mut HostContext<'_>) {
+        self.listen(Subscription::Unsubscribed, cx);
+        let host = cx.host();
+        cx.shared::<RelayHosts>().0.remove(&host);
         self.agent = None;
     }
 }
@@ -91,15 +95,15 @@ impl Service for Relay {
 ///
 /// Simulated subnets have no hardware addressing, so a client without an address is reached by a
 /// broadcast that only it receives.
-pub(super) fn send(from: Ipv4Addr, to: Destination, bytes: &[u8], desk: &mut HostContext<'_>) {
+pub(super) fn send(from: Ipv4Addr, to: Destination, bytes: &[u8], cx: &mut HostContext<'_>) {
     let to = match to {
         Destination::Host(to) => to,
         Destination::Adapter { .. } | Destination::Subnet => {
             SocketAddrV4::new(Ipv4Addr::BROADCAST, CLIENT_PORT)
         }
     };
-    let adapter = desk.adapters().find(|(.., own)| *own == from);
-    let interface = adapter.unwrap_or_else(|| desk.adapter()).0;
+    let adapter = cx.adapters().find(|(.., own)| *own == from);
+    let interface = adapter.unwrap_or_else(|| cx.adapter()).0;
     let header = PacketHeader::udp(SocketAddrV4::new(from, SERVER_PORT), to);
-    desk.send(interface, &header, bytes);
+    cx.send(interface, &header, bytes);
 }

@@ -65,7 +65,7 @@ fn change_scope(config: &mut DhcpConfig, options: &Options, subnet: ScopeSubnet)
 
 /// Returns the installation of a DHCP server with the given configuration.
 pub(super) fn install_server(
-    says: String,
+    description: String,
     config: DhcpConfig,
     is_clustered: bool,
 ) -> InstalledService {
@@ -87,7 +87,7 @@ pub(super) fn install_server(
             }),
         );
     };
-    InstalledService { is_server: true, ..InstalledService::new(says, install) }
+    InstalledService { is_server: true, ..InstalledService::new(description, install) }
 }
 
 /// The event that a server cannot start, because its lease file is unreadable.
@@ -120,10 +120,10 @@ impl ServerService {
         &mut self,
         options: &Options,
         scope: Option<ScopeSubnet>,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) -> bool {
         if self.is_clustered {
-            let Some(registry) = self.server.as_ref().and(desk.registry_mut()) else {
+            let Some(registry) = self.server.as_ref().and(cx.registry_mut()) else {
                 return false;
             };
             for (code, value) in options.iter() {
@@ -131,20 +131,20 @@ impl ServerService {
                     registry.set(&options_key(), &u8::from(code).to_string(), Value::binary(value));
                 debug_assert!(set.is_ok(), "a value has room for any option");
             }
-            desk.registry_changed();
+            cx.registry_changed();
         } else if let Some(scope) = scope {
             change_scope(&mut self.config, options, scope);
         } else {
             change_server_options(&mut self.config, options);
         }
-        let config = self.current_config(desk);
+        let config = self.current_config(cx);
         self.server.as_mut().is_none_or(|server| server.configure(config).is_ok())
     }
 
     /// Returns the configuration, including options that were changed on any cluster node.
-    fn current_config(&self, desk: &HostContext<'_>) -> DhcpConfig {
+    fn current_config(&self, cx: &HostContext<'_>) -> DhcpConfig {
         let (mut config, mut changed) = (self.config.clone(), Options::default());
-        let key = desk.registry().filter(|_| self.is_clustered).and_then(|r| r.key(&options_key()));
+        let key = cx.registry().filter(|_| self.is_clustered).and_then(|r| r.key(&options_key()));
         for (name, value) in key.iter().flat_map(|key| key.values()) {
             if let Ok(code) = name.parse::<u8>() {
                 changed.set(code.into(), &value.data());
@@ -155,85 +155,84 @@ impl ServerService {
     }
 
     /// Returns the drive that holds the lease file.
-    fn drive<'a>(&'a self, desk: &'a HostContext<'_>) -> io::Result<Drive<'a>> {
-        desk.drive(self.place.as_ref(), FILE).ok_or(io::ErrorKind::NotFound.into())
+    fn drive<'a>(&'a self, cx: &'a HostContext<'_>) -> io::Result<Drive<'a>> {
+        cx.drive(self.place.as_ref(), FILE).ok_or(io::ErrorKind::NotFound.into())
     }
 
-    fn submit(&self, desk: &HostContext<'_>) -> SimTime {
-        let now = desk.time();
-        self.drive(desk).ok().and_then(|drive| drive.submit(now)).unwrap_or(now)
+    fn submit(&self, cx: &HostContext<'_>) -> SimTime {
+        let now = cx.time();
+        self.drive(cx).ok().and_then(|drive| drive.submit(now)).unwrap_or(now)
     }
 
-    fn read(&self, desk: &HostContext<'_>) -> io::Result<Vec<u8>> {
-        let file = self.drive(desk)?.open();
+    fn read(&self, cx: &HostContext<'_>) -> io::Result<Vec<u8>> {
+        let file = self.drive(cx)?.open();
         let mut bytes = vec![0; file.len()? as usize];
         file.read(0, &mut bytes)?;
         Ok(bytes)
     }
 
-    fn start(&mut self, desk: &mut HostContext<'_>) {
+    fn start(&mut self, cx: &mut HostContext<'_>) {
         if self.server.is_some() || self.is_clustered && self.place.is_none() {
             return;
         }
-        let Ok(bytes) = self.read(desk) else { return desk.emit_event(ServerStartFailed) };
-        let server =
-            DhcpServer::new(self.current_config(desk), LeaseFile::open(&bytes), desk.now());
+        let Ok(bytes) = self.read(cx) else { return cx.emit_event(ServerStartFailed) };
+        let server = DhcpServer::new(self.current_config(cx), LeaseFile::open(&bytes), cx.now());
         self.server = server.ok();
         (self.broken, self.writes) = (false, VecDeque::new());
-        self.listen(Subscription::Exclusive, desk);
-        desk.emit_event(LeasesRead);
+        self.listen(Subscription::Exclusive, cx);
+        cx.emit_event(LeasesRead);
     }
 
     /// Returns the adapters on which the server listens: its virtual address if clustered, or else
     /// all of the host's.
-    fn adapters(&self, desk: &HostContext<'_>) -> Vec<Adapter> {
+    fn adapters(&self, cx: &HostContext<'_>) -> Vec<Adapter> {
         match &self.place {
-            Some(place) => vec![desk.adapter_of(place.interface)],
-            None => desk.adapters().collect(),
+            Some(place) => vec![cx.adapter_of(place.interface)],
+            None => cx.adapters().collect(),
         }
     }
 
-    fn listen(&self, how: Subscription, desk: &mut HostContext<'_>) {
-        for (_, on, _) in self.adapters(desk) {
-            desk.listen(on, SERVER_PORT, SERVERS, how);
+    fn listen(&self, how: Subscription, cx: &mut HostContext<'_>) {
+        for (_, on, _) in self.adapters(cx) {
+            cx.listen(on, SERVER_PORT, SERVERS, how);
         }
     }
 
-    fn handle_input(&mut self, input: ServerInput<'_>, desk: &mut HostContext<'_>) {
-        let now = desk.now();
+    fn handle_input(&mut self, input: ServerInput<'_>, cx: &mut HostContext<'_>) {
+        let now = cx.now();
         let Some(server) = &mut self.server else { return };
-        let mut out = desk.shared::<SpareOutbox<_>>().take();
+        let mut out = cx.shared::<SpareOutbox<_>>().take();
         server.handle(input, now, &mut out);
-        self.outputs(out, desk);
+        self.outputs(out, cx);
     }
 
-    fn outputs(&mut self, out: Box<Outbox<ServerOutput>>, desk: &mut HostContext<'_>) {
+    fn outputs(&mut self, out: Box<Outbox<ServerOutput>>, cx: &mut HostContext<'_>) {
         let (mut answered, mut failed) = (Vec::new(), Vec::new());
         for item in &out.items {
             match *item {
                 ServerOutput::Send { interface, to, bytes } => {
-                    send(interface, to, out.bytes(bytes), desk);
+                    send(interface, to, out.bytes(bytes), cx);
                 }
                 ServerOutput::Probe { address, .. } => {
-                    answered.extend(desk.is_arp_answered(address).then_some(address));
+                    answered.extend(cx.is_arp_answered(address).then_some(address));
                 }
                 ServerOutput::Write { bytes, ticket } => {
-                    match !self.broken && self.append(out.bytes(bytes), desk).is_ok() {
-                        true => self.writes.push_back((self.submit(desk), ticket)),
+                    match !self.broken && self.append(out.bytes(bytes), cx).is_ok() {
+                        true => self.writes.push_back((self.submit(cx), ticket)),
                         false => failed.push(ticket),
                     }
                 }
                 ServerOutput::Replace { bytes, ticket } => {
                     self.broken =
-                        self.drive(desk).and_then(|drive| drive.replace(out.bytes(bytes))).is_err();
+                        self.drive(cx).and_then(|drive| drive.replace(out.bytes(bytes))).is_err();
                     match self.broken {
-                        false => self.writes.push_back((self.submit(desk), ticket)),
+                        false => self.writes.push_back((self.submit(cx), ticket)),
                         true => failed.push(ticket),
                     }
                 }
                 ServerOutput::Observe(event) => {
-                    desk.emit_event(event);
-                    desk.emit(HostEventKind::Logged(match event {
+                    cx.emit_event(event);
+                    cx.emit(HostEventKind::Logged(match event {
                         ServerEvent::Refused { .. } => events::HAS_REFUSED,
                         ServerEvent::NearlyFull { .. } => events::NEARLY_FULL,
                         _ => continue,
@@ -241,27 +240,27 @@ impl ServerService {
                 }
             }
         }
-        desk.shared::<SpareOutbox<_>>().put_back(out);
+        cx.shared::<SpareOutbox<_>>().put_back(out);
         for address in answered {
-            self.handle_input(ServerInput::ProbeAnswered { address }, desk);
+            self.handle_input(ServerInput::ProbeAnswered { address }, cx);
         }
         for ticket in failed {
             self.broken = true;
-            self.handle_input(ServerInput::WriteFailed { ticket }, desk);
+            self.handle_input(ServerInput::WriteFailed { ticket }, cx);
         }
     }
 
-    fn append(&self, bytes: &[u8], desk: &HostContext<'_>) -> io::Result<()> {
-        let file = self.drive(desk)?.open();
+    fn append(&self, bytes: &[u8], cx: &HostContext<'_>) -> io::Result<()> {
+        let file = self.drive(cx)?.open();
         let end = file.len()?;
         file.set_len(end + bytes.len() as u64)?;
         file.write(end, bytes)?;
         file.sync_data()
     }
 
-    fn end(&mut self, desk: &mut HostContext<'_>) {
+    fn end(&mut self, cx: &mut HostContext<'_>) {
         if self.server.take().is_some() {
-            self.listen(Subscription::Unsubscribed, desk);
+            self.listen(Subscription::Unsubscribed, cx);
         }
         self.writes.clear();
     }
@@ -276,30 +275,34 @@ impl Service for ServerService {
         self.is_clustered && name == SERVICE
     }
 
-    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
-        let host = desk.host();
-        if desk.shared::<RelayHosts>().0.contains(&host) {
+    fn on_datagram(
+        &mut self,
+        received: &Received<'_>,
+        cx: &mut HostContext<'_>,
+    ) -> Option<CpuWork> {
+        let host = cx.host();
+        if cx.shared::<RelayHosts>().0.contains(&host) {
             return None;
         }
         // Unicast messages, such as those from relay agents, queue for the processor like name
         // queries.
-        let waits = !heard.broadcast && self.server.is_some();
+        let waits = !received.broadcast && self.server.is_some();
         if !waits {
-            self.on_served(heard, desk);
+            self.on_served(received, cx);
         }
         waits.then_some(CpuWork::Query)
     }
 
-    fn on_served(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) {
-        let all = self.adapters(desk);
-        let asked = match heard.broadcast {
-            true if all.len() > 1 => desk.receiving_adapter(heard),
-            true => desk.reaches_host(heard).then_some(all[0]),
-            false => all.iter().find(|at| at.2 == *heard.to.ip()).or(all.first()).copied(),
+    fn on_served(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>) {
+        let all = self.adapters(cx);
+        let asked = match received.broadcast {
+            true if all.len() > 1 => cx.receiving_adapter(received),
+            true => cx.reaches_host(received).then_some(all[0]),
+            false => all.iter().find(|at| at.2 == *received.to.ip()).or(all.first()).copied(),
         };
         let Some((.., interface)) = asked else { return };
-        let (broadcast, bytes) = (heard.broadcast, heard.bytes);
-        self.handle_input(ServerInput::Datagram { interface, broadcast, bytes }, desk);
+        let (broadcast, bytes) = (received.broadcast, received.bytes);
+        self.handle_input(ServerInput::Datagram { interface, broadcast, bytes }, cx);
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
@@ -307,51 +310,51 @@ impl Service for ServerService {
         machine.into_iter().chain(self.writes.front().map(|(at, _)| *at)).min()
     }
 
-    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
-        while let Some((_, ticket)) = self.writes.pop_front_if(|(at, _)| *at <= desk.time()) {
-            self.handle_input(ServerInput::Durable { ticket }, desk);
+    fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
+        while let Some((_, ticket)) = self.writes.pop_front_if(|(at, _)| *at <= cx.time()) {
+            self.handle_input(ServerInput::Durable { ticket }, cx);
         }
-        let now = desk.now();
+        let now = cx.now();
         let Some(server) = &mut self.server else { return };
-        let mut out = desk.shared::<SpareOutbox<_>>().take();
+        let mut out = cx.shared::<SpareOutbox<_>>().take();
         server.on_deadline(now, &mut out);
-        self.outputs(out, desk);
+        self.outputs(out, cx);
     }
 
-    fn set_up(&mut self, desk: &mut HostContext<'_>) {
+    fn set_up(&mut self, cx: &mut HostContext<'_>) {
         if self.is_clustered {
             // A key must exist to be monitored for checkpointing.
             for key in KeyPath::parse(PARAMETERS).into_iter().chain([options_key()]) {
-                desk.set_up_registry(|registry| _ = registry.create(&key));
+                cx.set_up_registry(|registry| _ = registry.create(&key));
             }
         }
     }
 
-    fn boot(&mut self, desk: &mut HostContext<'_>) {
-        self.start(desk);
+    fn boot(&mut self, cx: &mut HostContext<'_>) {
+        self.start(cx);
     }
 
-    fn on_host_down(&mut self, _: StopKind, desk: &mut HostContext<'_>) {
-        self.end(desk);
+    fn on_host_down(&mut self, _: StopKind, cx: &mut HostContext<'_>) {
+        self.end(cx);
         self.place = None;
     }
 
-    fn notice(&mut self, notice: &HostNotice, desk: &mut HostContext<'_>) {
+    fn notice(&mut self, notice: &HostNotice, cx: &mut HostContext<'_>) {
         match notice {
             HostNotice::Run(name, Some(place)) if self.has_service_name(name) => {
                 self.place = Some(place.clone());
-                self.start(desk);
+                self.start(cx);
                 let runs = self.server.is_some();
-                let news = if runs { HostNotice::Running } else { HostNotice::NotRunning };
-                desk.notify(news(name.clone()));
+                let event = if runs { HostNotice::Running } else { HostNotice::NotRunning };
+                cx.notify(event(name.clone()));
             }
             HostNotice::Halt(name, how) if self.has_service_name(name) => {
-                self.end(desk);
+                self.end(cx);
                 if let Some(place) = self.place.take() {
                     place.lease.release();
                 }
                 if *how == StopKind::ShutDown {
-                    desk.notify(HostNotice::NotRunning(name.clone()));
+                    cx.notify(HostNotice::NotRunning(name.clone()));
                 }
             }
             _ => {}

@@ -12,36 +12,36 @@ use winstorm_sim::HostEventKind;
 const GIVEN: StateTableHeader = ("leases given", &["address", "client", "expires"]);
 const HELD: StateTableHeader = ("leases held", &["address", "from", "renews", "expires"]);
 
-pub(super) fn state(glance: &HostView<'_>, out: &mut StateTables) {
-    for (address, lease) in server_of(glance.host()).iter().flat_map(|server| server.leases()) {
+pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
+    for (address, lease) in server_of(view.host()).iter().flat_map(|server| server.leases()) {
         let client =
-            lease.holder.as_ref().and_then(|it| super::owner_of(it.client.as_bytes(), glance.plan));
+            lease.holder.as_ref().and_then(|it| super::owner_of(it.client.as_bytes(), view.plan));
         out.row(
             GIVEN,
             &[
                 &address,
                 &client.unwrap_or("a bad address".into()),
-                &glance.describe_wall_time(lease.until),
+                &view.describe_wall_time(lease.until),
             ],
         );
     }
-    if let Some(lease) = lease_of(glance.host()).filter(|_| glance.host().is_up()) {
+    if let Some(lease) = lease_of(view.host()).filter(|_| view.host().is_up()) {
         let [renews, expires] = [lease.renewal_secs, lease.duration_secs].map(|seconds| {
-            glance.describe_wall_time(match seconds {
+            view.describe_wall_time(match seconds {
                 Lease::INFINITE => WallTime::NEVER,
                 _ => lease.obtained + SimDuration::from_secs(seconds.into()),
             })
         });
-        out.row(HELD, &[&lease.address, &glance.describe_address(lease.server), &renews, &expires]);
+        out.row(HELD, &[&lease.address, &view.describe_address(lease.server), &renews, &expires]);
     }
 }
 
-pub(super) fn lane(what: &HostEventKind<'_>, glance: &HostView<'_>, out: &mut dyn LaneMarker) {
+pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {
     // The server emits no event when a cluster starts or stops it, so check whenever roles move.
     if matches!(what, HostEventKind::Up) || what.moves_roles() {
         out.set_host_state(
             "dhcp",
-            server_of(glance.host()).map(|_| (LaneTone::Serving, "serving DHCP".into())),
+            server_of(view.host()).map(|_| (LaneTone::Serving, "serving DHCP".into())),
         );
     }
 }

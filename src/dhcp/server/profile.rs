@@ -3,7 +3,7 @@
 //! Each field can be set individually; the constructors supply the documented defaults. Where no
 //! documentation was found, the field's comment notes that its value was chosen.
 
-use crate::planted::DhcpServerInjectedBug;
+use crate::injected_bugs::DhcpServerInjectedBug;
 use winstorm_base::SimDuration;
 
 /// The behaviour of one version of the Windows DHCP server.

@@ -5,7 +5,7 @@ use super::io::{Refusal, ServerEvent, ServerOutput};
 use super::lease_file::StoredLease;
 use super::pool::Availability;
 use super::{DhcpServer, HELD_MAX, HeldReply, PROBING_MAX, PendingProbe, RequestContext};
-use crate::planted::DhcpServerInjectedBug;
+use crate::injected_bugs::DhcpServerInjectedBug;
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 use winstorm_base::{Now, SimDuration, WallTime};
@@ -256,8 +256,8 @@ impl DhcpServer {
         }
     }
 
-    fn has_injected_bug(&self, mistake: DhcpServerInjectedBug) -> bool {
-        self.config.profile.planted.contains(&mistake)
+    fn has_injected_bug(&self, bug: DhcpServerInjectedBug) -> bool {
+        self.config.profile.planted.contains(&bug)
     }
 
     /// Handles a DHCPDECLINE (RFC 2131 4.3.3). Under RFC 1541 the address was in `ciaddr`.

@@ -99,10 +99,10 @@ impl Bench {
     /// Adds and starts a client with `profile`. Returns its index.
     pub fn boot(&mut self, profile: ClientProfile, is_far: bool) -> usize {
         let n = self.hosts.len();
-        let chance = SuspendedRngStream::new(&format!("host/{n}/dhcp"));
+        let rng = SuspendedRngStream::new(&format!("host/{n}/dhcp"));
         let name = format!("DESK-{n}");
         let (adapter, streams) = (mac(n as u8), RngFactory::new(1));
-        let client = DhcpClient::new(Arc::new(profile), adapter, name.as_bytes(), streams, chance);
+        let client = DhcpClient::new(Arc::new(profile), adapter, name.as_bytes(), streams, rng);
         self.hosts.push(Host { client, is_far, disk: None, said: Vec::new() });
         self.restart(n);
         n

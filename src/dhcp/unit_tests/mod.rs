@@ -5,6 +5,6 @@ mod client;
 mod config;
 mod messages;
 mod power_cut;
+mod random_runs;
 mod relay;
 mod server;
-mod story;

@@ -3,7 +3,7 @@
 mod io;
 mod profile;
 mod search;
-mod station;
+mod shared_state;
 mod update;
 
 pub use io::{ResolverConfig, ResolverInput, ResolverOutput};
@@ -13,7 +13,7 @@ pub use winstorm_wire::name_calls::CallerKind;
 use super::cache::AnswerCache;
 use super::{CLIENT_PORT, DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT};
 use search::{NameSearch, SearchContext, mdns_name};
-use station::ResolverState;
+use shared_state::ResolverState;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use update::DynamicUpdate;

@@ -2,7 +2,7 @@
 
 use super::io::ResolverOutput;
 use super::profile::NameSource;
-use super::station::{ResolverState, send_to};
+use super::shared_state::{ResolverState, send_to};
 use crate::name::CONTROLLERS;
 use crate::{DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, PORT};
 use std::collections::{BTreeSet, VecDeque};

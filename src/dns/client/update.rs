@@ -2,7 +2,7 @@
 //! (KB246804).
 
 use super::io::ResolverOutput;
-use super::station::{ResolverState, send_to};
+use super::shared_state::{ResolverState, send_to};
 use crate::{DnsBody, DnsMessage, DnsStatus};
 use winstorm_base::{Outbox, SimDuration, SimTime};
 

@@ -61,22 +61,22 @@ impl ResolverService {
         self.machine.domain()
     }
 
-    pub fn handle_input(&mut self, input: ResolverInput<'_>, desk: &mut HostContext<'_>) {
-        self.drive(desk, |machine, now, out| machine.handle(input, now, out));
+    pub fn handle_input(&mut self, input: ResolverInput<'_>, cx: &mut HostContext<'_>) {
+        self.drive(cx, |machine, now, out| machine.handle(input, now, out));
     }
 
     fn drive(
         &mut self,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
         input: impl FnOnce(&mut Resolver, Now, &mut Outbox<ResolverOutput>),
     ) {
         let mut out = Outbox::default();
-        input(&mut self.machine, desk.now(), &mut out);
+        input(&mut self.machine, cx.now(), &mut out);
         for output in &out.items {
             match *output {
                 ResolverOutput::Send(port, to, bytes) => {
-                    let (interface, _, own) = desk.adapter_toward(*to.ip());
-                    desk.send(
+                    let (interface, _, own) = cx.adapter_toward(*to.ip());
+                    cx.send(
                         interface,
                         &PacketHeader::udp(SocketAddrV4::new(own, port), to),
                         out.bytes(bytes),
@@ -85,39 +85,34 @@ impl ResolverService {
                 // Simulated subnets have no multicast groups, so multicast is sent as a broadcast
                 // that routers do not forward.
                 ResolverOutput::Multicast(port, bytes) => {
-                    for (interface, on, own) in Vec::from_iter(desk.adapters()) {
-                        let everybody = SocketAddrV4::new(desk.broadcast_of(on), port);
+                    for (interface, on, own) in Vec::from_iter(cx.adapters()) {
+                        let everybody = SocketAddrV4::new(cx.broadcast_of(on), port);
                         let header =
                             PacketHeader::udp(SocketAddrV4::new(own, CLIENT_PORT), everybody);
-                        desk.send(interface, &PacketHeader { ttl: 1, ..header }, out.bytes(bytes));
+                        cx.send(interface, &PacketHeader { ttl: 1, ..header }, out.bytes(bytes));
                     }
                 }
                 ResolverOutput::AskNetbios(request, name, part) => {
-                    desk.notify(HostNotice::NameCall(NameCall::LookUp { request, name, part }));
+                    cx.notify(HostNotice::NameCall(NameCall::LookUp { request, name, part }));
                 }
                 ResolverOutput::Resolved { request, started, ref addresses, way } => {
-                    let addresses = desk.store_addresses(addresses.iter().copied());
-                    desk.emit_event(NbtProtocolEvent::Resolved {
-                        request,
-                        started,
-                        addresses,
-                        way,
-                    });
+                    let addresses = cx.store_addresses(addresses.iter().copied());
+                    cx.emit_event(NbtProtocolEvent::Resolved { request, started, addresses, way });
                 }
             }
         }
     }
 
     /// Makes the resolver answer LLMNR and mDNS queries on exactly these subnets.
-    fn listen(&mut self, subnets: Vec<SubnetId>, desk: &mut HostContext<'_>) {
+    fn listen(&mut self, subnets: Vec<SubnetId>, cx: &mut HostContext<'_>) {
         let before = std::mem::replace(&mut self.listens_on, subnets);
         for (port, name) in self.machine.names_on_link() {
             before
                 .iter()
-                .for_each(|&on| desk.listen(on, port, topic_of(&name), Subscription::Unsubscribed));
+                .for_each(|&on| cx.listen(on, port, topic_of(&name), Subscription::Unsubscribed));
             self.listens_on
                 .iter()
-                .for_each(|&on| desk.listen(on, port, topic_of(&name), Subscription::Exclusive));
+                .for_each(|&on| cx.listen(on, port, topic_of(&name), Subscription::Exclusive));
         }
     }
 }
@@ -127,11 +122,15 @@ impl Service for ResolverService {
         [CLIENT_PORT, LLMNR_PORT, MDNS_PORT].contains(&port)
     }
 
-    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
-        if !heard.broadcast || desk.reaches_host(heard) {
+    fn on_datagram(
+        &mut self,
+        received: &Received<'_>,
+        cx: &mut HostContext<'_>,
+    ) -> Option<CpuWork> {
+        if !received.broadcast || cx.reaches_host(received) {
             self.handle_input(
-                ResolverInput::Datagram(heard.from, heard.to.port(), heard.bytes),
-                desk,
+                ResolverInput::Datagram(received.from, received.to.port(), received.bytes),
+                cx,
             );
         }
         None
@@ -141,44 +140,44 @@ impl Service for ResolverService {
         self.machine.next_deadline()
     }
 
-    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
-        self.drive(desk, Resolver::on_deadline);
+    fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
+        self.drive(cx, Resolver::on_deadline);
     }
 
-    fn boot(&mut self, desk: &mut HostContext<'_>) {
-        let (subnets, addresses) = desk.adapters().map(|(_, on, address)| (on, address)).unzip();
-        self.listen(subnets, desk);
-        self.handle_input(ResolverInput::Addresses(addresses), desk);
+    fn boot(&mut self, cx: &mut HostContext<'_>) {
+        let (subnets, addresses) = cx.adapters().map(|(_, on, address)| (on, address)).unzip();
+        self.listen(subnets, cx);
+        self.handle_input(ResolverInput::Addresses(addresses), cx);
     }
 
-    fn on_host_down(&mut self, _: StopKind, desk: &mut HostContext<'_>) {
-        self.listen(Vec::new(), desk);
+    fn on_host_down(&mut self, _: StopKind, cx: &mut HostContext<'_>) {
+        self.listen(Vec::new(), cx);
         // A restarted host must not repeat the transaction IDs that it used before.
-        let last_id = hash_bytes(&desk.time().0.to_le_bytes()) as u16;
+        let last_id = hash_bytes(&cx.time().0.to_le_bytes()) as u16;
         self.machine = Resolver::new(self.config.clone(), &self.computer, last_id);
     }
 
-    fn moved(&mut self, _: SubnetId, desk: &mut HostContext<'_>) {
+    fn moved(&mut self, _: SubnetId, cx: &mut HostContext<'_>) {
         self.has_moved = true;
-        if desk.host_state() == HostState::On {
-            self.resumed(desk);
+        if cx.host_state() == HostState::On {
+            self.resumed(cx);
         }
     }
 
-    fn resumed(&mut self, desk: &mut HostContext<'_>) {
+    fn resumed(&mut self, cx: &mut HostContext<'_>) {
         if std::mem::take(&mut self.has_moved) && !self.listens_on.is_empty() {
-            self.boot(desk);
+            self.boot(cx);
         }
     }
 
-    fn notice(&mut self, notice: &HostNotice, desk: &mut HostContext<'_>) {
+    fn notice(&mut self, notice: &HostNotice, cx: &mut HostContext<'_>) {
         match notice {
             HostNotice::NameReply(NameReply::LookedUp { request, addresses, way }) => {
-                self.handle_input(ResolverInput::Netbios(*request, addresses, *way), desk);
+                self.handle_input(ResolverInput::Netbios(*request, addresses, *way), cx);
             }
             HostNotice::Network { domain_servers, domain, .. } => {
                 let domain = str::from_utf8(domain).ok().and_then(|text| text.parse().ok());
-                self.handle_input(ResolverInput::Lease(domain_servers, domain), desk);
+                self.handle_input(ResolverInput::Lease(domain_servers, domain), cx);
             }
             _ => {}
         }
@@ -188,11 +187,11 @@ impl Service for ResolverService {
 /// Makes the resolver handle the lookups of a host's programs.
 pub(super) const HOOK: ResolverHook = ResolverHook {
     resolve: |host, LookupRequest { request, name, program, use_cache }, world, sched| {
-        world.with(host, sched, |resolver: &mut ResolverService, desk| {
+        world.with(host, sched, |resolver: &mut ResolverService, cx| {
             if !use_cache {
-                resolver.handle_input(ResolverInput::Flush, desk);
+                resolver.handle_input(ResolverInput::Flush, cx);
             }
-            resolver.handle_input(ResolverInput::Resolve(request, name, program), desk);
+            resolver.handle_input(ResolverInput::Resolve(request, name, program), cx);
         });
     },
     is_in_domain: |host, name, world| {

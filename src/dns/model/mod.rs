@@ -1,15 +1,15 @@
 //! The DNS plugin: host resolvers, and servers with their zones, in scenarios.
 
 mod client;
-mod narrator;
+mod formatter;
+mod keywords;
+mod metrics;
 mod packets;
 pub mod plan;
-mod reading;
+mod resolver_config;
 mod server;
 mod setup;
 mod state;
-mod watch;
-mod words;
 mod zones;
 
 pub use client::ResolverService;
@@ -28,10 +28,10 @@ pub static DNS: Plugin = Plugin {
         (&["resolver"], &["dns"]),
     ],
     instrumentation: Instrumentation {
-        collector: watch::collector,
-        metrics: &[(Heading::Servers, watch::MEASURES)],
+        collector: metrics::collector,
+        metrics: &[(Heading::Servers, metrics::METRICS)],
         ranks: &[("dns.", Rank::Middle)],
-        formatter: narrator::formatter,
+        formatter: formatter::formatter,
         packet: packets::packet,
         state: state::state,
         lane: state::lane,

@@ -11,7 +11,7 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
     let ports = [(PORT, "DNS"), (LLMNR_PORT, "LLMNR"), (MDNS_PORT, "mDNS")];
     let (_, by) = ports.into_iter().find(|(port, _)| header.has_port(*port))?;
     let DnsMessage { id, name, body } = DnsMessage::decode(payload)?;
-    let (label, says) = match &body {
+    let (label, description) = match &body {
         DnsBody::Query => ("query", format!("a query for {name}")),
         DnsBody::Answer(answer) => match answer.status {
             DnsStatus::Done => (
@@ -44,7 +44,7 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
     Some(PacketDescription {
         about: about(&name),
         transaction: Some(hash_bytes(format!("{asker} {id}").as_bytes())),
-        ..PacketDescription::new(format!("{by} {label}"), format!("{says} ({by})"))
+        ..PacketDescription::new(format!("{by} {label}"), format!("{description} ({by})"))
     })
 }
 

@@ -30,19 +30,19 @@ impl DnsService {
 fn apply_outputs(
     out: &Outbox<DnsServerOutput>,
     asked: Option<&Received<'_>>,
-    desk: &mut HostContext<'_>,
+    cx: &mut HostContext<'_>,
 ) {
     for output in &out.items {
         match *output {
             DnsServerOutput::Send(to, bytes) => {
-                let (interface, _, own) = desk.adapter_toward(*to.ip());
+                let (interface, _, own) = cx.adapter_toward(*to.ip());
                 let from = asked
                     .filter(|it| it.from == to)
                     .map_or(SocketAddrV4::new(own, PORT), |it| it.to);
-                desk.send(interface, &PacketHeader::udp(from, to), out.bytes(bytes));
+                cx.send(interface, &PacketHeader::udp(from, to), out.bytes(bytes));
             }
             DnsServerOutput::Observe(ref name, event) => {
-                desk.emit_event(DnsProtocolEvent(name.clone(), event))
+                cx.emit_event(DnsProtocolEvent(name.clone(), event))
             }
         }
     }
@@ -53,10 +53,14 @@ impl Service for DnsService {
         port == PORT
     }
 
-    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
+    fn on_datagram(
+        &mut self,
+        received: &Received<'_>,
+        cx: &mut HostContext<'_>,
+    ) -> Option<CpuWork> {
         let mut out = Outbox::default();
-        self.machine.handle((heard.from, heard.bytes), desk.now(), &mut out);
-        apply_outputs(&out, Some(heard), desk);
+        self.machine.handle((received.from, received.bytes), cx.now(), &mut out);
+        apply_outputs(&out, Some(received), cx);
         None
     }
 
@@ -64,14 +68,14 @@ impl Service for DnsService {
         self.machine.next_deadline()
     }
 
-    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
+    fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
         let mut out = Outbox::default();
-        self.machine.on_deadline(desk.now(), &mut out);
-        apply_outputs(&out, None, desk);
+        self.machine.on_deadline(cx.now(), &mut out);
+        apply_outputs(&out, None, cx);
     }
 
-    fn boot(&mut self, desk: &mut HostContext<'_>) {
-        self.on_deadline(desk);
+    fn boot(&mut self, cx: &mut HostContext<'_>) {
+        self.on_deadline(cx);
     }
 
     fn on_host_down(&mut self, how: StopKind, _: &mut HostContext<'_>) {

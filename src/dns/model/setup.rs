@@ -1,10 +1,10 @@
 //! Reads resolvers and DNS servers from the scenario file and installs them in the world.
 
 use super::client::{ResolverService, open_ports};
+use super::keywords::KEYS;
 use super::plan::DnsPlanExt;
-use super::reading::read_resolver;
+use super::resolver_config::read_resolver;
 use super::server::DnsService;
-use super::words::KEYS;
 use super::zones::{dns_server, names_defined_by, note_aliases, short_names};
 use crate::{DnsName, DnsServerConfig, NameSource, ResolverConfig, Zone};
 use std::sync::Arc;
@@ -26,25 +26,25 @@ impl Setup for DnsSetup {
         KEYS
     }
 
-    fn read(&self, build: &mut PlanBuilder<'_>, pass: ReadPass) {
+    fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {
         if pass != ReadPass::Settings {
             return;
         }
-        for (host, table) in build.first_hosts() {
+        for (host, table) in builder.first_hosts() {
             if table.get("dns").is_some() && table.switch("dns") != Some(false) {
-                let config = Arc::new(read_resolver(build, host, table.inner("dns")));
-                build.plan.set_part_of_group(host, config);
-                build.plan.set_part_of_group(host, super::client::HOOK);
+                let config = Arc::new(read_resolver(builder, host, table.inner("dns")));
+                builder.plan.set_part_of_group(host, config);
+                builder.plan.set_part_of_group(host, super::client::HOOK);
                 let (group, is_mute) =
-                    (build.plan.hosts[host.index()].group, build.plan.nbt_of(host).is_none());
-                build.plan.groups[group.index()].are_clients |= is_mute;
+                    (builder.plan.hosts[host.index()].group, builder.plan.nbt_of(host).is_none());
+                builder.plan.groups[group.index()].are_clients |= is_mute;
             }
             if let Some(node) = table.get("dns_server") {
-                let config = dns_server(build, host, node);
-                build.plan.set_part_of_group(host, config);
+                let config = dns_server(builder, host, node);
+                builder.plan.set_part_of_group(host, config);
             }
         }
-        declare_dns_names(&mut build.plan);
+        declare_dns_names(&mut builder.plan);
     }
 
     fn is_used_by(&self, plan: &Plan) -> bool {
@@ -62,18 +62,20 @@ impl Setup for DnsSetup {
             .then_some("no host has a `dns_server`")
     }
 
-    fn explain(&self, plan: &Plan, said: &mut ExplainSections) {
-        let (words, mut servers, mut resolvers) = (Describer { plan }, Vec::new(), Vec::new());
+    fn explain(&self, plan: &Plan, text: &mut ExplainSections) {
+        let (describer, mut servers, mut resolvers) = (Describer { plan }, Vec::new(), Vec::new());
         for (host, hosts) in plan.by_group() {
             let who = if let [one] = hosts { &one.name } else { &plan.group_of(host).template };
             servers.extend(
-                plan.dns_server_of(host).map(|it| vec![who.clone(), describe_server(&words, it)]),
+                plan.dns_server_of(host)
+                    .map(|it| vec![who.clone(), describe_server(&describer, it)]),
             );
             resolvers.extend(
-                plan.resolver_of(host).map(|it| vec![who.clone(), describe_resolver(&words, it)]),
+                plan.resolver_of(host)
+                    .map(|it| vec![who.clone(), describe_resolver(&describer, it)]),
             );
         }
-        said.after_hosts.extend([("DNS servers", servers), ("resolvers", resolvers)]);
+        text.after_hosts.extend([("DNS servers", servers), ("resolvers", resolvers)]);
     }
 
     fn install(&self, raw: &mut WorldBuilder<'_>) -> Result<(), NameError> {
@@ -133,9 +135,9 @@ fn declare_dns_names(plan: &mut WorldPlan) {
     plan.parts.of_mut().append(&mut given);
 }
 
-fn describe_server(words: &Describer<'_>, config: &DnsServerConfig) -> String {
+fn describe_server(describer: &Describer<'_>, config: &DnsServerConfig) -> String {
     let asks = |what: &str, whom: &[_]| {
-        (!whom.is_empty()).then(|| format!("asks {what}{}", words.addresses(whom)))
+        (!whom.is_empty()).then(|| format!("asks {what}{}", describer.addresses(whom)))
     };
     let zone = |zone: &Zone| {
         let own = [
@@ -159,14 +161,14 @@ fn describe_server(words: &Describer<'_>, config: &DnsServerConfig) -> String {
     .join("\n")
 }
 
-fn describe_resolver(words: &Describer<'_>, config: &ResolverConfig) -> String {
-    let stage =
-        |stage: Vec<NameSource>| Vec::from_iter(stage.into_iter().map(keyword_of)).join(" + ");
+fn describe_resolver(describer: &Describer<'_>, config: &ResolverConfig) -> String {
+    let context =
+        |context: Vec<NameSource>| Vec::from_iter(context.into_iter().map(keyword_of)).join(" + ");
     let order =
-        |is_smb| Vec::from_iter(config.profile.stages(is_smb).into_iter().map(stage)).join(", ");
+        |is_smb| Vec::from_iter(config.profile.stages(is_smb).into_iter().map(context)).join(", ");
     let list = |names: &[DnsName]| Vec::from_iter(names.iter().map(DnsName::as_str)).join(", ");
     let lines = [
-        ("servers", words.addresses(&config.servers)),
+        ("servers", describer.addresses(&config.servers)),
         (
             if config.profile.register { "registers in" } else { "domain" },
             list(config.domain.as_slice()),
@@ -176,6 +178,6 @@ fn describe_resolver(words: &Describer<'_>, config: &ResolverConfig) -> String {
         ("socket programs:", order(false)),
         ("file sharing:", order(true)),
     ];
-    let said = lines.iter().filter(|(_, what)| !what.is_empty());
-    Vec::from_iter(said.map(|(key, what)| format!("{key} {what}"))).join("\n")
+    let text = lines.iter().filter(|(_, what)| !what.is_empty());
+    Vec::from_iter(text.map(|(key, what)| format!("{key} {what}"))).join("\n")
 }

@@ -14,8 +14,8 @@ const RECORDS: StateTableHeader = ("DNS records", &["name", "record"]);
 const SETTINGS: StateTableHeader = ("resolver", &["DNS servers", "suffixes"]);
 const CACHED: StateTableHeader = ("DNS cache", &["name", "addresses", "expires"]);
 
-pub(super) fn state(glance: &HostView<'_>, out: &mut StateTables) {
-    let host = Some(glance.host()).filter(|host| host.is_up());
+pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
+    let host = Some(view.host()).filter(|host| host.is_up());
     if let Some(config) = host.and_then(|host| Some(&host.service::<DnsService>()?.machine.config))
     {
         for (name, data) in
@@ -30,23 +30,23 @@ pub(super) fn state(glance: &HostView<'_>, out: &mut StateTables) {
         out.row(
             SETTINGS,
             &[
-                &abbreviate_list(servers.iter().map(|&it| glance.describe_address(it))),
+                &abbreviate_list(servers.iter().map(|&it| view.describe_address(it))),
                 &abbreviate_list(suffixes.iter()),
             ],
         );
-        for (name, (until, answer)) in resolver.cached(glance.at) {
+        for (name, (until, answer)) in resolver.cached(view.at) {
             let found = if answer.addresses.is_empty() {
                 "no such name".into()
             } else {
                 abbreviate_list(answer.addresses.iter())
             };
-            out.row(CACHED, &[name, &found, &glance.describe_time(*until)]);
+            out.row(CACHED, &[name, &found, &view.describe_time(*until)]);
         }
     }
 }
 
-pub(super) fn lane(what: &HostEventKind<'_>, glance: &HostView<'_>, out: &mut dyn LaneMarker) {
-    if matches!(what, HostEventKind::Up) && glance.plan.dns_server_of(glance.me).is_some() {
+pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {
+    if matches!(what, HostEventKind::Up) && view.plan.dns_server_of(view.me).is_some() {
         out.set_host_state("dns", Some((LaneTone::Serving, "serving DNS".into())));
     }
 }

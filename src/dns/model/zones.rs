@@ -1,14 +1,14 @@
 //! Reads DNS servers and their zones from the scenario file, and implements the `set_zone` step.
 
+use super::keywords::CHANGE;
 use super::plan::DnsPlanExt;
-use super::reading::{dns_addresses, dns_name};
+use super::resolver_config::{dns_addresses, dns_name};
 use super::server::DnsService;
-use super::words::CHANGE;
 use crate::{DnsName, DnsServerConfig, Zone, ZoneData};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_netbios::nbt::model::promised::{NameAssignment, NetbiosAlias};
+use winstorm_netbios::nbt::model::possible_holders::{NameAssignment, NetbiosAlias};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::{
@@ -26,34 +26,36 @@ pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
 type ZoneRecords = BTreeMap<DnsName, ZoneData>;
 
 pub(super) fn dns_server(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     host: HostRef,
     node: &Item,
 ) -> DnsServerConfig {
-    let (table, version) = (node.keys(), build.plan.group_of(host).profile);
+    let (table, version) = (node.keys(), builder.plan.group_of(host).profile);
     if let Some(why) =
         version.why_unsupported("DNS server").filter(|_| version != HostProfile::Samba)
     {
-        build.report_error(node.span, why);
+        builder.report_error(node.span, why);
     }
-    if build.plan.hosts[host.index()].address.is_unspecified() && !build.plan.subnets.is_empty() {
-        build.report_error(node.span, "a DNS server needs an address of its own");
+    if builder.plan.hosts[host.index()].address.is_unspecified() && !builder.plan.subnets.is_empty()
+    {
+        builder.report_error(node.span, "a DNS server needs an address of its own");
     }
     table
         .key_span("global_names")
         .into_iter()
-        .for_each(|span| needs_global_names(build, host, span));
+        .for_each(|span| needs_global_names(builder, host, span));
     let mut zones: Vec<Zone> = Vec::new();
     for node in table.items("zones") {
-        match read_zone(build, host, node.keys()) {
+        match read_zone(builder, host, node.keys()) {
             Some(zone) if zones.iter().any(|other| other.name == zone.name) => {
-                build.report_error(node.span, format!("the zone `{}` is listed twice", zone.name));
+                builder
+                    .report_error(node.span, format!("the zone `{}` is listed twice", zone.name));
             }
             zone => zones.extend(zone),
         }
     }
     if table.items("zones").is_empty() {
-        build.warn_no_effect(
+        builder.warn_no_effect(
             table,
             "global_names",
             "it is asked only for names in the server's own zones",
@@ -61,20 +63,20 @@ pub(super) fn dns_server(
     }
     DnsServerConfig {
         zones,
-        forwarders: dns_addresses(build, table.items("forwarders")),
+        forwarders: dns_addresses(builder, table.items("forwarders")),
         global_names: merged(
             ZoneRecords::new(),
-            read_records(build, table.inner("global_names"), None),
+            read_records(builder, table.inner("global_names"), None),
         ),
         global_names_first: table.switch("global_names_first").unwrap_or(true),
         block_updates: table.switch("block_updates").unwrap_or(true),
     }
 }
 
-fn needs_global_names(build: &mut PlanBuilder<'_>, host: HostRef, span: Span) {
-    let version = build.plan.group_of(host).profile;
+fn needs_global_names(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) {
+    let version = builder.plan.group_of(host).profile;
     if !matches!(version, HostProfile::Later(_)) {
-        build.out.refuse(
+        builder.out.refuse(
             span,
             format!("{version} has no GlobalNames zone"),
             "it came with Server 2008 (cc731744)",
@@ -82,42 +84,46 @@ fn needs_global_names(build: &mut PlanBuilder<'_>, host: HostRef, span: Span) {
     }
 }
 
-fn read_zone(build: &mut PlanBuilder<'_>, host: HostRef, table: &Table) -> Option<Zone> {
-    let mut zone = Zone::new(dns_name(build, table.text("name")?, table.span("name"))?);
+fn read_zone(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) -> Option<Zone> {
+    let mut zone = Zone::new(dns_name(builder, table.text("name")?, table.span("name"))?);
     if is_global(&zone.name) {
-        build.out.refuse(
+        builder.out.refuse(
             table.span("name"),
             "GlobalNames is no zone like others",
             "write `global_names` beside `zones`",
         );
     }
-    let takes_updates = build.plan.group_of(host).profile >= HostProfile::W2k;
+    let takes_updates = builder.plan.group_of(host).profile >= HostProfile::W2k;
     if table.is_on("dynamic_update") && !takes_updates {
-        build.report_error(table.span("dynamic_update"), "dynamic update came with Windows 2000");
+        builder.report_error(table.span("dynamic_update"), "dynamic update came with Windows 2000");
     }
     zone.dynamic_update = table.switch("dynamic_update").unwrap_or(takes_updates);
     zone.records =
-        merged(ZoneRecords::new(), read_records(build, table.inner("records"), Some(&zone.name)));
+        merged(ZoneRecords::new(), read_records(builder, table.inner("records"), Some(&zone.name)));
     zone.ttl = table.value("ttl").unwrap_or(zone.ttl);
-    zone.forwarders = dns_addresses(build, table.items("forwarders"));
-    zone.wins.servers = build.addresses_of(table.items("wins"));
+    zone.forwarders = dns_addresses(builder, table.items("forwarders"));
+    zone.wins.servers = builder.addresses_of(table.items("wins"));
     zone.wins.timeout = table.value("wins_timeout").unwrap_or(zone.wins.timeout);
     zone.wins.cache = table.value("wins_cache").unwrap_or(zone.wins.cache);
     for key in ["wins_timeout", "wins_cache"].into_iter().filter(|_| table.get("wins").is_none()) {
-        build.warn_no_effect(table, key, "the zone has no `wins`");
+        builder.warn_no_effect(table, key, "the zone has no `wins`");
     }
     for key in ["records", "wins", "ttl", "dynamic_update"]
         .into_iter()
         .filter(|_| !zone.forwarders.is_empty())
     {
-        build.warn_no_effect(table, key, "the zone is at its `forwarders`");
+        builder.warn_no_effect(table, key, "the zone is at its `forwarders`");
     }
     Some(zone)
 }
 
 /// Reads the records of `zone`, or of GlobalNames if `zone` is `None`. An alias target without a
 /// dot is relative to the zone.
-fn read_records(build: &mut PlanBuilder<'_>, table: &Table, zone: Option<&DnsName>) -> ZoneRecords {
+fn read_records(
+    builder: &mut PlanBuilder<'_>,
+    table: &Table,
+    zone: Option<&DnsName>,
+) -> ZoneRecords {
     let whole = |name: DnsName| {
         zone.filter(|zone| !name.is_in(zone))
             .and_then(|zone| name.with_suffix(zone))
@@ -125,9 +131,9 @@ fn read_records(build: &mut PlanBuilder<'_>, table: &Table, zone: Option<&DnsNam
     };
     let mut records = ZoneRecords::new();
     for entry in &table.entries {
-        let Some(name) = dns_name(build, &entry.key, entry.key_span) else { continue };
+        let Some(name) = dns_name(builder, &entry.key, entry.key_span) else { continue };
         if zone.is_none() && !name.is_short() {
-            build.report_error(entry.key_span, "GlobalNames has single labels only");
+            builder.report_error(entry.key_span, "GlobalNames has single labels only");
         }
         let node = &entry.node;
         let data = match node.text().filter(|text| text.parse::<Ipv4Addr>().is_err()) {
@@ -135,9 +141,9 @@ fn read_records(build: &mut PlanBuilder<'_>, table: &Table, zone: Option<&DnsNam
                 node.items().iter().filter_map(|it| it.text()?.parse().ok()).collect(),
             ),
             Some(text) => {
-                let Some(to) = dns_name(build, text, node.span) else { continue };
+                let Some(to) = dns_name(builder, text, node.span) else { continue };
                 if !text.contains(char::is_alphabetic) || zone.is_none() && to.is_short() {
-                    build.report_error(
+                    builder.report_error(
                         node.span,
                         format!("`{text}` is neither an address nor a whole name"),
                     );
@@ -146,7 +152,7 @@ fn read_records(build: &mut PlanBuilder<'_>, table: &Table, zone: Option<&DnsNam
             }
         };
         if records.insert(whole(name), data).is_some() {
-            build.report_error(entry.key_span, "this name has a record already");
+            builder.report_error(entry.key_span, "this name has a record already");
         }
     }
     records
@@ -163,48 +169,50 @@ fn merged(mut records: ZoneRecords, changes: ZoneRecords) -> ZoneRecords {
     records
 }
 
-fn set_zone(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let servers = build.host_set(table.get("server")?);
-    let zone = dns_name(build, table.text("zone")?, table.span("zone"))?;
+fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let servers = builder.host_set(table.get("server")?);
+    let zone = dns_name(builder, table.text("zone")?, table.span("zone"))?;
     let zone = Some(zone).filter(|zone| !is_global(zone));
     for &server in &servers {
-        let name = build.plan.name_of(server).to_string();
-        match (build.plan.dns_server_of(server), &zone) {
+        let name = builder.plan.name_of(server).to_string();
+        match (builder.plan.dns_server_of(server), &zone) {
             (None, _) => {
-                build.report_error(table.span("server"), format!("`{name}` has no `dns_server`"))
+                builder.report_error(table.span("server"), format!("`{name}` has no `dns_server`"))
             }
-            (Some(_), None) => needs_global_names(build, server, table.span("zone")),
+            (Some(_), None) => needs_global_names(builder, server, table.span("zone")),
             (Some(config), Some(zone))
                 if config.zones.iter().any(|it| it.name == *zone && it.forwarders.is_empty()) => {}
             (Some(_), Some(zone)) => {
-                build.report_error(table.span("zone"), format!("`{name}` has no zone `{zone}`"))
+                builder.report_error(table.span("zone"), format!("`{name}` has no zone `{zone}`"))
             }
         }
     }
-    let records = read_records(build, table.inner("records"), zone.as_ref());
-    let wins = table.get("wins").map(|node| build.addresses_of(node.items()));
+    let records = read_records(builder, table.inner("records"), zone.as_ref());
+    let wins = table.get("wins").map(|node| builder.addresses_of(node.items()));
     let mut changes = Vec::from_iter(
         records.iter().map(|(name, data)| format!("{name} {}", describe_record(data))),
     );
     match &wins {
         Some(_) if zone.is_none() => {
-            build.report_error(table.span("wins"), "GlobalNames has no WINS record")
+            builder.report_error(table.span("wins"), "GlobalNames has no WINS record")
         }
         Some(all) if all.is_empty() => changes.push("no WINS record".into()),
         Some(all) => {
-            changes.push(format!("a WINS record for {}", build.describer().addresses(all)))
+            changes.push(format!("a WINS record for {}", builder.describer().addresses(all)))
         }
-        None if table.get("records").is_none() => {
-            build.out.refuse(table.span("zone"), "this changes nothing", "add `records` or `wins`")
-        }
+        None if table.get("records").is_none() => builder.out.refuse(
+            table.span("zone"),
+            "this changes nothing",
+            "add `records` or `wins`",
+        ),
         None => {}
     }
     let changes = abbreviate_list(changes.iter());
-    let says =
-        format!("{}: zone {}: {changes}", build.describer().hosts(&servers), table.text("zone")?);
-    let given = names_defined_by(&build.plan, &records);
-    note_aliases(&mut build.plan, &given);
-    let step = Step::at_each(&servers, says, unavailable_reason, move |host, stage| {
+    let description =
+        format!("{}: zone {}: {changes}", builder.describer().hosts(&servers), table.text("zone")?);
+    let given = names_defined_by(&builder.plan, &records);
+    note_aliases(&mut builder.plan, &given);
+    let step = Step::at_each(&servers, description, unavailable_reason, move |host, context| {
         let change = |config: &mut DnsServerConfig| {
             let own = match config.zones.iter_mut().find(|own| Some(&own.name) == zone.as_ref()) {
                 Some(own) => {
@@ -215,8 +223,8 @@ fn set_zone(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
             };
             *own = merged(std::mem::take(own), records.clone());
         };
-        if unavailable_reason(host, stage.world).is_none() {
-            stage.world.with(host.id(), stage.sched, |it: &mut DnsService, _| {
+        if unavailable_reason(host, context.world).is_none() {
+            context.world.with(host.id(), context.sched, |it: &mut DnsService, _| {
                 change(&mut it.machine.config)
             });
         }

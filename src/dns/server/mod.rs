@@ -1,6 +1,6 @@
 //! A model of the Windows DNS server, limited to resolving names to addresses.
 
-mod errand;
+mod pending;
 mod replicas;
 mod zone;
 
@@ -8,7 +8,7 @@ pub use zone::{DnsServerConfig, WinsLookup, Zone, ZoneData};
 
 use super::cache::AnswerCache;
 use super::{DnsAnswer, DnsBody, DnsMessage, DnsName, DnsStatus, PORT};
-use errand::{PendingUpstreamRequest, UpstreamKind, WaitingRequest};
+use pending::{PendingUpstreamRequest, UpstreamKind, WaitingRequest};
 use replicas::ReplicaBacklog;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -367,8 +367,8 @@ impl Machine for DnsServer {
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        let errands = self.pending.values().map(|errand| errand.due);
-        errands.chain(self.backlogs.values().filter_map(ReplicaBacklog::due)).min()
+        let pending = self.pending.values().map(|errand| errand.due);
+        pending.chain(self.backlogs.values().filter_map(ReplicaBacklog::due)).min()
     }
 }
 

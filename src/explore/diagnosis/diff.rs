@@ -5,8 +5,8 @@
 //! Two seeds differ in every millisecond, so the comparison covers only which host does what and
 //! how often, among the actions relevant to the failure.
 
-use super::case::{Diagnosis, DiagnosisError, without};
-use super::chronicle::Suspect;
+use super::causal_trace::Suspect;
+use super::failure::{Diagnosis, DiagnosisError, without};
 use super::reasons::{moments, without_numbers};
 use crate::run::RunOptions;
 use std::collections::{BTreeMap, VecDeque};
@@ -71,9 +71,9 @@ impl Diagnosis<'_> {
     ///
     /// Returns an [`DiagnosisError`] if a replay is interrupted or cannot be built.
     pub fn diff(&self, other: ComparisonRun) -> Result<RunDivergence, DiagnosisError> {
-        let (at, chronicle, focus) = self.failure_context()?;
+        let (at, trace, focus) = self.failure_context()?;
         let verdict = self.rerun(options_of(other))?.verdict();
-        let ours = moments(&chronicle, &focus);
+        let ours = moments(&trace, &focus);
         let theirs = moments(&self.causal_trace(at, options_of(other))?, &focus);
         Ok(RunDivergence {
             failure: self.failure.clone(),

@@ -2,7 +2,7 @@
 //! run), and the time around each step and each start and end of a fault. Nothing is traced in
 //! between.
 
-use super::chronicle::CausalTrace;
+use super::causal_trace::CausalTrace;
 use crate::tracer::{TraceLine, Tracer};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,10 +40,10 @@ impl ExcerptRecorder {
     /// Creates a recorder for a run of `plan`. The interval `asked` is recorded in full, however
     /// many events it has.
     pub fn new(plan: &Arc<Plan>, asked: Option<(SimTime, SimTime)>) -> ExcerptRecorder {
-        let (chronicle, start) = (CausalTrace::new(plan.clone(), SimTime::ZERO), SimTime::ZERO);
+        let (trace, start) = (CausalTrace::new(plan.clone(), SimTime::ZERO), SimTime::ZERO);
         let (allowances, taken) = Default::default();
         ExcerptRecorder {
-            trace: chronicle,
+            trace,
             allowances,
             next: start,
             left: ROWS_AT_START,
@@ -62,8 +62,12 @@ impl ExcerptRecorder {
 
     fn close(&mut self, until: SimTime) {
         if let Some(from) = self.since.take() {
-            let rows =
-                self.trace.take().into_iter().map(|deed| (deed.incident, deed.message)).collect();
+            let rows = self
+                .trace
+                .take()
+                .into_iter()
+                .map(|action| (action.incident, action.message))
+                .collect();
             self.taken.push(Excerpt { from, until, rows });
         }
     }

@@ -3,8 +3,8 @@
 //! Conditions need not declare their subject. Hosts and objects have the same name everywhere, so
 //! the subject is whatever the text of the failure mentions.
 
-use super::case::Diagnosis;
-use super::chronicle::{CausalTrace, TracedAction};
+use super::causal_trace::{CausalTrace, TracedAction};
+use super::failure::Diagnosis;
 use std::collections::BTreeSet;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, mentions};
@@ -41,11 +41,11 @@ pub(super) struct Focus {
 }
 
 impl Focus {
-    pub fn of(case: &Diagnosis<'_>, (at, what): (SimTime, &str), chronicle: &CausalTrace) -> Focus {
+    pub fn of(case: &Diagnosis<'_>, (at, what): (SimTime, &str), trace: &CausalTrace) -> Focus {
         let condition = case.expectation().map_or("", |expect| &expect.condition.description);
         let of_hosts =
-            chronicle.actions.iter().filter(|deed| deed.incident.kind < IncidentKind::Step);
-        let known: BTreeSet<&String> = of_hosts.flat_map(|deed| &deed.incident.about).collect();
+            trace.actions.iter().filter(|action| action.incident.kind < IncidentKind::Step);
+        let known: BTreeSet<&String> = of_hosts.flat_map(|action| &action.incident.about).collect();
         // Prefer the observed state to the expectation's text, which may cover all hosts.
         let objects = [what, condition].into_iter().map(|text| {
             Vec::from_iter(known.iter().filter(|it| mentions(text, it)).map(|it| it.to_string()))
@@ -72,35 +72,35 @@ impl Focus {
         };
         if focus.objects.is_empty() {
             // The failure names no object, so use the objects of the message that triggered it.
-            let mut last = chronicle.actions.iter().rev().take_while(|deed| deed.incident.at == at);
-            let prompt = last.find_map(|deed| {
-                chronicle.triggered_by(deed).filter(|_| focus.hosts.contains(&deed.incident.actor))
+            let mut last = trace.actions.iter().rev().take_while(|action| action.incident.at == at);
+            let prompt = last.find_map(|action| {
+                trace.triggered_by(action).filter(|_| focus.hosts.contains(&action.incident.actor))
             });
             focus.objects.extend(prompt.iter().flat_map(|message| message.incident.about.clone()));
         }
-        let near = chronicle
+        let near = trace
             .actions
             .iter()
             .rev()
-            .filter(|deed| focus.relevance(deed) >= Some(Relevance::Object));
-        let quiet = near.clone().next().map_or(at, |deed| deed.incident.at);
+            .filter(|action| focus.relevance(action) >= Some(Relevance::Object));
+        let quiet = near.clone().next().map_or(at, |action| action.incident.at);
         focus.involved = near.take(INVOLVING_ACTIONS).flat_map(parties).collect();
-        let since = chronicle.actions.iter().rev().take_while(|deed| deed.incident.at > quiet);
+        let since = trace.actions.iter().rev().take_while(|action| action.incident.at > quiet);
         let is_in_vain = |it: &MessageDelivery| {
             !it.lost.is_empty() && it.to.is_some_and(|to| focus.involved.contains(&to))
         };
-        let calls = since.filter(|deed| {
-            deed.incident.about.is_empty() && deed.message.as_ref().is_some_and(is_in_vain)
+        let calls = since.filter(|action| {
+            action.incident.about.is_empty() && action.message.as_ref().is_some_and(is_in_vain)
         });
-        focus.survivors = (calls.map(|deed| deed.incident.actor).collect(), quiet);
+        focus.survivors = (calls.map(|action| action.incident.actor).collect(), quiet);
         focus
     }
 
     /// Returns whether an action mentions the topic of the expectation, such as an election, a
     /// datagram or event 1148.
-    pub fn is_on_topic(&self, deed: &TracedAction) -> bool {
+    pub fn is_on_topic(&self, action: &TracedAction) -> bool {
         self.objects.is_empty()
-            && stems(&deed.incident.description).any(|stem| self.topics.contains(stem))
+            && stems(&action.incident.description).any(|stem| self.topics.contains(stem))
     }
 
     /// Returns whether the failure names `host`.
@@ -109,9 +109,9 @@ impl Focus {
     }
 
     /// Returns the relevance of an action to the failure, or `None` if it is unrelated.
-    pub fn relevance(&self, deed: &TracedAction) -> Option<Relevance> {
-        let incident = &deed.incident;
-        let is_named = parties(deed).any(|party| self.hosts.contains(&party));
+    pub fn relevance(&self, action: &TracedAction) -> Option<Relevance> {
+        let incident = &action.incident;
+        let is_named = parties(action).any(|party| self.hosts.contains(&party));
         let is_about = |object: &String| match incident.about.is_empty() {
             true => mentions(&incident.description, object),
             false => incident.about.contains(object),
@@ -136,18 +136,18 @@ impl Focus {
 
     /// Returns whether a fault targets a host that the failure names, or a step names one of its
     /// objects.
-    pub fn is_hit_by(&self, deed: &TracedAction, chronicle: &CausalTrace) -> bool {
+    pub fn is_hit_by(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
         let is_victim =
-            |&host: &ActorId| deed.incident.about.iter().any(|it| it == chronicle.name(host));
+            |&host: &ActorId| action.incident.about.iter().any(|it| it == trace.name(host));
         self.hosts.iter().any(is_victim)
-            || self.objects.iter().any(|it| mentions(&deed.incident.description, it))
+            || self.objects.iter().any(|it| mentions(&action.incident.description, it))
     }
 
     /// Returns whether a fault or step may affect the hosts or objects of the failure. A fault
     /// without target hosts affects the network, so it always may.
-    pub fn is_touched_by(&self, deed: &TracedAction, chronicle: &CausalTrace) -> bool {
-        let incident = &deed.incident;
-        let hosts = self.hosts.iter().chain(&self.involved).map(|&host| chronicle.name(host));
+    pub fn is_touched_by(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
+        let incident = &action.incident;
+        let hosts = self.hosts.iter().chain(&self.involved).map(|&host| trace.name(host));
         let mut names = hosts.chain(self.objects.iter().map(String::as_str));
         incident.kind == IncidentKind::Fault && incident.about.is_empty()
             || names.any(|name| {
@@ -157,12 +157,12 @@ impl Focus {
 }
 
 /// Returns the actor of an action, and its actual and intended recipients.
-fn parties(deed: &TracedAction) -> impl Iterator<Item = ActorId> + '_ {
-    let others = deed.message.iter().flat_map(|letter| {
+fn parties(action: &TracedAction) -> impl Iterator<Item = ActorId> + '_ {
+    let others = action.message.iter().flat_map(|letter| {
         let missed = letter.lost.iter().filter_map(|lost| lost.1);
         letter.to.into_iter().chain(letter.taken.iter().map(|taken| taken.0)).chain(missed)
     });
-    others.chain([deed.incident.actor])
+    others.chain([action.incident.actor])
 }
 
 /// Returns the prefixes of the long words and numbers in `text`. Short ones occur in every

@@ -3,14 +3,14 @@
 //!
 //! A run is a function of its scenario and seed, so each question is answered by running it again.
 
-mod case;
-mod chronicle;
+mod causal_trace;
 mod diff;
 mod excerpts;
+mod failure;
 mod focus;
 mod reasons;
 mod when;
 mod why;
 
-pub use case::{Diagnosis, DiagnosisError};
 pub use excerpts::ExcerptRecorder;
+pub use failure::{Diagnosis, DiagnosisError};

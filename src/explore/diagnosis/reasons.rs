@@ -1,7 +1,7 @@
 //! Turns traced actions into reasons: describes each with its trigger, merges repetitions, and
 //! weighs how informative each is.
 
-use super::chronicle::{ActionTrigger, CausalTrace, TracedAction};
+use super::causal_trace::{ActionTrigger, CausalTrace, TracedAction};
 use super::focus::{Focus, Relevance};
 use crate::fingerprint::role_of;
 use winstorm_base::figures::abbreviate_list;
@@ -37,36 +37,38 @@ pub(super) struct Clue {
 }
 
 /// Returns the clues from the host actions relevant to a failure, latest first.
-pub(super) fn clues(chronicle: &CausalTrace, focus: &Focus) -> Vec<Clue> {
+pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
     let of_hosts =
-        chronicle.actions.iter().enumerate().rev().filter(|(_, deed)| is_significant(deed));
-    let near: Vec<(usize, &TracedAction, Relevance)> =
-        of_hosts.filter_map(|(place, deed)| Some((place, deed, focus.relevance(deed)?))).collect();
+        trace.actions.iter().enumerate().rev().filter(|(_, action)| is_significant(action));
+    let near: Vec<(usize, &TracedAction, Relevance)> = of_hosts
+        .filter_map(|(place, action)| Some((place, action, focus.relevance(action)?)))
+        .collect();
     let mut clues: Vec<(Clue, u32, SimTime)> = Vec::new();
     // The number of later clues of each weight. A clue followed by many of similar weight is less
     // informative.
     let mut later = [0u32; 32];
-    for (i, &(place, deed, nearness)) in near.iter().enumerate() {
-        let (at, who) = (deed.incident.at, chronicle.actor_label(deed).to_string());
-        let mut says = describe_action(deed, chronicle);
-        let shape = format!("{who} {}", without_numbers(&says));
-        let role = if focus.names(deed.incident.actor) { &who } else { role_of(&who) };
+    for (i, &(place, action, nearness)) in near.iter().enumerate() {
+        let (at, who) = (action.incident.at, trace.actor_label(action).to_string());
+        let mut description = describe_action(action, trace);
+        let shape = format!("{who} {}", without_numbers(&description));
+        let role = if focus.names(action.incident.actor) { &who } else { role_of(&who) };
         let likeness = shape.replacen(&who, role, 1);
         let mut recent = clues.iter_mut().rev().take(REPEATS_WITHIN);
-        let repeats = deed.message.is_some() || deed.incident.kind == IncidentKind::Routine;
+        let repeats = action.message.is_some() || action.incident.kind == IncidentKind::Routine;
         // A lookup that took seconds is not a repetition of one that was instant.
         let is_again = |clue: &Clue| {
             clue.shape == shape
-                && (deed.message.is_some() || clue.reason.description.starts_with(&says))
+                && (action.message.is_some() || clue.reason.description.starts_with(&description))
         };
         if let Some((_, times, since)) = recent.find(|(clue, ..)| repeats && is_again(clue)) {
             (*times, *since) = (*times + 1, at);
             continue;
         }
         let earlier = near[i + 1..].iter().take(AWAITED_WITHIN).map(|near| near.1);
-        says.extend(describe_trigger(deed, earlier, chronicle));
-        let own =
-            weight_of(deed) + weight_at(nearness) + ON_TOPIC * usize::from(focus.is_on_topic(deed));
+        description.extend(describe_trigger(action, earlier, trace));
+        let own = weight_of(action)
+            + weight_at(nearness)
+            + ON_TOPIC * usize::from(focus.is_on_topic(action));
         let behind: u32 = later[own.saturating_sub(2)..].iter().sum();
         later[own] += 1;
         let age = (focus.at.since(at).secs() / 4 + 1).ilog(4);
@@ -78,8 +80,8 @@ pub(super) fn clues(chronicle: &CausalTrace, focus: &Focus) -> Vec<Clue> {
             && focus
                 .description
                 .strip_prefix(&who)
-                .is_some_and(|rest| rest.trim() == deed.incident.description)
-            && deed.incident.kind == IncidentKind::Notable;
+                .is_some_and(|rest| rest.trim() == action.incident.description)
+            && action.incident.kind == IncidentKind::Notable;
         let weight = match (is_echo, is_named) {
             (true, _) => 0,
             (_, true) => own as i32 + 2,
@@ -87,7 +89,7 @@ pub(super) fn clues(chronicle: &CausalTrace, focus: &Focus) -> Vec<Clue> {
         };
         clues.push((
             Clue {
-                reason: Reason { at, who, description: says },
+                reason: Reason { at, who, description },
                 index: place,
                 shape,
                 role_shape: likeness,
@@ -108,38 +110,39 @@ pub(super) fn clues(chronicle: &CausalTrace, focus: &Focus) -> Vec<Clue> {
 
 /// Returns whether a host performed the action, and it is more than a routine message that arrived
 /// on time.
-fn is_significant(deed: &TracedAction) -> bool {
-    match &deed.message {
-        Some(_) => deed.incident.kind != IncidentKind::Routine || is_lost_or_late(deed),
-        None => deed.incident.kind < IncidentKind::Step,
+fn is_significant(action: &TracedAction) -> bool {
+    match &action.message {
+        Some(_) => action.incident.kind != IncidentKind::Routine || is_lost_or_late(action),
+        None => action.incident.kind < IncidentKind::Step,
     }
 }
 
 /// Returns whether the action is a message that was lost or late.
-fn is_lost_or_late(deed: &TracedAction) -> bool {
-    deed.message
+fn is_lost_or_late(action: &TracedAction) -> bool {
+    action
+        .message
         .as_ref()
-        .is_some_and(|letter| !letter.lost.is_empty() || lateness(deed, letter).is_some())
+        .is_some_and(|letter| !letter.lost.is_empty() || lateness(action, letter).is_some())
 }
 
 /// Returns whether the action is a lost message other than a routine one, such as a heartbeat.
-pub(super) fn is_lost(deed: &TracedAction) -> bool {
-    deed.incident.kind != IncidentKind::Routine
-        && deed.message.as_ref().is_some_and(|it| !it.lost.is_empty())
+pub(super) fn is_lost(action: &TracedAction) -> bool {
+    action.incident.kind != IncidentKind::Routine
+        && action.message.as_ref().is_some_and(|it| !it.lost.is_empty())
 }
 
-fn lateness(deed: &TracedAction, letter: &MessageDelivery) -> Option<SimDuration> {
-    letter.taken.first().map(|taken| taken.1.since(deed.incident.at)).filter(|&took| took > LATE)
+fn lateness(action: &TracedAction, letter: &MessageDelivery) -> Option<SimDuration> {
+    letter.taken.first().map(|taken| taken.1.since(action.incident.at)).filter(|&took| took > LATE)
 }
 
-fn weight_of(deed: &TracedAction) -> usize {
-    match (deed.message.is_some(), deed.incident.kind) {
+fn weight_of(action: &TracedAction) -> usize {
+    match (action.message.is_some(), action.incident.kind) {
         (true, IncidentKind::Routine) => 3,
-        (true, _) if is_lost_or_late(deed) => 6,
+        (true, _) if is_lost_or_late(action) => 6,
         (true, _) => 1,
         // The fault's own line already reports this.
-        (false, IncidentKind::Life | IncidentKind::Notable | IncidentKind::Change)
-            if deed.trigger == ActionTrigger::Fault =>
+        (false, IncidentKind::Lifecycle | IncidentKind::Notable | IncidentKind::Change)
+            if action.trigger == ActionTrigger::Fault =>
         {
             0
         }
@@ -160,16 +163,16 @@ fn weight_at(nearness: Relevance) -> usize {
 }
 
 /// Describes an action as a phrase that follows the name of its actor.
-fn describe_action(deed: &TracedAction, chronicle: &CausalTrace) -> String {
-    let Some(letter) = &deed.message else { return deed.incident.description.clone() };
-    let to = letter.to.map_or("out", |to| chronicle.name(to));
-    format!("sends {to} {}{}", deed.incident.description, fate(deed, letter, chronicle))
+fn describe_action(action: &TracedAction, trace: &CausalTrace) -> String {
+    let Some(letter) = &action.message else { return action.incident.description.clone() };
+    let to = letter.to.map_or("out", |to| trace.name(to));
+    format!("sends {to} {}{}", action.incident.description, fate(action, letter, trace))
 }
 
-fn fate(deed: &TracedAction, letter: &MessageDelivery, chronicle: &CausalTrace) -> String {
+fn fate(action: &TracedAction, letter: &MessageDelivery, trace: &CausalTrace) -> String {
     match (letter.lost.first(), letter.to) {
         (Some((cause, Some(_))), _) => {
-            let missed = letter.lost.iter().filter_map(|lost| lost.1).map(|it| chronicle.name(it));
+            let missed = letter.lost.iter().filter_map(|lost| lost.1).map(|it| trace.name(it));
             format!(", which does not reach {} ({cause})", abbreviate_list(missed))
         }
         (Some((DropCause::Loss | DropCause::RuleLoss, _)), _) => {
@@ -177,7 +180,7 @@ fn fate(deed: &TracedAction, letter: &MessageDelivery, chronicle: &CausalTrace) 
         }
         (Some((cause, _)), _) => format!(", which is lost ({cause})"),
         (None, _) => {
-            lateness(deed, letter).map_or(String::new(), |took| format!(", which takes {took}"))
+            lateness(action, letter).map_or(String::new(), |took| format!(", which takes {took}"))
         }
     }
 }
@@ -185,72 +188,72 @@ fn fate(deed: &TracedAction, letter: &MessageDelivery, chronicle: &CausalTrace) 
 /// Describes what triggered a change or decision: a message, or a deadline that expired without a
 /// response.
 fn describe_trigger<'a>(
-    deed: &TracedAction,
+    action: &TracedAction,
     mut earlier: impl Iterator<Item = &'a TracedAction>,
-    chronicle: &CausalTrace,
+    trace: &CausalTrace,
 ) -> Option<String> {
-    if deed.message.is_some() {
+    if action.message.is_some() {
         return None;
     }
-    if let Some(message) = chronicle.triggered_by(deed) {
-        let from = chronicle.name(message.incident.actor);
+    if let Some(message) = trace.triggered_by(action) {
+        let from = trace.name(message.incident.actor);
         return Some(format!("; on `{}` from {from}", message.message.as_ref()?.label));
     }
-    let host = deed.incident.actor;
+    let host = action.incident.actor;
     let has_taken = |letter: &MessageDelivery| letter.taken.iter().any(|taken| taken.0 == host);
     let is_own = |other: &&TracedAction| {
         let is_party = |it: &MessageDelivery| {
             other.incident.actor == host || it.to == Some(host) || has_taken(it)
         };
         other.message.as_ref().is_some_and(is_party)
-            && deed.incident.at.since(other.incident.at) < SimDuration::from_mins(1)
-            && other.incident.about.iter().any(|object| deed.incident.about.contains(object))
+            && action.incident.at.since(other.incident.at) < SimDuration::from_mins(1)
+            && other.incident.about.iter().any(|object| action.incident.about.contains(object))
     };
-    let awaited = earlier.find(is_own).filter(|_| deed.trigger == ActionTrigger::Deadline)?;
+    let awaited = earlier.find(is_own).filter(|_| action.trigger == ActionTrigger::Deadline)?;
     let letter = awaited.message.as_ref()?;
     if has_taken(letter) || !is_lost_or_late(awaited) {
         // The host was waiting for its disk, or for objections.
         let (time, from) =
-            (deed.incident.at.since(awaited.incident.at), chronicle.name(awaited.incident.actor));
+            (action.incident.at.since(awaited.incident.at), trace.name(awaited.incident.actor));
         return has_taken(letter).then(|| format!("; {time} after `{}` from {from}", letter.label));
     }
     let way = match letter.to {
-        Some(to) if to == host => format!(" from {}", chronicle.name(awaited.incident.actor)),
-        Some(to) => format!(" to {}", chronicle.name(to)),
+        Some(to) if to == host => format!(" from {}", trace.name(awaited.incident.actor)),
+        Some(to) => format!(" to {}", trace.name(to)),
         None => String::new(),
     };
     Some(format!(
         "; its deadline expired after the {}{way}{}",
         letter.label,
-        fate(awaited, letter, chronicle)
+        fate(awaited, letter, trace)
     ))
 }
 
 /// Removes times, durations and counts from a sentence. Names and addresses are kept.
-pub(super) fn without_numbers(says: &str) -> String {
+pub(super) fn without_numbers(description: &str) -> String {
     let is_figure = |word: &str| {
         word.trim_start_matches('(').starts_with(|c: char| c.is_ascii_digit())
             && word.matches('.').count() < 3
     };
-    says.split(' ').filter(|word| !is_figure(word)).collect::<Vec<_>>().join(" ")
+    description.split(' ').filter(|word| !is_figure(word)).collect::<Vec<_>>().join(" ")
 }
 
 /// Returns the faults, steps and actions relevant to a failure, in order, excluding messages that
 /// arrived on time.
-pub(super) fn moments(chronicle: &CausalTrace, focus: &Focus) -> Vec<Reason> {
-    let worth = chronicle.actions.iter().filter(|deed| match deed.incident.kind {
+pub(super) fn moments(trace: &CausalTrace, focus: &Focus) -> Vec<Reason> {
+    let worth = trace.actions.iter().filter(|action| match action.incident.kind {
         IncidentKind::Fault | IncidentKind::Heal | IncidentKind::Step => true,
-        _ if deed.message.is_some() => {
-            let least = if is_lost(deed) { Relevance::Host } else { Relevance::Object };
-            is_lost_or_late(deed) && focus.relevance(deed) >= Some(least)
+        _ if action.message.is_some() => {
+            let least = if is_lost(action) { Relevance::Host } else { Relevance::Object };
+            is_lost_or_late(action) && focus.relevance(action) >= Some(least)
         }
-        IncidentKind::Routine => focus.relevance(deed) == Some(Relevance::Both),
-        _ => focus.relevance(deed).is_some(),
+        IncidentKind::Routine => focus.relevance(action) == Some(Relevance::Both),
+        _ => focus.relevance(action).is_some(),
     });
-    let told = worth.map(|deed| Reason {
-        at: deed.incident.at,
-        who: chronicle.actor_label(deed).into(),
-        description: describe_action(deed, chronicle),
+    let reported = worth.map(|action| Reason {
+        at: action.incident.at,
+        who: trace.actor_label(action).into(),
+        description: describe_action(action, trace),
     });
-    told.collect()
+    reported.collect()
 }

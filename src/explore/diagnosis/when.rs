@@ -3,7 +3,7 @@
 //! The run is replayed up to a given time and then continued with fresh random numbers, many times.
 //! The failure originates where the share of continuations that still fail rises most steeply.
 
-use super::case::{Diagnosis, DiagnosisError};
+use super::failure::{Diagnosis, DiagnosisError};
 use super::reasons;
 use crate::pool::in_order;
 use crate::run::RunOptions;
@@ -61,8 +61,8 @@ impl Diagnosis<'_> {
             }
         }
         if let Some([(from, _), (until, _)]) = curve.step() {
-            let (_, chronicle, focus) = self.failure_context()?;
-            let within = reasons::moments(&chronicle, &focus)
+            let (_, trace, focus) = self.failure_context()?;
+            let within = reasons::moments(&trace, &focus)
                 .into_iter()
                 .filter(|it| from < it.at && it.at <= until);
             curve.reasons = within.collect();

@@ -4,8 +4,8 @@
 //! objects are kept. They are ranked heuristically by kind, relevance and age. Whether a fault or
 //! step is to blame is tested rather than guessed: the run is replayed without it.
 
-use super::case::{Diagnosis, DiagnosisError, without};
-use super::chronicle::{CausalTrace, Suspect, TracedAction};
+use super::causal_trace::{CausalTrace, Suspect, TracedAction};
+use super::failure::{Diagnosis, DiagnosisError, without};
 use super::focus::Focus;
 use super::reasons::{Clue, clues, is_lost, without_numbers};
 use crate::run::RunOptions;
@@ -47,13 +47,13 @@ impl Diagnosis<'_> {
     ///
     /// Returns an [`DiagnosisError`] if a replay is interrupted or cannot be built.
     pub fn why(&self) -> Result<Explanation, DiagnosisError> {
-        let (at, chronicle, focus) = self.failure_context()?;
-        let mut remarks = Vec::new();
-        let mut clues = clues(&chronicle, &focus);
-        let suspects = self.suspects(&chronicle, &focus, &mut remarks)?;
-        if chronicle.from > SimTime::ZERO {
-            let from = chronicle.from;
-            remarks.push(format!(
+        let (at, trace, focus) = self.failure_context()?;
+        let mut warnings = Vec::new();
+        let mut clues = clues(&trace, &focus);
+        let suspects = self.suspects(&trace, &focus, &mut warnings)?;
+        if trace.from > SimTime::ZERO {
+            let from = trace.from;
+            warnings.push(format!(
                 "the run is large: before {from} only faults and steps were looked at"
             ));
         }
@@ -64,13 +64,12 @@ impl Diagnosis<'_> {
             .iter()
             .filter(|it| it.weight > UNRELATED)
             .max_by_key(|it| (it.weight, is_fault(it), it.index));
-        if let Some(lost) = root.and_then(|root| self.message_lost_to(root, &mut clues, &chronicle))
-        {
+        if let Some(lost) = root.and_then(|root| self.message_lost_to(root, &mut clues, &trace)) {
             lost.weight = NEEDED;
         }
         let waiting = self.waiting(at);
         let room = BRIEF - usize::from(root.is_some()) - usize::from(waiting.is_some());
-        let told = |mut chosen: Vec<&Clue>| {
+        let reported = |mut chosen: Vec<&Clue>| {
             chosen.sort_by_key(|clue| Reverse(clue.index));
             chosen.dedup_by_key(|clue| clue.index);
             Vec::from_iter(waiting.iter().chain(chosen.iter().map(|clue| &clue.reason)).cloned())
@@ -78,25 +77,15 @@ impl Diagnosis<'_> {
         clues.sort_by_key(|clue| {
             Reverse((clue.weight, clue.reason.at, clue.reason.description.len()))
         });
-        let brief = told(top_clues(&clues, room).chain(root).collect());
+        let brief = reported(top_clues(&clues, room).chain(root).collect());
         let needed = suspects.iter().filter(|clue| clue.weight >= NEEDED).take(BRIEF).chain(root);
-        let chain = told(top_clues(&clues, CHAIN - BRIEF).chain(needed).collect());
-        let all = told(clues.iter().chain(&suspects).collect());
+        let chain = reported(top_clues(&clues, CHAIN - BRIEF).chain(needed).collect());
+        let all = reported(clues.iter().chain(&suspects).collect());
         let around = top_clues(&clues, CHAIN - BRIEF)
-            .map(|clue| chronicle.excerpt(clue.index, ROWS_AROUND, ROWS_AROUND));
-        let excerpts = around
-            .chain([chronicle.excerpt(chronicle.actions.len(), ROWS_BEFORE, 0)])
-            .flatten()
-            .collect();
-        Ok(Explanation {
-            failure: self.failure.clone(),
-            at,
-            brief,
-            chain,
-            all,
-            warnings: remarks,
-            excerpts,
-        })
+            .map(|clue| trace.excerpt(clue.index, ROWS_AROUND, ROWS_AROUND));
+        let excerpts =
+            around.chain([trace.excerpt(trace.actions.len(), ROWS_BEFORE, 0)]).flatten().collect();
+        Ok(Explanation { failure: self.failure.clone(), at, brief, chain, all, warnings, excerpts })
     }
 
     /// Returns the last message lost while the necessary network fault `root` was active, since
@@ -106,9 +95,9 @@ impl Diagnosis<'_> {
         &self,
         root: &Clue,
         clues: &'c mut [Clue],
-        chronicle: &CausalTrace,
+        trace: &CausalTrace,
     ) -> Option<&'c mut Clue> {
-        let Suspect::Fault(occurrence) = chronicle.actions[root.index].suspect? else {
+        let Suspect::Fault(occurrence) = trace.actions[root.index].suspect? else {
             return None;
         };
         let span = &self.result.faults[occurrence];
@@ -117,24 +106,24 @@ impl Diagnosis<'_> {
         let mut during = clues
             .iter_mut()
             .filter(|it| (span.from..=span.until).contains(&it.reason.at.as_secs_f64()));
-        during.find(|clue| explains && is_lost(&chronicle.actions[clue.index]))
+        during.find(|clue| explains && is_lost(&trace.actions[clue.index]))
     }
 
     /// Returns the time of the failure, the causal trace up to that time, and the subject of the
     /// failure.
     pub(super) fn failure_context(&self) -> Result<(SimTime, CausalTrace, Focus), DiagnosisError> {
         let at = self.failure_time()?;
-        let chronicle = self.causal_trace(at, RunOptions::default())?;
+        let trace = self.causal_trace(at, RunOptions::default())?;
         let mut what = self.violation.description.clone();
         if at < self.violation.at {
             // A metric names no host, so use the action that has just completed.
-            let last = chronicle.actions.iter().rfind(|deed| deed.message.is_none());
-            what.extend(last.map(|deed| {
-                format!(" {} {}", chronicle.actor_label(deed), deed.incident.description)
+            let last = trace.actions.iter().rfind(|action| action.message.is_none());
+            what.extend(last.map(|action| {
+                format!(" {} {}", trace.actor_label(action), action.incident.description)
             }));
         }
-        let focus = Focus::of(self, (at, &what), &chronicle);
-        Ok((at, chronicle, focus))
+        let focus = Focus::of(self, (at, &what), &trace);
+        Ok((at, trace, focus))
     }
 
     /// Returns the time of the failure. A metric is evaluated at the end of the run; if it cannot
@@ -165,32 +154,33 @@ impl Diagnosis<'_> {
     fn waiting(&self, at: SimTime) -> Option<Reason> {
         let is_goal = matches!(self.failure.kind, ExpectationKind::Goal | ExpectationKind::Reach);
         let wanted = &self.expectation().filter(|_| is_goal)?.condition.description;
-        let mut says = format!("is waiting for this: {wanted}");
-        says.extend(
+        let mut description = format!("is waiting for this: {wanted}");
+        description.extend(
             (!self.failure.detail.contains(&self.violation.description))
                 .then(|| format!("; but {}", self.violation.description)),
         );
-        Some(Reason { at, who: "the goal".into(), description: says })
+        Some(Reason { at, who: "the goal".into(), description })
     }
 
     /// Returns a clue for each fault and step before the failure, with the outcome of a replay
     /// without it.
     fn suspects(
         &self,
-        chronicle: &CausalTrace,
+        trace: &CausalTrace,
         focus: &Focus,
-        remarks: &mut Vec<String>,
+        warnings: &mut Vec<String>,
     ) -> Result<Vec<Clue>, DiagnosisError> {
-        let deeds = chronicle.actions.iter().enumerate().rev();
+        let actions = trace.actions.iter().enumerate().rev();
         let mut all: Vec<_> =
-            deeds.filter_map(|(place, deed)| Some((place, deed, deed.suspect?))).collect();
-        all.sort_by_cached_key(|(_, deed, _)| !focus.is_touched_by(deed, chronicle));
+            actions.filter_map(|(place, action)| Some((place, action, action.suspect?))).collect();
+        all.sort_by_cached_key(|(_, action, _)| !focus.is_touched_by(action, trace));
         let trials = self.runs_within(TRIAL_EVENTS).min(TRIALS_MAX);
         let is_soon = |other: &Violation| other.at <= self.violation.at + SAME_WITHIN;
         let is_alike = |other: &Violation| {
             without_numbers(&other.description) == without_numbers(&self.violation.description)
         };
-        let has_faults = all.iter().any(|(_, deed, _)| deed.incident.kind == IncidentKind::Fault);
+        let has_faults =
+            all.iter().any(|(_, action, _)| action.incident.kind == IncidentKind::Fault);
         let peace = RunOptions {
             skipped: (0..self.result.faults.len()).collect(),
             ..RunOptions::default()
@@ -201,14 +191,14 @@ impl Diagnosis<'_> {
                 .violation_in(&self.rerun(peace)?)
                 .is_some_and(|other| is_soon(other) && is_alike(other));
         let mut clues = Vec::new();
-        for (n, &(place, deed, suspect)) in all.iter().enumerate() {
+        for (n, &(place, action, suspect)) in all.iter().enumerate() {
             let trial = (n < trials).then(|| self.rerun(without(suspect))).transpose()?;
             let (is_fault, hits) =
-                (deed.incident.kind == IncidentKind::Fault, focus.is_hit_by(deed, chronicle));
+                (action.incident.kind == IncidentKind::Fault, focus.is_hit_by(action, trace));
             let may_be =
-                if is_fault { focus.is_touched_by(deed, chronicle) && !in_peace } else { hits };
+                if is_fault { focus.is_touched_by(action, trace) && !in_peace } else { hits };
             let same = trial.as_ref().and_then(|trial| self.outcome_in(trial));
-            let is_open = same.is_some_and(|it| it.verdict == Verdict::NotJudged);
+            let is_open = same.is_some_and(|it| it.verdict == Verdict::Inconclusive);
             let is_in_vain =
                 matches!(suspect, Suspect::Fault(n) if self.result.faults[n].had_no_effect);
             let guess = if may_be && !is_in_vain { TOUCHING } else { UNRELATED };
@@ -230,11 +220,11 @@ impl Diagnosis<'_> {
                 }
                 Some(Some(_)) => (guess - 1, "; this fails without it too".into()),
             };
-            let says = self.describe_suspect(deed, suspect) + &outcome;
+            let description = self.describe_suspect(action, suspect) + &outcome;
             let reason = Reason {
-                at: deed.incident.at,
-                who: chronicle.actor_label(deed).into(),
-                description: says,
+                at: action.incident.at,
+                who: trace.actor_label(action).into(),
+                description,
             };
             clues.push(Clue {
                 reason,
@@ -245,14 +235,14 @@ impl Diagnosis<'_> {
             });
         }
         if self.violation.at == SimTime::ZERO {
-            remarks.push("it is so from the start, before any host has done anything".into());
+            warnings.push("it is so from the start, before any host has done anything".into());
         } else if !has_faults {
-            remarks.push("no fault had begun when it broke".into());
+            warnings.push("no fault had begun when it broke".into());
         } else if in_peace {
-            remarks.push("it fails in the same way without any fault".into());
+            warnings.push("it fails in the same way without any fault".into());
         }
         if all.len() > trials {
-            remarks.push(format!(
+            warnings.push(format!(
                 "faults and steps before it: {}; taken out on trial: {trials}",
                 all.len()
             ));
@@ -261,8 +251,10 @@ impl Diagnosis<'_> {
     }
 
     /// Describes a step, or a fault with its targets and duration.
-    fn describe_suspect(&self, deed: &TracedAction, suspect: Suspect) -> String {
-        let Suspect::Fault(occurrence) = suspect else { return deed.incident.description.clone() };
+    fn describe_suspect(&self, action: &TracedAction, suspect: Suspect) -> String {
+        let Suspect::Fault(occurrence) = suspect else {
+            return action.incident.description.clone();
+        };
         let span = &self.result.faults[occurrence];
         let fault =
             self.plan.faults.iter().find(|fault| fault.label == span.name).map(|fault| &fault.what);

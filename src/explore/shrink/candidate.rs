@@ -1,6 +1,6 @@
 //! A scenario that is known to fail, and a candidate change to it.
 
-use super::clause::ScenarioNode;
+use super::node::ScenarioNode;
 use crate::fingerprint::Fingerprint;
 use std::sync::Arc;
 use winstorm_base::SimTime;
@@ -51,9 +51,9 @@ pub(super) struct Candidate {
 
 impl Candidate {
     pub fn new(
-        says: impl Into<String>,
+        description: impl Into<String>,
         change: impl Fn(&mut ScenarioNode) + Sync + 'static,
     ) -> Candidate {
-        Candidate { description: says.into(), change: Box::new(change) }
+        Candidate { description: description.into(), change: Box::new(change) }
     }
 }

@@ -4,8 +4,8 @@
 //! (Zeller and Hildebrandt 2002).
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Candidate, Counterexample, PropertyKind};
-use super::clause::{ACTION_LISTS, EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
 use super::layout::inline;
+use super::node::{ACTION_LISTS, EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
 use super::times::action_paths;
 use std::collections::BTreeSet;
 use winstorm_scenario::expand::expand;
@@ -58,7 +58,7 @@ pub(super) fn fewer_observers(best: &Counterexample) -> Vec<Candidate> {
     paths.extend(entries_of(&best.scenario, "probe"));
     // `lookups_min` would make a smaller scenario fail just for being small. Removing it only
     // weakens an expectation.
-    paths.extend(best.scenario.paths(|clause| clause.key == "lookups_min"));
+    paths.extend(best.scenario.paths(|node| node.key == "lookups_min"));
     without_pieces(&best.scenario, &paths)
 }
 
@@ -81,9 +81,9 @@ pub(super) fn far_fewer_actions(best: &Counterexample) -> Vec<Candidate> {
 pub(super) fn fewer_hosts(best: &Counterexample) -> Vec<Candidate> {
     let names = Vec::from_iter(best.scenario.children_of("host").iter().flat_map(hosts_of).rev());
     let candidate = |piece: Vec<String>| {
-        let says = without_some(&format!("host {}", piece[0]), piece.len());
+        let description = without_some(&format!("host {}", piece[0]), piece.len());
         let gone = BTreeSet::from_iter(piece);
-        Candidate::new(says, move |scenario| remove_hosts(scenario, &gone))
+        Candidate::new(description, move |scenario| remove_hosts(scenario, &gone))
     };
     pieces(&names).into_iter().skip(1).map(candidate).collect()
 }
@@ -132,8 +132,8 @@ pub(super) fn hosts_of(entry: &ScenarioNode) -> Vec<String> {
     names_in(&entry.key).into_iter().take(count.unwrap_or(usize::MAX)).collect()
 }
 
-fn can_name_hosts(clause: &ScenarioNode) -> bool {
-    matches!(clause.kind, Kind::Hosts | Kind::HostOrAddress | Kind::Ref(_) | Kind::Refs(_))
+fn can_name_hosts(node: &ScenarioNode) -> bool {
+    matches!(node.kind, Kind::Hosts | Kind::HostOrAddress | Kind::Ref(_) | Kind::Refs(_))
 }
 
 fn remove_hosts(scenario: &mut ScenarioNode, gone: &BTreeSet<String>) {
@@ -151,11 +151,11 @@ fn remove_hosts(scenario: &mut ScenarioNode, gone: &BTreeSet<String>) {
     let is_gone = |it: &ScenarioNode| {
         can_name_hosts(it) && it.text().is_some_and(|text| left(names_in(text)).is_empty())
     };
-    scenario.change_all(&mut |clause| {
-        if let Some(text) = clause.text().filter(|_| can_name_hosts(clause)) {
-            clause.form = NodeForm::Text(template_of(text, &left(names_in(text)), false));
-        } else if clause.form == NodeForm::List && !clause.children.iter().all(is_gone) {
-            clause.children.retain(|item| !is_gone(item));
+    scenario.change_all(&mut |node| {
+        if let Some(text) = node.text().filter(|_| can_name_hosts(node)) {
+            node.form = NodeForm::Text(template_of(text, &left(names_in(text)), false));
+        } else if node.form == NodeForm::List && !node.children.iter().all(is_gone) {
+            node.children.retain(|item| !is_gone(item));
         }
     });
     // Without its hosts, an expectation would apply to every host. Leave it for the loader to
@@ -201,12 +201,12 @@ pub(super) fn fewer_subnets(best: &Counterexample) -> Vec<Candidate> {
 
 /// Returns candidates that each remove one table, such as a service or link.
 pub(super) fn fewer_tables(best: &Counterexample) -> Vec<Candidate> {
-    without_each(best, |clause| clause.form == NodeForm::Table)
+    without_each(best, |node| node.form == NodeForm::Table)
 }
 
 /// Returns candidates that each remove one list item, or one key so that its default applies.
 pub(super) fn fewer_keys(best: &Counterexample) -> Vec<Candidate> {
-    without_each(best, |clause| clause.form != NodeForm::Table)
+    without_each(best, |node| node.form != NodeForm::Table)
 }
 
 fn without_each(best: &Counterexample, wanted: fn(&ScenarioNode) -> bool) -> Vec<Candidate> {
@@ -239,8 +239,8 @@ pub(super) fn shorter_texts(best: &Counterexample) -> Vec<Candidate> {
             let lines = lines.filter(|(number, _)| piece.binary_search(number).is_err());
             let rest = NodeForm::Text(lines.map(|(_, line)| line).collect());
             let first = format!("line {} of {}", piece[0] + 1, best.scenario.name_of(&path));
-            let (says, path) = (without_some(&first, piece.len()), path.clone());
-            all.push(Candidate::new(says, move |it| it.at_mut(&path).form = rest.clone()));
+            let (description, path) = (without_some(&first, piece.len()), path.clone());
+            all.push(Candidate::new(description, move |it| it.at_mut(&path).form = rest.clone()));
         }
     }
     all

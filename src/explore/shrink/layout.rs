@@ -3,7 +3,7 @@
 //!
 //! The topology comes first, then the actions, then the expectations.
 
-use super::clause::{EXPECT, NodeForm, ScenarioNode};
+use super::node::{EXPECT, NodeForm, ScenarioNode};
 use winstorm_scenario::document::{is_literal, quoted, quoted_key};
 
 /// The maximum line length, unless a single value is longer.
@@ -48,54 +48,54 @@ fn laid_out(
 }
 
 /// Returns the section headers for a top-level key, each with its table.
-fn sections(clause: &ScenarioNode) -> Vec<(String, &ScenarioNode)> {
-    let (key, parts) = (&clause.key, || clause.children.iter());
+fn sections(node: &ScenarioNode) -> Vec<(String, &ScenarioNode)> {
+    let (key, parts) = (&node.key, || node.children.iter());
     let are_tables = parts().all(|it| it.form == NodeForm::Table);
-    if clause.form == NodeForm::List {
+    if node.form == NodeForm::List {
         parts().map(|item| (format!("[[{key}]]"), item)).collect()
     } else if are_tables && !parts().all(|it| fits(&assignment(it))) {
         parts().map(|it| (format!("[{key}.{}]", quoted_key(&it.key)), it)).collect()
     } else {
-        vec![(format!("[{key}]"), clause)]
+        vec![(format!("[{key}]"), node)]
     }
 }
 
 /// Formats a value on one line.
-pub(super) fn inline(clause: &ScenarioNode) -> String {
+pub(super) fn inline(node: &ScenarioNode) -> String {
     let all = |each: fn(&ScenarioNode) -> String| {
-        Vec::from_iter(clause.children.iter().map(each)).join(", ")
+        Vec::from_iter(node.children.iter().map(each)).join(", ")
     };
-    match &clause.form {
+    match &node.form {
         NodeForm::Text(text) => quoted(text),
         NodeForm::Bare(value) => value.clone(),
         NodeForm::List => format!("[{}]", all(inline)),
-        NodeForm::Table if clause.children.is_empty() => "{}".to_string(),
+        NodeForm::Table if node.children.is_empty() => "{}".to_string(),
         NodeForm::Table => format!("{{ {} }}", all(assignment)),
     }
 }
 
 /// Formats a key and its value on one line. A table with a single key becomes a dotted key.
-fn assignment(clause: &ScenarioNode) -> String {
-    match (&clause.form, &clause.children[..]) {
-        (NodeForm::Table, [only]) => format!("{}.{}", quoted_key(&clause.key), assignment(only)),
-        _ => format!("{} = {}", quoted_key(&clause.key), inline(clause)),
+fn assignment(node: &ScenarioNode) -> String {
+    match (&node.form, &node.children[..]) {
+        (NodeForm::Table, [only]) => format!("{}.{}", quoted_key(&node.key), assignment(only)),
+        _ => format!("{} = {}", quoted_key(&node.key), inline(node)),
     }
 }
 
-fn write(path: &str, clause: &ScenarioNode, lines: &mut Vec<String>) {
-    let line = format!("{path} = {}", inline(clause));
+fn write(path: &str, node: &ScenarioNode, lines: &mut Vec<String>) {
+    let line = format!("{path} = {}", inline(node));
     // Hosts, faults and similar entries are easier to read one per line.
-    let has_entries = clause.children.iter().all(|it| it.children.len() > 1);
-    let count = clause.children.len();
-    match &clause.form {
+    let has_entries = node.children.iter().all(|it| it.children.len() > 1);
+    let count = node.children.len();
+    match &node.form {
         NodeForm::Table if count == 1 || count > 1 && (has_entries || !fits(&line)) => {
-            for part in &clause.children {
+            for part in &node.children {
                 write(&format!("{path}.{}", quoted_key(&part.key)), part, lines);
             }
         }
-        NodeForm::List if !fits(&line) || count > 1 && has_entries && is_list_of_tables(clause) => {
+        NodeForm::List if !fits(&line) || count > 1 && has_entries && is_list_of_tables(node) => {
             lines.push(format!("{path} = ["));
-            lines.extend(clause.children.iter().map(|item| format!("{INDENT}{},", inline(item))));
+            lines.extend(node.children.iter().map(|item| format!("{INDENT}{},", inline(item))));
             lines.push("]".to_string());
         }
         NodeForm::Text(text)
@@ -107,8 +107,8 @@ fn write(path: &str, clause: &ScenarioNode, lines: &mut Vec<String>) {
     }
 }
 
-fn is_list_of_tables(clause: &ScenarioNode) -> bool {
-    clause.form == NodeForm::List && clause.children.iter().all(|it| it.form == NodeForm::Table)
+fn is_list_of_tables(node: &ScenarioNode) -> bool {
+    node.form == NodeForm::List && node.children.iter().all(|it| it.form == NodeForm::Table)
 }
 
 fn fits(line: &str) -> bool {

@@ -5,17 +5,17 @@
 //! generate candidates, search through them, and test each one. The user guide is `docs/shrink.md`.
 
 mod candidate;
-mod chance;
-mod clause;
-mod course;
 mod cuts;
+mod derandomize;
 mod layout;
-mod mend;
+mod node;
 mod original;
 mod outcome;
+mod repair;
 mod search;
+mod strategy;
 mod times;
 mod trial;
 
-pub use course::{ShrinkOptions, shrink};
 pub use outcome::{ScenarioSize, ShrinkError, ShrunkScenario, TriedChange};
+pub use strategy::{ShrinkOptions, shrink};

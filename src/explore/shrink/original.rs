@@ -2,7 +2,7 @@
 //! that it passes.
 
 use super::candidate::{Counterexample, PropertyKind};
-use super::clause::ScenarioNode;
+use super::node::ScenarioNode;
 use super::outcome::ShrinkError;
 use super::trial::{ControlRun, Rejection, Trial};
 use crate::fingerprint::Fingerprint;
@@ -40,10 +40,10 @@ fn load_with_overrides(
         .map_err(|all| Rejection::Unsound(all.to_string()))?;
     let mut scenario = ScenarioNode::from_document(plugins.vocabulary(), loaded.document());
     scenario.unset(&["seed", "small", "kb"]);
-    scenario.change_all(&mut |clause| {
+    scenario.change_all(&mut |node| {
         let entries = [FAULT.what, STEP.what, WORKLOAD.what];
-        if matches!(clause.kind, Kind::Table(it) if entries.contains(&it.what)) {
-            clause.unset(&["background"]);
+        if matches!(node.kind, Kind::Table(it) if entries.contains(&it.what)) {
+            node.unset(&["background"]);
         }
     });
     Ok(scenario)
@@ -76,7 +76,7 @@ pub(super) fn original(
 
 fn property_kind_of(plan: &Plan, failure: &ExpectationResult) -> PropertyKind {
     let expect = plan.expects.iter().find(|expect| expect.title() == failure.title());
-    let is_rule = failure.violation.as_ref().is_some_and(|breach| breach.invariant.is_some());
+    let is_rule = failure.violation.as_ref().is_some_and(|violation| violation.invariant.is_some());
     match expect.filter(|_| !is_rule).map(|expect| (&expect.kind, &expect.condition.evaluation)) {
         None => PropertyKind::Invariant,
         Some((ExpectKind::Reach(_), _)) => PropertyKind::Liveness,
@@ -97,8 +97,8 @@ fn suspects(
     file: &Path,
     overrides: &[String],
 ) -> impl Iterator<Item = (String, ScenarioNode)> {
-    let mut planted = scenario.clone();
-    planted.change_all(&mut |clause| clause.is_suspect = clause.key == INJECTED_BUGS_KEY);
+    let mut injected = scenario.clone();
+    injected.change_all(&mut |node| node.is_suspect = node.key == INJECTED_BUGS_KEY);
     let sets = Vec::from_iter(overrides.iter().filter(|set| *set != SMALL).cloned());
     let mut choices = Vec::from_iter(sets.iter().rev().map(|set| vec![set.clone()]));
     choices.extend((sets.len() > 1).then_some(sets));
@@ -112,7 +112,7 @@ fn suspects(
         marked.children.iter_mut().filter(|it| it.is_required).for_each(|it| it.is_suspect = false);
         Some((format!("--set {}", left_out.join(" --set ")), marked))
     });
-    let all = std::iter::once((format!("`{INJECTED_BUGS_KEY}`"), planted)).chain(overridden);
+    let all = std::iter::once((format!("`{INJECTED_BUGS_KEY}`"), injected)).chain(overridden);
     all.filter(|(_, marked)| !marked.control().has_same_content(marked))
 }
 

@@ -1,8 +1,8 @@
 //! The progress reports and the result of shrinking.
 
 use super::candidate::Counterexample;
-use super::clause::{NodeForm, ScenarioNode};
 use super::layout::{COLUMNS_MAX, pretty_toml_of, toml_of};
+use super::node::{NodeForm, ScenarioNode};
 use crate::fingerprint::Fingerprint;
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -89,13 +89,13 @@ pub struct ShrunkScenario {
 }
 
 impl ScenarioSize {
-    pub(super) fn of(specimen: &Counterexample) -> ScenarioSize {
-        let plan: &Plan = &specimen.plan;
+    pub(super) fn of(counterexample: &Counterexample) -> ScenarioSize {
+        let plan: &Plan = &counterexample.plan;
         ScenarioSize {
             // A router's services have a host only internally; do not count it.
             hosts: plan.hosts.iter().filter(|host| !host.computer.is_empty()).count(),
             subnets: plan.subnets.len(),
-            faults: specimen.drawn.faults.len(),
+            faults: counterexample.drawn.faults.len(),
             steps: plan.steps.len(),
             workloads: plan.workloads.len(),
             duration: plan.duration,
@@ -121,10 +121,10 @@ impl ShrunkScenario {
     /// relative to the new file.
     pub fn text(&self, mut rename: impl FnMut(&Path) -> String) -> String {
         let ((file, seed), mut scenario) = (&self.origin, self.scenario.clone());
-        scenario.change_all(&mut |clause| {
-            let named = clause.text().map(|text| file.with_file_name(text));
+        scenario.change_all(&mut |node| {
+            let named = node.text().map(|text| file.with_file_name(text));
             if let Some(named) = named.filter(|named| self.files.contains(named)) {
-                clause.form = NodeForm::Text(rename(&named));
+                node.form = NodeForm::Text(rename(&named));
             }
         });
         let name = file.file_name().unwrap_or_default().display();
@@ -147,9 +147,9 @@ impl ShrunkScenario {
     }
 }
 
-/// Wraps `words` into TOML comment lines.
-fn comment(words: &str) -> String {
-    words.split_whitespace().fold("#".to_string(), |text, word| {
+/// Wraps `describer` into TOML comment lines.
+fn comment(describer: &str) -> String {
+    describer.split_whitespace().fold("#".to_string(), |text, word| {
         let is_full = text.lines().last().map_or(0, str::len) + word.len() >= COLUMNS_MAX;
         text + if is_full { "\n# " } else { " " } + word
     })

@@ -4,7 +4,7 @@
 //! of threads, unless the budget runs out.
 
 use super::candidate::{Candidate, Counterexample};
-use super::chance::variant;
+use super::derandomize::variant;
 use super::outcome::{ScenarioSize, TriedChange};
 use super::times::{ending_at, shift};
 use super::trial::{Rejection, Trial};
@@ -112,9 +112,9 @@ impl Shrinker<'_> {
     }
 
     /// Continues from `other`, and returns the previous best counterexample.
-    pub fn switch_to(&mut self, other: Counterexample, says: &str) -> Counterexample {
+    pub fn switch_to(&mut self, other: Counterexample, description: &str) -> Counterexample {
         (self.log)(&TriedChange {
-            description: says.to_string(),
+            description: description.to_string(),
             outcome: Ok(ScenarioSize::of(&other)),
         });
         self.rejected.clear();
@@ -138,19 +138,19 @@ impl Shrinker<'_> {
         };
         let mut kept = None;
         in_order(self.threads, places.len() as u64, work, |job, outcome| {
-            let panicked = |said| Err(Rejection::Another(format!("a panic: {said}")));
+            let panicked = |text| Err(Rejection::Another(format!("a panic: {text}")));
             let (place, outcome) = (places[job as usize], outcome.unwrap_or_else(panicked));
             if kept.is_some() || matches!(outcome, Err(Rejection::Unchanged | Rejection::Stopped)) {
                 return;
             }
-            let told = outcome.as_ref().map(ScenarioSize::of).map_err(Rejection::to_string);
-            (self.log)(&TriedChange { description: mark(place).0, outcome: told });
+            let reported = outcome.as_ref().map(ScenarioSize::of).map_err(Rejection::to_string);
+            (self.log)(&TriedChange { description: mark(place).0, outcome: reported });
             self.rejected.insert(mark(place));
-            kept = outcome.ok().map(|specimen| (place, specimen));
+            kept = outcome.ok().map(|counterexample| (place, counterexample));
         });
         self.is_cut_short |= self.trial.is_over() && !places.is_empty();
-        let (place, specimen) = kept?;
-        self.best = specimen;
+        let (place, counterexample) = kept?;
+        self.best = counterexample;
         self.rejected.clear();
         Some(place)
     }
@@ -190,7 +190,7 @@ fn attempt(
     let mut nearest = Rejection::Unchanged;
     for number in tries.take_while(|_| !scenario.has_same_content(&best.scenario)) {
         match one_try(number) {
-            Ok(specimen) => return Ok(specimen),
+            Ok(counterexample) => return Ok(counterexample),
             Err(rejection) => nearest = nearest.max(rejection),
         }
     }

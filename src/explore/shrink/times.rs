@@ -1,7 +1,7 @@
 //! Reductions of time: an earlier end, shorter pauses, rounder numbers and small shifts.
 
 use super::candidate::{Candidate, Counterexample, PropertyKind};
-use super::clause::{ACTION_LISTS, EXPECT, NodeForm, NodePath, ScenarioNode};
+use super::node::{ACTION_LISTS, EXPECT, NodeForm, NodePath, ScenarioNode};
 use winstorm_base::{RngStream, SimDuration};
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::values;
@@ -38,8 +38,8 @@ pub(super) fn time_form(time: u64) -> NodeForm {
 }
 
 /// Returns the ends of a range of times or durations. A single value is both ends.
-pub(super) fn ends_of(clause: &ScenarioNode) -> Option<(u64, u64)> {
-    values::time_range(clause.text()?).ok().map(|(low, high)| (low.0, high.0))
+pub(super) fn ends_of(node: &ScenarioNode) -> Option<(u64, u64)> {
+    values::time_range(node.text()?).ok().map(|(low, high)| (low.0, high.0))
 }
 
 /// Returns the time or duration at `key`, unless it is a range.
@@ -52,8 +52,8 @@ pub(super) fn grain_within(time: u64) -> u64 {
     GRAINS.into_iter().find(|&grain| grain <= time).unwrap_or(1)
 }
 
-fn is_moment(clause: &ScenarioNode) -> bool {
-    matches!(clause.kind, Kind::Time | Kind::TimeRange | Kind::Moment) && ends_of(clause).is_some()
+fn is_moment(node: &ScenarioNode) -> bool {
+    matches!(node.kind, Kind::Time | Kind::TimeRange | Kind::Moment) && ends_of(node).is_some()
 }
 
 /// Returns the paths of all faults and steps, in chronological order.
@@ -109,8 +109,8 @@ pub(super) fn shorter_pauses(best: &Counterexample) -> Vec<Candidate> {
     let ways = pauses.flat_map(|(until, long)| [long / 8 * 7, long / 2].map(|by| (until, by)));
     ways.map(|(from, by)| {
         let by = by - by % grain_within(by / 2);
-        let says = format!("from {} on, all {} earlier", SimDuration(from), exactly(by));
-        Candidate::new(says, move |scenario| {
+        let description = format!("from {} on, all {} earlier", SimDuration(from), exactly(by));
+        Candidate::new(description, move |scenario| {
             retime(scenario, |time| if time >= from { time - by } else { time });
         })
     })
@@ -125,10 +125,10 @@ fn retime(scenario: &mut ScenarioNode, moved: impl Fn(u64) -> u64) {
             entry.set("lasts", time_form(moved(at + lasts).saturating_sub(moved(at)).max(1)));
         }
     }
-    scenario.change_all(&mut |clause| match ends_of(clause).filter(|_| is_moment(clause)) {
-        Some((low, high)) if low == high => clause.form = time_form(moved(low)),
+    scenario.change_all(&mut |node| match ends_of(node).filter(|_| is_moment(node)) {
+        Some((low, high)) if low == high => node.form = time_form(moved(low)),
         Some((low, high)) => {
-            clause.form = NodeForm::Text([low, high].map(|end| exactly(moved(end))).join(".."));
+            node.form = NodeForm::Text([low, high].map(|end| exactly(moved(end))).join(".."));
         }
         None => {}
     });
@@ -164,9 +164,11 @@ pub(super) fn rounder_times(best: &Counterexample) -> Vec<Candidate> {
         let near =
             |grain| [time - time % grain, time.next_multiple_of(grain)].into_iter().take(ways);
         for round in GRAINS.into_iter().filter(|&grain| is_finer(time, grain)).flat_map(near) {
-            let says = format!("{} = {}", best.scenario.name_of(&path), exactly(round));
+            let description = format!("{} = {}", best.scenario.name_of(&path), exactly(round));
             let path = path.clone();
-            all.push(Candidate::new(says, move |it| it.at_mut(&path).form = time_form(round)));
+            all.push(Candidate::new(description, move |it| {
+                it.at_mut(&path).form = time_form(round)
+            }));
         }
     }
     all

@@ -4,8 +4,8 @@
 //! original pass is therefore kept as a control, and must make the smaller scenario pass too.
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Counterexample, PropertyKind};
-use super::clause::{EXPECT, ScenarioNode};
-use super::mend::load_repaired;
+use super::node::{EXPECT, ScenarioNode};
+use super::repair::load_repaired;
 use super::times::{time_at, time_form};
 use crate::fingerprint::Fingerprint;
 use crate::run::{RunOptions, run};
@@ -226,7 +226,7 @@ impl Trial<'_> {
             // invariant.
             let is_clean = !it.is_first
                 || result.expectations.iter().all(|one| {
-                    one.violation.as_ref().is_none_or(|breach| breach.invariant.is_none())
+                    one.violation.as_ref().is_none_or(|violation| violation.invariant.is_none())
                 });
             if is_clean && own.all(|one| one.verdict == Verdict::Pass) {
                 return Ok(true);
@@ -241,9 +241,9 @@ fn wording(found: &str) -> BTreeSet<&str> {
     found.split(' ').filter(|word| !word.contains(|c: char| c.is_ascii_digit())).collect()
 }
 
-fn is_about(one: &ExpectationResult, specimen: &Counterexample) -> bool {
-    let rule = one.violation.as_ref().and_then(|breach| breach.invariant.clone());
-    rule.unwrap_or_else(|| one.title()) == specimen.fingerprint.violated
+fn is_about(one: &ExpectationResult, counterexample: &Counterexample) -> bool {
+    let rule = one.violation.as_ref().and_then(|violation| violation.invariant.clone());
+    rule.unwrap_or_else(|| one.title()) == counterexample.fingerprint.violated
 }
 
 fn with_more_time(mut scenario: ScenarioNode, more: u64) -> ScenarioNode {

@@ -136,14 +136,14 @@ impl<'a> AuditedClient<'a> {
         host: &'a SeenHost,
     ) -> Option<AuditedClient<'a>> {
         let [first, last] = [0, u8::MAX].map(|byte| (address, NetbiosName::from_bytes([byte; 16])));
-        let judged =
+        let evaluated =
             seen.questions.range(first..=last).map(|(&(_, name), question)| EvaluatedQuestion {
                 name,
                 verdict: NameVerdict::of(seen, name, question),
                 seen: question,
             });
         let mut questions: Vec<_> =
-            judged.filter(|it| it.seen.packets() > 0 || it.verdict.depends()).collect();
+            evaluated.filter(|it| it.seen.packets() > 0 || it.verdict.depends()).collect();
         questions.sort_by_key(|it| (it.verdict, Reverse(it.seen.times)));
         let mut client = AuditedClient {
             address,

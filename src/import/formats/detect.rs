@@ -112,7 +112,7 @@ pub fn read(name: &str, bytes: &[u8]) -> Result<Export, FormatError> {
     } else {
         read_text(bytes, &mut export)?;
     }
-    export.warnings.sort_by_key(|remark| remark.at.line);
+    export.warnings.sort_by_key(|warning| warning.at.line);
     Ok(export)
 }
 
@@ -144,8 +144,8 @@ fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
 
 fn format_of(text: &str) -> Result<TextFormat, FormatError> {
     let is_said = |line: &&str| !line.starts_with(['#', ';']) || line.starts_with("#INCLUDE");
-    let said = lines(text).map(|line| line.text).filter(is_said);
-    let sample: Vec<String> = said.take(SAMPLE).map(str::to_lowercase).collect();
+    let description = lines(text).map(|line| line.text).filter(is_said);
+    let sample: Vec<String> = description.take(SAMPLE).map(str::to_lowercase).collect();
     let typical = |format: &TextFormat| sample.iter().filter(|line| format.2(line)).count();
     let best = FORMATS.into_iter().max_by_key(typical).filter(|best| typical(best) > 0);
     best.ok_or(if sample.is_empty() { FormatError::Empty } else { FormatError::Unknown })

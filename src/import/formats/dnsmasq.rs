@@ -41,8 +41,8 @@ pub(super) fn read(text: &str, export: &mut Export) {
     let (mut conf, mut options) = (DnsmasqConf::default(), Vec::new());
     conf.server.at = export.cite(ExportLine::default());
     export.each_line(text, &['#'], |line, export| {
-        let said = before_comment(line.text, '#');
-        let (key, value) = said.split_once('=').unwrap_or((said, ""));
+        let description = before_comment(line.text, '#');
+        let (key, value) = description.split_once('=').unwrap_or((description, ""));
         let parts = value.split(',').map(|part| part.trim().trim_matches('"'));
         let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
         if !is_among(key.trim(), "dhcp-option dhcp-option-force") {
@@ -169,24 +169,24 @@ impl<'a> DnsmasqConf<'a> {
             _ if value == THIS_MACHINE => &own,
             _ => value,
         });
-        let mut said = OptionFacts::default();
-        said.set(vendors.first().unwrap_or(&""), code, &bare.collect::<Vec<_>>())?;
+        let mut text = OptionFacts::default();
+        text.set(vendors.first().unwrap_or(&""), code, &bare.collect::<Vec<_>>())?;
         match tags[..] {
-            [] => self.server.options = said.or(&self.server.options),
-            [asked] => self.apply_to_tag(tag(asked), &said)?,
+            [] => self.server.options = text.or(&self.server.options),
+            [asked] => self.apply_to_tag(tag(asked), &text)?,
             _ => return Err(code::CLASS_OPTION_IGNORED),
         }
         if given.contains(&THIS_MACHINE) { guess } else { Ok(()) }
     }
 
-    fn apply_to_tag(&mut self, tag: &str, said: &OptionFacts) -> LineResult {
+    fn apply_to_tag(&mut self, tag: &str, text: &OptionFacts) -> LineResult {
         let (scopes, reservations) = (self.scopes.get(tag), self.reservations.get(tag));
         for &place in scopes.into_iter().flatten() {
-            self.server.scopes[place].options = said.or(&self.server.scopes[place].options);
+            self.server.scopes[place].options = text.or(&self.server.scopes[place].options);
         }
         for &place in reservations.into_iter().flatten() {
             self.server.reservations[place].options =
-                said.or(&self.server.reservations[place].options);
+                text.or(&self.server.reservations[place].options);
         }
         scopes.or(reservations).map(drop).ok_or(code::CLASS_OPTION_IGNORED)
     }

@@ -117,8 +117,8 @@ fn read_nmbd_record(line: ExportLine, suffix: u8, value: &[u8], export: &mut Exp
     if source == NMBD_BUILT_IN {
         return Err(LineIssue::left_out("a name that every nmbd has"));
     }
-    let [death, _, _, _, _, bits, count] = [(); 7].map(|()| bytes.u32().map_err(cut));
+    let [stop_kind, _, _, _, _, bits, count] = [(); 7].map(|()| bytes.u32().map_err(cut));
     record.state = RecordState::from_code((bits? >> 2 & 3) as u8).ok_or("a damaged entry")?;
     record.addresses = (0..count?).map(|_| bytes.ipv4().map_err(cut)).collect::<LineResult<_>>()?;
-    wins_dat::add(record, flags, death?.into(), export)
+    wins_dat::add(record, flags, stop_kind?.into(), export)
 }

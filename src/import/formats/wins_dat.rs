@@ -27,8 +27,9 @@ pub(super) fn is_typical(line: &str) -> bool {
 pub(super) fn read(text: &str, export: &mut Export) {
     // The file has no date, so estimate one from the expiry times. Use the median, so that one
     // distant date entered by hand does not make the other lines look expired.
-    let death = |line: ExportLine| number(split(line.text)?.1.first()?).ok().filter(|at| *at != 0);
-    let mut deaths: Vec<i64> = lines(text).filter_map(death).collect();
+    let stop_kind =
+        |line: ExportLine| number(split(line.text)?.1.first()?).ok().filter(|at| *at != 0);
+    let mut deaths: Vec<i64> = lines(text).filter_map(stop_kind).collect();
     deaths.sort_unstable();
     let written = deaths.get(deaths.len() / 2).map_or(0, |at| at - LIFETIME_MAX.secs() as i64);
     export.each_line(text, &['#'], |line, export| match line.text.starts_with("VERSION ") {
@@ -49,7 +50,9 @@ fn split(line: &str) -> Option<(&str, Vec<&str>)> {
 
 fn read_record(line: ExportLine, written: i64, export: &mut Export) -> LineResult {
     let (name, rest) = split(line.text).ok_or("no record of wins.dat")?;
-    let [death, addresses @ .., flags] = &rest[..] else { return Err("fields are missing".into()) };
+    let [stop_kind, addresses @ .., flags] = &rest[..] else {
+        return Err("fields are missing".into());
+    };
     let flags =
         number_in(flags.trim_end_matches(['R', 'S']), 16).map_err(|_| "flags are missing")?;
     let (name, suffix) = name.rsplit_once('#').unwrap_or((name, "00"));
@@ -57,19 +60,24 @@ fn read_record(line: ExportLine, written: i64, export: &mut Export) -> LineResul
         return Err(LineIssue::warning("dropped, as nmbd does: more than 15 characters"));
     }
     let name = fields::name_in_capitals(name, Suffix(number_in(suffix, 16)?))?;
-    let (death, addresses) = (number(death)?, fields::addresses(addresses)?);
-    if death != 0 && death < written {
+    let (stop_kind, addresses) = (number(stop_kind)?, fields::addresses(addresses)?);
+    if stop_kind != 0 && stop_kind < written {
         return Err(LineIssue::warning("dropped, as nmbd does: it expired long before the others"));
     }
-    add(RecordFact { addresses, ..RecordFact::new(export.cite(line), name) }, flags, death, export)
+    add(
+        RecordFact { addresses, ..RecordFact::new(export.cite(line), name) },
+        flags,
+        stop_kind,
+        export,
+    )
 }
 
-/// Adds `read_record` to `export`, given its nmbd `flags` and its expiry time `death` (0 for a static
+/// Adds `read_record` to `export`, given its nmbd `flags` and its expiry time `stop_kind` (0 for a static
 /// record). The server's own names are used to identify the server.
 pub(super) fn add(
     mut record: RecordFact,
     flags: u8,
-    death: i64,
+    stop_kind: i64,
     export: &mut Export,
 ) -> LineResult {
     let (nb_flags, is_own) = (NbFlags(u16::from(flags) << 8), flags & PERMANENT != 0);
@@ -79,8 +87,8 @@ pub(super) fn add(
         (true, _) => NameKind::Group,
     };
     record.node_type = Some(nb_flags.node_type());
-    record.is_static = death == 0;
-    record.expires = fields::stamp(death);
+    record.is_static = stop_kind == 0;
+    record.expires = fields::stamp(stop_kind);
     // Lines added by hand often copy the flags of the server's own records.
     let is_server = is_own && !record.is_static && record.name.suffix() == Suffix::SERVER;
     if let (true, None, Some(&own)) = (is_server, &export.database_of, record.addresses.first()) {

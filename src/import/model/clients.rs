@@ -187,10 +187,12 @@ impl ImportedNetwork {
         let has_server = own.wins.iter().chain(&lease.wins).any(|it| !it.is_empty());
         // With manually configured servers, only some versions honor the lease's node type
         // (Q142042).
-        let told = lease.node_type.unwrap_or(NodeType::H);
-        let is_sure = own.wins.is_none() || told == NodeType::H;
-        own.node_type =
-            own.node_type.or(Some(told)).filter(|&it| has_server && !(is_sure && it == told));
+        let reported = lease.node_type.unwrap_or(NodeType::H);
+        let is_sure = own.wins.is_none() || reported == NodeType::H;
+        own.node_type = own
+            .node_type
+            .or(Some(reported))
+            .filter(|&it| has_server && !(is_sure && it == reported));
         machine.is_proxy &= has_server;
         let is_as_told = machine.names.is_empty()
             || machine.scope == lease.netbios_scope.clone().unwrap_or_default();
@@ -302,7 +304,9 @@ fn manual_servers(
     own: Option<Vec<Ipv4Addr>>,
     lease: &Option<Vec<Ipv4Addr>>,
 ) -> Option<Vec<Ipv4Addr>> {
-    own.filter(|own| lease.as_ref().is_none_or(|told| own.iter().any(|it| !told.contains(it))))
+    own.filter(|own| {
+        lease.as_ref().is_none_or(|reported| own.iter().any(|it| !reported.contains(it)))
+    })
 }
 
 /// Converts `text` to an identifier without characters that are special in TOML, templates or

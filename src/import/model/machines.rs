@@ -297,18 +297,18 @@ impl ImportedNetwork {
 
     fn add_settings(&mut self, address: Ipv4Addr, client: &ClientFact) {
         let machine = self.machines.entry(address).or_default();
-        if let Some(said) = &client.options.wins {
+        if let Some(text) = &client.options.wins {
             match machine.options.wins.as_ref().zip(machine.settings_at.as_ref()) {
-                Some((known, by)) if said.iter().any(|it| !known.contains(it)) => {
+                Some((known, by)) if text.iter().any(|it| !known.contains(it)) => {
                     self.uncertainties.add_contradiction(
                         format_args!("WINS servers of {address}"),
                         (&comma_list(known), by),
-                        (&comma_list(said), &client.at),
+                        (&comma_list(text), &client.at),
                     )
                 }
                 None if client.at.line > 0 => {
                     (machine.options.wins, machine.settings_at) =
-                        (Some(said.clone()), Some(client.at.clone()))
+                        (Some(text.clone()), Some(client.at.clone()))
                 }
                 _ => {}
             }
@@ -322,13 +322,13 @@ impl ImportedNetwork {
             ("DHCP", client.by_dhcp.map(on)),
         ];
         // Skip captures (which have no line numbers), because they show only part of each setting.
-        for (what, said) in settings.into_iter().filter(|_| client.at.line > 0) {
-            let Some(said) = said else { continue };
+        for (what, text) in settings.into_iter().filter(|_| client.at.line > 0) {
+            let Some(text) = text else { continue };
             let (taken, by) =
-                machine.stated_settings.entry(what).or_insert((said.clone(), client.at.clone()));
-            if *taken != said {
+                machine.stated_settings.entry(what).or_insert((text.clone(), client.at.clone()));
+            if *taken != text {
                 let what = format_args!("{what} of {address}");
-                self.uncertainties.add_contradiction(what, (taken, by), (&said, &client.at));
+                self.uncertainties.add_contradiction(what, (taken, by), (&text, &client.at));
             }
         }
         machine.options = machine.options.or(&client.options);

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_netbios::wins::model::words::PARAMETERS;
+use winstorm_netbios::wins::model::keywords::PARAMETERS;
 use winstorm_netbios::wins::{WinsProfile, WinsVersion};
 use winstorm_scenario::check::check_scalar;
 use winstorm_scenario::document::override_value;
@@ -96,13 +96,14 @@ impl ImportedNetwork {
     /// duplicates.
     fn referenced_servers(&self) -> Vec<Ipv4Addr> {
         let scopes = self.scopes().map(|(.., scope)| &scope.options);
-        let told =
+        let reported =
             scopes.chain(self.machines.values().map(|it| &it.options)).flat_map(|it| &it.wins);
         let zones = self.zones.values().flat_map(|it| &it.wins).map(|it| &it.servers);
         let owners = self.records.values().filter(|it| it.is_active()).flat_map(|it| &it.owner);
         let answering = self.machines.values().flat_map(|it| &it.owner);
         let mut seen = BTreeSet::new();
-        told.chain(zones)
+        reported
+            .chain(zones)
             .flatten()
             .chain(owners)
             .chain(answering)

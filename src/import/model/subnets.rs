@@ -31,11 +31,11 @@ impl ImportedNetwork {
                 // A second export of the same server may repeat a scope. Two files that name no
                 // server may come from different, identically configured servers.
                 let whose = fact.server.clone().ok_or(&fact.at.file);
-                let said = (whose, ScopeFact { at: Citation::default(), ..scope.clone() });
-                if known.contains(&said) {
+                let text = (whose, ScopeFact { at: Citation::default(), ..scope.clone() });
+                if known.contains(&text) {
                     continue;
                 }
-                known.push(said);
+                known.push(text);
                 if !self.merge_scope(&scope) {
                     let server =
                         *server.get_or_insert_with(|| self.locate(fact.server.as_ref(), "dhcp"));
@@ -175,8 +175,8 @@ impl ImportedNetwork {
             }
         }
         for subnet in self.subnets.values_mut() {
-            let told = subnet.dhcp.as_ref().and_then(|(_, scope)| scope.options.router);
-            subnet.router = told
+            let reported = subnet.dhcp.as_ref().and_then(|(_, scope)| scope.options.router);
+            subnet.router = reported
                 .filter(|it| subnet.prefix.has_host(*it) && !taken.contains(it))
                 .or_else(|| free(subnet.prefix));
         }

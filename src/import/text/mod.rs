@@ -1,6 +1,6 @@
 //! Writes an imported network as a readable scenario file.
 
-mod doubts;
+mod findings;
 mod hosts;
 mod overview;
 mod page;
@@ -10,7 +10,7 @@ mod templates;
 
 use super::facts::Export;
 use super::model::{ImportedNetwork, comma_list};
-use doubts::FindingList;
+use findings::FindingList;
 use hosts::{DomainIds, HostEntry, HostSection};
 use page::{TomlWriter, toml_string};
 use plans::PlanTimes;

@@ -57,11 +57,11 @@ impl ImportedNetwork {
         let servers = BTreeSet::from_iter(
             machines().flat_map(|(address, _)| self.options_at(*address).wins).flatten(),
         );
-        let mut says = pluralize(machines().count() as u64, "machine");
+        let mut description = pluralize(machines().count() as u64, "machine");
         let leased = machines().filter(|(_, it)| it.is_leased()).count();
-        says.extend((leased > 0).then(|| format!(", {leased} by DHCP")));
-        says.extend((!servers.is_empty()).then(|| format!("; WINS: {}", self.ids(servers))));
-        [subnet.id.clone(), subnet.prefix.to_string(), says]
+        description.extend((leased > 0).then(|| format!(", {leased} by DHCP")));
+        description.extend((!servers.is_empty()).then(|| format!("; WINS: {}", self.ids(servers))));
+        [subnet.id.clone(), subnet.prefix.to_string(), description]
     }
 
     fn server_row(&self, address: Ipv4Addr, dhcp: &BTreeSet<Ipv4Addr>) -> [String; 3] {

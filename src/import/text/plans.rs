@@ -168,13 +168,18 @@ impl ImportedNetwork {
                 &[&into_dns, &later],
             );
         }
-        let told = change + REPLACEMENT_TIME;
+        let reported = change + REPLACEMENT_TIME;
         let story = "WINS is taken out wherever it is named; then it stops.";
         plan(
             page,
             "step-by-step",
             story,
-            &[&into_dns, &self.option_44_steps(told, "[]"), &self.manual_steps(told, "[]"), &later],
+            &[
+                &into_dns,
+                &self.option_44_steps(reported, "[]"),
+                &self.manual_steps(reported, "[]"),
+                &later,
+            ],
         );
         self.write_short_leases(page);
     }
@@ -189,13 +194,18 @@ impl ImportedNetwork {
             && !others.is_empty()
         {
             let kept = self.references([kept]);
-            let told = [
+            let reported = [
                 self.dns_steps(change),
                 self.option_44_steps(change, &kept),
                 self.manual_steps(change, &kept),
             ];
             let story = "One server stays for those who need it, and all are told so.";
-            plan(page, "one-stays", story, &[&told.concat(), &self.stop(change + HOUR, others)]);
+            plan(
+                page,
+                "one-stays",
+                story,
+                &[&reported.concat(), &self.stop(change + HOUR, others)],
+            );
             self.write_short_leases(page);
         }
         let exchanges = (0..).zip(live).flat_map(|(n, server)| {

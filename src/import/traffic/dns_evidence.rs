@@ -23,8 +23,8 @@ pub(super) fn add(questions: &BTreeMap<FullQuestionKey, FullQuestion>, tables: &
                 each_short(tables, client, short, |it| it.llmnr = full.answers.clone())
             }
             QueryProtocol::Mdns => each_short(tables, client, short, |it| {
-                let told = questions.get(&(ANY_CLIENT, short, way)).unwrap_or(full);
-                it.mdns = SeenAnswers { asked: full.answers.asked, ..told.answers.clone() };
+                let reported = questions.get(&(ANY_CLIENT, short, way)).unwrap_or(full);
+                it.mdns = SeenAnswers { asked: full.answers.asked, ..reported.answers.clone() };
             }),
         }
     }

@@ -37,14 +37,16 @@ fn keep(message: &DhcpMessage, tables: &mut SeenTables) -> Option<()> {
                 text(&message.options, OptionCode::ClassIdentifier).or(host.dhcp_vendor.take());
         }
         MessageType::Ack => {
-            let (kept, told) = (&mut tables.host(address)?.lease, lease(message));
-            let domain = told.domain.clone();
+            let (kept, reported) = (&mut tables.host(address)?.lease, lease(message));
+            let domain = reported.domain.clone();
             match kept {
                 // A reply to DHCPINFORM holds only the requested options, so it supplements the
                 // lease.
-                Some(_) if told.lease_time.is_none() && told.wins_servers.is_empty() => {}
-                Some(kept) if told.lease_time.is_none() => kept.wins_servers = told.wins_servers,
-                _ => *kept = Some(Box::new(told)),
+                Some(_) if reported.lease_time.is_none() && reported.wins_servers.is_empty() => {}
+                Some(kept) if reported.lease_time.is_none() => {
+                    kept.wins_servers = reported.wins_servers
+                }
+                _ => *kept = Some(Box::new(reported)),
             }
             tables.list(address, |host| &mut host.dns_suffixes, domain?);
         }

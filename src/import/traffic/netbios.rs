@@ -51,11 +51,11 @@ impl NameListener {
         dns: &mut DnsListener,
         tables: &mut SeenTables,
     ) -> Option<()> {
-        let said = NamePacket::decode(&packet.payload).ok()?;
-        let Some((&name, _)) = said.name() else { return Some(()) };
+        let text = NamePacket::decode(&packet.payload).ok()?;
+        let Some((&name, _)) = text.name() else { return Some(()) };
         let message = NameMessage {
             packet,
-            decoded: said,
+            decoded: text,
             name,
             from: *packet.from.ip(),
             to: *packet.to.ip(),
@@ -76,18 +76,18 @@ impl NameListener {
         dns: &mut DnsListener,
         tables: &mut SeenTables,
     ) -> Option<()> {
-        let NameMessage { packet, decoded: ref said, name, from, to } = *message;
+        let NameMessage { packet, decoded: ref text, name, from, to } = *message;
         let is_broadcast = message.is_broadcast();
         let is_for_dns = !is_broadcast
             && (packet.from.port() == DNS_PORT || dns.has_pending_query(from, name, packet.time));
         let asks = is_broadcast
             || is_for_dns
-            || (said.flags.recursion_desired() && !message.is_to_client(tables));
-        if said.question.as_ref()?.rr_type != TYPE_NB || !asks {
+            || (text.flags.recursion_desired() && !message.is_to_client(tables));
+        if text.question.as_ref()?.rr_type != TYPE_NB || !asks {
             return None;
         }
         count_request(message, tables);
-        let key = query_key(packet.from, if is_broadcast { BROADCAST } else { to }, said.id, name);
+        let key = query_key(packet.from, if is_broadcast { BROADCAST } else { to }, text.id, name);
         let is_repeated = self.queries.has(key, packet.time, SAME_LOOKUP_WITHIN);
         self.queries.mark(key, packet.time);
         if !is_repeated {
@@ -112,8 +112,8 @@ impl NameListener {
     }
 
     fn answer(&self, message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
-        let NameMessage { packet, decoded: ref said, name, from, to } = *message;
-        let record = said.answer.as_ref()?;
+        let NameMessage { packet, decoded: ref text, name, from, to } = *message;
+        let record = text.answer.as_ref()?;
         if record.rr_type == TYPE_NBSTAT {
             for listed in record.node_status()?.names() {
                 tables.name(packet, listed.name, listed.flags.is_group())?;
@@ -121,13 +121,13 @@ impl NameListener {
             }
             return Some(());
         }
-        let is_positive = said.flags.rcode() == Rcode::Ok && record.rr_type == TYPE_NB;
+        let is_positive = text.flags.rcode() == Rcode::Ok && record.rr_type == TYPE_NB;
         let addresses = record.entries().filter(|_| is_positive).map(|entry| entry.address);
         let is_own = addresses.clone().any(|address| address == from);
         let was_asked = |whom| {
-            self.queries.has(query_key(packet.to, whom, said.id, name), packet.time, ANSWER_WITHIN)
+            self.queries.has(query_key(packet.to, whom, text.id, name), packet.time, ANSWER_WITHIN)
         };
-        let as_server = said.flags == said.flags.with_recursion_available(true);
+        let as_server = text.flags == text.flags.with_recursion_available(true);
         let is_of_wins = match (was_asked(from), was_asked(BROADCAST)) {
             (true, true) => as_server,
             (true, false) => true,
@@ -154,7 +154,7 @@ impl NameListener {
         question.is_for_dns |= packet.to.port() == DNS_PORT;
         let way = if is_of_wins { &mut question.wins } else { &mut question.broadcast };
         way.asked = way.asked.max(1);
-        (is_positive || said.flags.rcode() == Rcode::NameError).then(|| way.answer(from, addresses))
+        (is_positive || text.flags.rcode() == Rcode::NameError).then(|| way.answer(from, addresses))
     }
 }
 
@@ -255,13 +255,13 @@ pub(super) fn receive_datagram(packet: &SniffedPacket<'_>, tables: &mut SeenTabl
     }
     if let Some((
         group,
-        BrowseFrame::HostAnnouncement(said) | BrowseFrame::LocalMasterAnnouncement(said),
+        BrowseFrame::HostAnnouncement(text) | BrowseFrame::LocalMasterAnnouncement(text),
     )) = peek_frame(&packet.payload)
-        && said.server_type.0 != 0
+        && text.server_type.0 != 0
     {
         host.announced =
-            Some(SeenAnnouncement { os_version: said.os_version, server_type: said.server_type });
-        tables.name(packet, said.name.name(Suffix::SERVER), false);
+            Some(SeenAnnouncement { os_version: text.os_version, server_type: text.server_type });
+        tables.name(packet, text.name.name(Suffix::SERVER), false);
         tables.name(packet, group.with_suffix(Suffix::WORKSTATION), true);
     }
     Some(())

@@ -54,10 +54,10 @@ fn is_of_printer(name: &[u8]) -> bool {
     rest.is_some_and(|rest| matches!(rest.len(), 6 | 12) && rest.iter().all(u8::is_ascii_hexdigit))
 }
 
-fn by_announcement(said: SeenAnnouncement) -> SystemGuess {
-    let has = |bits| said.server_type.intersects(bits);
+fn by_announcement(description: SeenAnnouncement) -> SystemGuess {
+    let has = |bits| description.server_type.intersects(bits);
     let is_server = has(ServerType::NT_SERVER | ServerType::PDC | ServerType::BDC);
-    let (text, profile) = match (said.os_version, is_server) {
+    let (text, profile) = match (description.os_version, is_server) {
         _ if has(ServerType::UNIX) && has(ServerType::NT) => ("Samba", "samba"),
         _ if has(ServerType::UNIX) => return Some(("Unix file server", None)),
         _ if has(ServerType::WINDOWS_95) => ("Windows 95, 98 or Me", "w98"),

@@ -495,16 +495,16 @@ impl NameHost {
             && !server.loopback.is_empty()
         {
             let address = server.address;
-            for said in std::mem::take(&mut server.loopback) {
-                match said {
+            for text in std::mem::take(&mut server.loopback) {
+                match text {
                     LoopbackPacket::ToServer(bytes) => {
                         let from = SocketAddrV4::new(address, LOOPBACK_PORT);
                         self.step_wins(WinsInput::Datagram { from, bytes: &bytes }, now, fx);
                     }
                     LoopbackPacket::ToHost(bytes) => {
                         let from = SocketAddrV4::new(address, PORT);
-                        let said = NbtInput::Datagram { from, broadcast: false, bytes: &bytes };
-                        self.step_netbt(said, now, fx);
+                        let text = NbtInput::Datagram { from, broadcast: false, bytes: &bytes };
+                        self.step_netbt(text, now, fx);
                     }
                 }
             }

@@ -118,9 +118,9 @@ pub(super) fn write_setup_values(
     let (written, all) = (settings_of(config), all_settings_of(config));
     let there = WinsSettings::read(registry);
     // Preserve invalid values: they are harmless, and they are what the scenario's file contains.
-    let value_of = |mistake: ParameterDiagnostic| {
-        let value = registry.get(&mistake.path, &mistake.name)?.clone();
-        Some((mistake.path, mistake.name, value))
+    let value_of = |diagnostic: ParameterDiagnostic| {
+        let value = registry.get(&diagnostic.path, &diagnostic.name)?.clone();
+        Some((diagnostic.path, diagnostic.name, value))
     };
     let unusable: Vec<_> = there.diagnostics.into_iter().filter_map(value_of).collect();
     let there = there.settings;

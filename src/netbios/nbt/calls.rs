@@ -2,9 +2,9 @@
 //! reports the outcome of that service's name claims.
 
 use super::client::NbtClient;
-use super::errands::{CallerClaim, StatusPurpose};
 use super::identity::StartupName;
 use super::name_table::ALL_ADAPTERS;
+use super::pending::{CallerClaim, StatusPurpose};
 use super::query::{Query, QueryOwner};
 use super::types::{NameState, NameUse, NbtOutput};
 use std::net::Ipv4Addr;
@@ -89,13 +89,13 @@ impl NbtClient {
         let is_it = |claim: &mut CallerClaim| (claim.name, claim.adapter) == (name, adapter);
         self.pending
             .as_mut()
-            .is_some_and(|errands| errands.claims.extract_if(.., is_it).count() > 0)
+            .is_some_and(|pending| pending.claims.extract_if(.., is_it).count() > 0)
     }
 
     /// Notifies the claims waiting for the name at `index`, if the name is held.
     pub(super) fn report_if_held(&mut self, index: usize, out: &mut Outbox<NbtOutput>) {
-        let (Some(errands), held) = (&mut self.pending, &self.names[index]) else { return };
-        for claim in &mut errands.claims {
+        let (Some(pending), held) = (&mut self.pending, &self.names[index]) else { return };
+        for claim in &mut pending.claims {
             if !claim.notified
                 && claim.name == held.name
                 && held.is_on(claim.adapter)
@@ -115,11 +115,11 @@ impl NbtClient {
         by: Ipv4Addr,
         out: &mut Outbox<NbtOutput>,
     ) {
-        let (Some(errands), held) = (&mut self.pending, &self.names[index]) else { return };
+        let (Some(pending), held) = (&mut self.pending, &self.names[index]) else { return };
         let is_lost =
             |claim: &mut CallerClaim| claim.name == held.name && held.is_on(claim.adapter);
         let mut users = held.users;
-        for CallerClaim { name, adapter, .. } in errands.claims.extract_if(.., is_lost) {
+        for CallerClaim { name, adapter, .. } in pending.claims.extract_if(.., is_lost) {
             users = users.saturating_sub(1);
             out.push(NameReply::Refused { name, adapter, by }.into());
         }
@@ -132,7 +132,7 @@ impl NbtClient {
 
     /// Reports the client's settings if a service has asked for them.
     pub(super) fn report_settings(&self, out: &mut Outbox<NbtOutput>) {
-        if self.pending.as_ref().is_some_and(|errands| errands.wants_settings) {
+        if self.pending.as_ref().is_some_and(|pending| pending.wants_settings) {
             let (scope, node_type) = (self.config.scope.clone(), self.node_type());
             out.push(
                 NameReply::Settings { scope, node_type, has_server: self.uses_servers() }.into(),

@@ -1,9 +1,9 @@
 //! The NetBT client's state, input handling and deadlines.
 
 use super::cache::Cache;
-use super::errands::PendingWork;
 use super::identity::{Identity, StartupName};
 use super::name_table::{ALL_ADAPTERS, AfterRelease, LocalName, NamePhase};
+use super::pending::PendingWork;
 use super::query::{Query, QueryOwner};
 use super::servers::{ServerChoice, nonzero_wait};
 use super::types::{
@@ -189,7 +189,7 @@ impl NbtClient {
             + self.queries.capacity() * size_of::<Query>()
             + size_of_val(&*self.more_addresses)
             + self.cache.heap_bytes()
-            + self.pending.as_ref().map_or(0, |errands| errands.memory_bytes())
+            + self.pending.as_ref().map_or(0, |pending| pending.memory_bytes())
     }
 
     pub(super) fn is_up(&self) -> bool {
@@ -541,7 +541,7 @@ impl NbtClient {
             return None;
         }
         let mut first = (self.choice.probe_at, NbtTimer::Probe);
-        if let Some((at, index)) = self.pending.as_ref().and_then(|errands| errands.first_status())
+        if let Some((at, index)) = self.pending.as_ref().and_then(|pending| pending.first_status())
             && at <= first.0
         {
             first = (at, NbtTimer::Status(index));

@@ -10,8 +10,8 @@
 //! | registered, begins with `*` | ignored | positive | positive |
 
 use super::client::NbtClient;
+use super::injected_bugs::NbtInjectedBug;
 use super::name_table::{LocalName, NamePhase};
-use super::planted::NbtInjectedBug;
 use super::types::{NameState, NbtOutput};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::Outbox;

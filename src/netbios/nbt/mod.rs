@@ -23,19 +23,18 @@
 //! HOSTS and DNS steps, per-adapter servers and conflicts (except for `<1D>` names), redirects, and
 //! the end-node challenge (RFC 1002 4.2.7), whose response is treated as a grant.
 
+mod address_selection;
 mod cache;
 mod calls;
-mod choice;
 mod client;
 mod defend;
-mod errands;
 mod identity;
+mod injected_bugs;
 mod lmhosts;
 #[cfg(feature = "model")]
 pub mod model;
 mod name_table;
-mod patience;
-mod planted;
+mod pending;
 mod profile;
 mod proxy;
 mod query;
@@ -44,19 +43,20 @@ mod refresh;
 mod register;
 mod release;
 mod resolve;
+mod retry;
 mod servers;
 mod status;
 mod types;
 
+pub use address_selection::{OwnSubnet, choose_address};
 pub use cache::ADDRESSES_MAX;
-pub use choice::{OwnSubnet, choose_address};
 pub use client::{NAMES_MAX, NbtClient};
 pub use identity::{Identity, NamedService, Role, StartupName};
+pub use injected_bugs::NbtInjectedBug;
 pub use lmhosts::{Lmhosts, LmhostsFile, LmhostsLineError};
-pub use patience::NameDaemon;
-pub use planted::NbtInjectedBug;
 pub use profile::{NbtProfile, ReturnRule};
 pub use resolve::QUERIES_MAX;
+pub use retry::NameDaemon;
 pub use types::{
     AnswerSource, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar,
     Resolution,

@@ -1,7 +1,7 @@
 //! The local name table: each name's kind, state and operation in progress.
 
 use super::identity::StartupName;
-use super::patience::RetryPolicy;
+use super::retry::RetryPolicy;
 use super::types::{NameState, NameUse, NbtOutput, Registrar};
 use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;

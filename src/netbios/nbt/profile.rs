@@ -4,8 +4,8 @@
 //! Every field can be set individually; the constructors supply the documented defaults. A value
 //! that has no published source is marked as chosen in the field's comment.
 
-use super::patience::NameDaemon;
-use super::planted::NbtInjectedBug;
+use super::injected_bugs::NbtInjectedBug;
+use super::retry::NameDaemon;
 use winstorm_base::SimDuration;
 
 /// The policy by which a client returns to its configured primary server after switching to another

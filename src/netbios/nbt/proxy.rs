@@ -4,7 +4,7 @@
 //! The proxy answers only from its cache. On a cache miss it queries its server, in time for the
 //! B-node's next try. It does not register names for B-nodes, which remain unknown to WINS.
 
-use super::choice::OwnSubnet;
+use super::address_selection::OwnSubnet;
 use super::client::NbtClient;
 use super::query::{Query, QueryOwner};
 use super::types::NbtOutput;

@@ -1,7 +1,7 @@
 //! The state of an outstanding lookup and its requester.
 
 use super::name_table::ALL_ADAPTERS;
-use super::patience::RetryPolicy;
+use super::retry::RetryPolicy;
 use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupSources;

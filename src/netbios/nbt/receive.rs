@@ -4,8 +4,8 @@
 //! All other responses are discarded.
 
 use super::client::NbtClient;
+use super::injected_bugs::NbtInjectedBug;
 use super::name_table::NamePhase;
-use super::planted::NbtInjectedBug;
 use super::query::QueryPhase;
 use super::types::NbtOutput;
 use std::net::{Ipv4Addr, SocketAddrV4};

@@ -6,8 +6,8 @@
 //! servers later.
 
 use super::client::NbtClient;
+use super::injected_bugs::NbtInjectedBug;
 use super::name_table::{NamePhase, TTL_FOREVER};
-use super::planted::NbtInjectedBug;
 use super::profile::ReturnRule;
 use super::servers::FailbackState;
 use super::types::{NameState, NbtOutput, Registrar};

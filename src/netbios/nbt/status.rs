@@ -5,9 +5,9 @@
 //! supplies its names (Q120151).
 
 use super::client::NbtClient;
-use super::errands::{StatusPurpose, StatusRequest};
-use super::patience::RetryPolicy;
+use super::pending::{StatusPurpose, StatusRequest};
 use super::resolve::QUERIES_MAX;
+use super::retry::RetryPolicy;
 use super::types::NbtOutput;
 use std::net::Ipv4Addr;
 use winstorm_base::{Outbox, SimTime};
@@ -50,8 +50,8 @@ impl NbtClient {
 
     /// Sends or resends the node status request at `index`, or abandons it after the last try.
     pub(super) fn status_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let errands = self.pending.as_mut().expect("a node status request is outstanding");
-        let (status, profile) = (&mut errands.statuses[index], &self.config.profile);
+        let pending = self.pending.as_mut().expect("a node status request is outstanding");
+        let (status, profile) = (&mut pending.statuses[index], &self.config.profile);
         if status.tries >= RetryPolicy::ServiceQuery.tries(profile) {
             return self.end_status(index, Vec::new(), now, out);
         }
@@ -79,7 +79,7 @@ impl NbtClient {
     ) -> bool {
         let is_it = |status: &StatusRequest| status.id == packet.id && status.name == *name;
         let index =
-            self.pending.as_ref().and_then(|errands| errands.statuses.iter().position(is_it));
+            self.pending.as_ref().and_then(|pending| pending.statuses.iter().position(is_it));
         let record = packet.answer.as_ref().filter(|record| record.rr_type == TYPE_NBSTAT);
         let Some((index, table)) = index.zip(record.and_then(|record| record.node_status())) else {
             return false;
@@ -90,7 +90,7 @@ impl NbtClient {
 
     /// Abandons all outstanding node status requests.
     pub(super) fn give_up_statuses(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        while self.pending.as_ref().is_some_and(|errands| !errands.statuses.is_empty()) {
+        while self.pending.as_ref().is_some_and(|pending| !pending.statuses.is_empty()) {
             self.end_status(0, Vec::new(), now, out);
         }
     }
@@ -102,8 +102,8 @@ impl NbtClient {
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
-        let errands = self.pending.as_mut().expect("a node status request is outstanding");
-        let StatusRequest { purpose, name, address, .. } = errands.statuses.remove(index);
+        let pending = self.pending.as_mut().expect("a node status request is outstanding");
+        let StatusRequest { purpose, name, address, .. } = pending.statuses.remove(index);
         let request = match purpose {
             StatusPurpose::Call(request) => {
                 return out.push(NameReply::NodeStatus { request, address, names }.into());
@@ -124,21 +124,21 @@ impl NbtClient {
         if let Some((domain, computer)) =
             unique(Suffix::DOMAIN_MASTER).zip(unique(Suffix::WORKSTATION))
         {
-            errands.masters.push((request, FoundDomainMaster { domain, computer, address }));
+            pending.masters.push((request, FoundDomainMaster { domain, computer, address }));
         }
         self.report_list_if_complete(request, out);
     }
 
     fn report_list_if_complete(&mut self, request: u32, out: &mut Outbox<NbtOutput>) {
-        let errands = self.pending.get_or_insert_default();
-        if errands
+        let pending = self.pending.get_or_insert_default();
+        if pending
             .statuses
             .iter()
             .any(|status| status.purpose == StatusPurpose::DomainList(request))
         {
             return;
         }
-        let found = errands.masters.extract_if(.., |(list, _)| *list == request);
+        let found = pending.masters.extract_if(.., |(list, _)| *list == request);
         let mut masters = Vec::from_iter(found.map(|(_, master)| master));
         masters.sort_unstable();
         masters.dedup_by_key(|master| master.domain);

@@ -1,6 +1,6 @@
 //! The configuration, inputs and outputs of the NetBT client.
 
-use super::choice::OwnSubnet;
+use super::address_selection::OwnSubnet;
 use super::lmhosts::Lmhosts;
 use super::profile::NbtProfile;
 use std::net::{Ipv4Addr, SocketAddrV4};

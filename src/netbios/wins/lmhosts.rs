@@ -4,9 +4,9 @@
 //! characters and for bad addresses (events 4278 and 4279). `#INCLUDE` lines are skipped too,
 //! because an import reads only one file.
 
-mod remarks;
+mod warnings;
 
-pub use remarks::{LmhostsWarning, lmhosts_warnings};
+pub use warnings::{LmhostsWarning, lmhosts_warnings};
 
 use super::io::WinsEvent;
 use super::mapping::StaticType;

@@ -23,6 +23,7 @@ mod core;
 mod counters;
 mod events;
 mod exchanges;
+mod injected_bugs;
 mod io;
 mod lmhosts;
 mod mapping;
@@ -31,7 +32,6 @@ mod members;
 mod names;
 mod operator;
 mod partners;
-mod planted;
 mod profile;
 mod query;
 mod record;
@@ -54,6 +54,7 @@ pub use self::core::{ChallengeOutcome, Core, OwnChanges, ReleaseDemand, ReplicaC
 pub use crate::wire::lmhosts::{LMHOSTS_LINES_MAX, LmhostsError, LmhostsErrorKind, LmhostsSkip};
 pub use counters::{Counters, KindCounts, LastTimes, OutcomeCounts};
 pub use events::WinsEvent;
+pub use injected_bugs::WinsInjectedBug;
 pub use io::{
     BackupReason, EventSubject, Observation, OperatorAction, PutRecord, RequestKind, StoreOp,
     StreamId, WinsInput, WinsOutput,
@@ -63,7 +64,6 @@ pub use mapping::{StaticError, StaticMapping, StaticType};
 pub use members::{MEMBERS_MAX, Members};
 pub use names::{NameTable, RecordPool};
 pub use partners::{PULL_INTERVAL, Partner, PullPartner, PushPartner, ReplicationScope};
-pub use planted::WinsInjectedBug;
 pub use profile::{
     BackupSettings, CommitMode, GroupMask, MulticastSettings, ProfileError, UPDATE_COUNT,
     WinsProfile, WinsVersion,

@@ -215,9 +215,9 @@ impl NameTable {
     /// Raises the highest version seen from `owner` to `version`. Returns whether it increased.
     pub fn raise_maximum(&mut self, owner: Owner, version: VersionId) -> bool {
         let maximum = self.maxima.entry(owner).or_default();
-        let news = version > *maximum;
+        let event = version > *maximum;
         *maximum = version.max(*maximum);
-        news
+        event
     }
 
     /// Replaces the maximum versions of all owners except `own`. Unlisted owners are reset to zero.

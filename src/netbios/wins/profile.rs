@@ -5,7 +5,7 @@
 //! set individually. Where sources disagree, the field's comment states which value was chosen.
 
 use super::events::WinsEvent;
-use super::planted::WinsInjectedBug;
+use super::injected_bugs::WinsInjectedBug;
 use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_base::{SimDuration, profile};

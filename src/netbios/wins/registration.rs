@@ -7,9 +7,9 @@
 
 use super::burst::early_ttl;
 use super::core::{ChallengeOutcome, Core};
+use super::injected_bugs::WinsInjectedBug;
 use super::io::{EventSubject, Observation, RequestKind, WinsEvent, WinsOutput};
 use super::members::Members;
-use super::planted::WinsInjectedBug;
 use super::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
 use super::reply::NameRequest;
 use std::borrow::Cow;

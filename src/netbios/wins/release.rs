@@ -4,8 +4,8 @@
 //! response is positive even if nothing changes; only static groups refuse a release.
 
 use super::core::Core;
+use super::injected_bugs::WinsInjectedBug;
 use super::io::{EventSubject, WinsEvent, WinsOutput};
-use super::planted::WinsInjectedBug;
 use super::record::{NameKind, NameRecord, RecordState};
 use super::registration::remove_expired_members;
 use super::reply::NameRequest;

@@ -1,8 +1,8 @@
 //! Parsed registration, refresh and release requests, and the responses to them.
 
 use super::core::Core;
+use super::injected_bugs::WinsInjectedBug;
 use super::io::{Observation, RequestKind, WinsOutput};
-use super::planted::WinsInjectedBug;
 use super::profile::{CommitMode, WinsProfile};
 use super::record::NameKind;
 use std::net::{Ipv4Addr, SocketAddrV4};

@@ -4,6 +4,7 @@ use super::backup::Backups;
 use super::core::{Core, Ctx};
 use super::counters::Counters;
 use super::exchanges::Challenges;
+use super::injected_bugs::WinsInjectedBug;
 use super::io::{
     BackupReason, EventSubject, Observation, OperatorAction, WinsEvent, WinsInput, WinsOutput,
 };
@@ -11,7 +12,6 @@ use super::mapping::StaticMapping;
 use super::masters::DomainMasters;
 use super::names::{NameTable, RecordPool};
 use super::partners::{Partner, list_prevents_start};
-use super::planted::WinsInjectedBug;
 use super::profile::WinsProfile;
 use super::record::{NameRecord, Owner, VersionId, is_host_address};
 use super::replication::Replication;
@@ -63,13 +63,13 @@ pub struct WinsServer {
 }
 
 impl WinsServer {
-    /// Creates a stopped server with an empty database. `chance` is the server's random stream
+    /// Creates a stopped server with an empty database. `rng` is the server's random stream
     /// (`host/NAME/wins`).
-    pub fn new(config: WinsConfig, chance: RngStream) -> WinsServer {
+    pub fn new(config: WinsConfig, rng: RngStream) -> WinsServer {
         let mut core = Core::new(config.address, config.profile);
         // Draw from a clone, so that the key is as unpredictable as the seed and the stream does
         // not advance.
-        core.names = NameTable::keyed(chance.clone().next_u64());
+        core.names = NameTable::keyed(rng.clone().next_u64());
         WinsServer {
             core,
             replication: Replication::new(config.partners),
@@ -78,7 +78,7 @@ impl WinsServer {
             masters: DomainMasters::default(),
             backups: Backups::default(),
             statics: VecDeque::new(),
-            rng: chance,
+            rng,
             running: false,
         }
     }

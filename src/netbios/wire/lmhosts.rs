@@ -20,9 +20,9 @@
 //! A file is decoded as UTF-16 if its first two bytes are a byte order mark or a single ASCII
 //! character, as UTF-8 if it is valid UTF-8, and otherwise in the current code page.
 
-mod misread;
+mod lint;
 
-pub use misread::lint_line;
+pub use lint::lint_line;
 
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
@@ -219,7 +219,7 @@ fn parse_line(line: u32, text: &str) -> Option<Result<LmhostsLine, LmhostsSkip>>
 }
 
 fn parse_mapping(line: u32, word: &str, rest: &str) -> Result<LmhostsMapping, LmhostsSkip> {
-    let other = |mistake| LmhostsSkip::Other(LmhostsError { line, kind: mistake });
+    let other = |error| LmhostsSkip::Other(LmhostsError { line, kind: error });
     let address = word.parse().ok().filter(|&address| winstorm_wire::is_host_address(address));
     let address = address.ok_or_else(|| LmhostsSkip::Address { line, word: word.to_string() })?;
     let (name, rest) = split_name(rest).map_err(other)?;

@@ -540,17 +540,17 @@ impl<'a> Parser<'a> {
 /// Parses a quoted string, starting after the opening quote. Returns the unescaped string and the
 /// remaining text.
 fn quoted(text: &str) -> Result<(String, &str), Kind> {
-    let mut said = String::new();
+    let mut description = String::new();
     let mut chars = text.char_indices();
     while let Some((at, c)) = chars.next() {
         match c {
-            '"' => return Ok((said, &text[at + 1..])),
+            '"' => return Ok((description, &text[at + 1..])),
             '\\' => match chars.next() {
-                Some((_, escaped @ ('\\' | '"'))) => said.push(escaped),
+                Some((_, escaped @ ('\\' | '"'))) => description.push(escaped),
                 Some((_, other)) => return Err(Kind::Escape(other)),
                 None => return Err(Kind::OpenQuote),
             },
-            c => said.push(c),
+            c => description.push(c),
         }
     }
     Err(Kind::OpenQuote)

@@ -8,7 +8,7 @@ const APP: &str = r"Software\App";
 fn messages(text: &str) -> Vec<String> {
     match RegFile::parse(text) {
         Ok(_) => Vec::new(),
-        Err(mistakes) => mistakes.iter().map(|mistake| mistake.to_string()).collect(),
+        Err(errors) => errors.iter().map(|error| error.to_string()).collect(),
     }
 }
 
@@ -178,7 +178,7 @@ line 41: `\\` or `\"` is expected in a text, not `\u`
 /// Imports `file`, in any encoding, into a new registry.
 fn read(file: &[u8]) -> Registry {
     let mut registry = Registry::new();
-    registry.import(&reg_file_text(file)).unwrap_or_else(|mistakes| panic!("{mistakes:?}"));
+    registry.import(&reg_file_text(file)).unwrap_or_else(|errors| panic!("{errors:?}"));
     registry
 }
 
@@ -341,9 +341,9 @@ proptest! {
                 registry.set_security(&path(r"Software\App\Empty"), None).ok();
                 prop_assert_eq!(registry.key(&root), again.key(&root));
             }
-            Err(mistakes) => {
-                prop_assert!(!mistakes.is_empty());
-                prop_assert!(mistakes.is_sorted_by_key(|mistake| mistake.line));
+            Err(errors) => {
+                prop_assert!(!errors.is_empty());
+                prop_assert!(errors.is_sorted_by_key(|error| error.line));
                 prop_assert_eq!(registry, sample());
             }
         }

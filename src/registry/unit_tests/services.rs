@@ -82,10 +82,10 @@ fn wins_reads_what_an_administrator_wrote() {
         ..PushPartner::default()
     };
     assert_eq!(is.push_to.into_iter().collect::<Vec<_>>(), [(address(2), partner)]);
-    let mistakes: Vec<String> = reading.diagnostics.iter().map(|m| m.to_string()).collect();
+    let errors: Vec<String> = reading.diagnostics.iter().map(|m| m.to_string()).collect();
     let key = r"System\CurrentControlSet\Services\Wins";
     assert_eq!(
-        mistakes,
+        errors,
         [
             format!(
                 "`VerifyInterval` of key `{key}\\Parameters` is the text `soon`, where a REG_DWORD is \

@@ -50,8 +50,9 @@ pub(super) fn lanes(page: &mut Html, result: &RunResult, hosts: usize) {
 }
 
 /// Returns the HTML attributes that position an element at its time span.
-fn placed(class: &str, (from, until): (f64, f64), end: f64, says: &str) -> String {
-    let (left, width, title) = (from / end * 100.0, (until - from) / end * 100.0, escape(says));
+fn placed(class: &str, (from, until): (f64, f64), end: f64, description: &str) -> String {
+    let (left, width, title) =
+        (from / end * 100.0, (until - from) / end * 100.0, escape(description));
     format!(
         "class=\"{class}\" style=\"left:{left:.4}%;width:{width:.4}%\" data-at=\"{from}\" title=\"{}: {title}\"",
         clock(from)
@@ -59,8 +60,8 @@ fn placed(class: &str, (from, until): (f64, f64), end: f64, says: &str) -> Strin
 }
 
 fn marks(result: &RunResult, end: f64) -> Vec<(&'static str, String)> {
-    let mark = |class, span, says: &str| {
-        format!("<a href=\"#messages\" {}></a>", placed(class, span, end, says))
+    let mark = |class, span, description: &str| {
+        format!("<a href=\"#messages\" {}></a>", placed(class, span, end, description))
     };
     let mut rows = vec![(f64::MIN, String::new()); FAULT_ROWS];
     for fault in result.faults.iter().take(MARKS_MAX) {
@@ -94,13 +95,17 @@ fn marks(result: &RunResult, end: f64) -> Vec<(&'static str, String)> {
 
 fn lane(lane: &TimeLane, end: f64, bars_max: usize) -> String {
     let ends = lane.spans.iter().skip(1).map(|span| span.0.as_secs_f64()).chain([end]);
-    let bar = |class, span, says: &str| {
-        format!("<i {}><span>{}</span></i>", placed(class, span, end, says), escape(says))
+    let bar = |class, span, description: &str| {
+        format!(
+            "<i {}><span>{}</span></i>",
+            placed(class, span, end, description),
+            escape(description)
+        )
     };
     let mut bars = String::new();
-    for ((from, tone, says), until) in lane.spans.iter().zip(ends).take(bars_max) {
+    for ((from, tone, description), until) in lane.spans.iter().zip(ends).take(bars_max) {
         let class = TONES.iter().find(|known| known.0 == *tone).map_or("", |known| known.1);
-        bars += &bar(class, (from.as_secs_f64(), until), says);
+        bars += &bar(class, (from.as_secs_f64(), until), description);
     }
     if let Some((from, ..)) = lane.spans.get(bars_max) {
         let more = grouped((lane.spans.len() - bars_max) as u64);
@@ -110,12 +115,11 @@ fn lane(lane: &TimeLane, end: f64, bars_max: usize) -> String {
             &format!("{more} more changes, which are not drawn"),
         );
     }
-    let told = lane
-        .spans
-        .iter()
-        .take(DESCRIBED_MAX)
-        .map(|(from, _, says)| format!("from {} {says}", clock(from.as_secs_f64())));
-    let (name, told) = (escape(&lane.name), escape(&Vec::from_iter(told).join("; ")));
+    let reported =
+        lane.spans.iter().take(DESCRIBED_MAX).map(|(from, _, description)| {
+            format!("from {} {description}", clock(from.as_secs_f64()))
+        });
+    let (name, reported) = (escape(&lane.name), escape(&Vec::from_iter(reported).join("; ")));
     let (host, label) = match lane.host {
         Some(host) => {
             (format!(" data-host=\"{}\"", host.0), format!("<a href=\"#messages\">{name}</a>"))
@@ -123,6 +127,6 @@ fn lane(lane: &TimeLane, end: f64, bars_max: usize) -> String {
         None => (String::new(), name.clone()),
     };
     format!(
-        "<div class=\"lane\"{host}><b title=\"{name}\">{label}</b><div role=\"img\" aria-label=\"{name}: {told}\">{bars}</div></div>"
+        "<div class=\"lane\"{host}><b title=\"{name}\">{label}</b><div role=\"img\" aria-label=\"{name}: {reported}\">{bars}</div></div>"
     )
 }

@@ -51,9 +51,9 @@ pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
     {
         if let Some(from) = covered.filter(|&covered| covered < excerpt.from) {
             first_gap.get_or_insert(from);
-            let says =
+            let description =
                 format!("from here to {} nothing was kept", clock(excerpt.from.as_secs_f64()));
-            let row = json!([data.step_to(from), -1, "gap", data.texts.intern(says), 0]);
+            let row = json!([data.step_to(from), -1, "gap", data.texts.intern(description), 0]);
             data.rows.push(row);
         }
         let new = excerpt.rows.iter().filter(|row| Some(row.0.at) > covered);
@@ -104,10 +104,10 @@ impl DiagramData<'_> {
     fn add(&mut self, incident: &Incident, letter: Option<&MessageDelivery>) {
         let (step, host) = (self.step_to(incident.at), self.host(Some(incident.actor)));
         let about = incident.about.first().filter(|_| incident.kind < IncidentKind::Step).cloned();
-        let [says, about] = [incident.description.clone(), about.unwrap_or_default()]
+        let [description, about] = [incident.description.clone(), about.unwrap_or_default()]
             .map(|text| self.texts.intern(text));
         let Some(letter) = letter else {
-            return self.rows.push(json!([step, host, incident.kind, says, about]));
+            return self.rows.push(json!([step, host, incident.kind, description, about]));
         };
         let taken = Vec::from_iter(
             letter
@@ -127,7 +127,7 @@ impl DiagramData<'_> {
             step,
             host,
             incident.kind,
-            says,
+            description,
             about,
             label,
             transaction,

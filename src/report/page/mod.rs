@@ -44,7 +44,7 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
         missing(result),
     );
     result.swarm.iter().for_each(|swarm| page.paragraph("soft", &swarm.describe()));
-    result.warnings.iter().for_each(|remark| page.paragraph("soft", remark));
+    result.warnings.iter().for_each(|warning| page.paragraph("soft", warning));
     result.why.iter().for_each(|why| cause(&mut page, why));
     page.links_here();
     super::impact::section(&mut page, &result.impacts());
@@ -107,7 +107,7 @@ fn cause(page: &mut Html, why: &Explanation) {
     ));
     page.markup("<h3>Because, from the latest backwards</h3>");
     page.table(&[], why.brief.iter().map(row));
-    why.warnings.iter().for_each(|remark| page.paragraph("soft", remark));
+    why.warnings.iter().for_each(|warning| page.paragraph("soft", warning));
     page.markup("<details><summary>More of what led to it</summary>");
     page.table(&[], why.chain.iter().map(row));
     page.markup("</details></section><br>");

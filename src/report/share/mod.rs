@@ -315,10 +315,10 @@ impl Drop for BlockClaim<'_> {
 
 impl MergeGuard<'_> {
     /// Returns whether the results are complete, and were merged from the blocks of `list` with
-    /// charts of `measures`.
-    pub fn is_merged(&self, list: &BlockList, measures: &[String]) -> bool {
+    /// charts of `metrics`.
+    pub fn is_merged(&self, list: &BlockList, metrics: &[String]) -> bool {
         let stamp = fs::read_to_string(self.share.blocks.join(MERGED));
-        stamp.is_ok_and(|stamp| stamp == self.stamp(list, measures)) && is_complete(&self.share.dir)
+        stamp.is_ok_and(|stamp| stamp == self.stamp(list, metrics)) && is_complete(&self.share.dir)
     }
 
     /// Opens the folder for new results. Until [`MergeGuard::mark_merged`] is called, the next process
@@ -337,13 +337,13 @@ impl MergeGuard<'_> {
     /// # Errors
     ///
     /// Returns an error if the stamp file cannot be written.
-    pub fn mark_merged(self, list: &BlockList, measures: &[String]) -> Result<(), OutputError> {
+    pub fn mark_merged(self, list: &BlockList, metrics: &[String]) -> Result<(), OutputError> {
         let path = self.share.blocks.join(MERGED);
-        fs::write(&path, self.stamp(list, measures)).map_err(failed("write", &path))
+        fs::write(&path, self.stamp(list, metrics)).map_err(failed("write", &path))
     }
 
-    fn stamp(&self, list: &BlockList, measures: &[String]) -> String {
-        let all = (list.seeds_or(&self.share.definition.seeds), &list.done, measures);
+    fn stamp(&self, list: &BlockList, metrics: &[String]) -> String {
+        let all = (list.seeds_or(&self.share.definition.seeds), &list.done, metrics);
         format!("{:016x}\n", hash_bytes(format!("{all:?}").as_bytes()))
     }
 }
@@ -390,12 +390,12 @@ fn difference(theirs: &Sweep, mine: &Sweep) -> String {
             return format!("{with}its plan has the digest {plan:016x}, this one {own:016x}");
         }
     }
-    for (some, others, says) in
+    for (some, others, description) in
         [(&mine, &theirs, "it has no"), (&theirs, &mine, "this one lacks its")]
     {
         let mut names = some.iter().map(|it| &it.0).filter(|name| !name.is_empty());
         if let Some(name) = names.find(|name| others.iter().all(|it| it.0 != **name)) {
-            return format!("{says} setting `{name}`");
+            return format!("{description} setting `{name}`");
         }
     }
     match theirs == mine {

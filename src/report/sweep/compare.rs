@@ -128,10 +128,10 @@ mod tests {
     #[test]
     fn what_is_missing_stays_missing_however_often_it_is_compared() {
         let part = swept(1..=4, &[1, 2]);
-        assert_eq!((part.planned(), part.outcome()), (8, Verdict::NotJudged), "whatever varies");
+        assert_eq!((part.planned(), part.outcome()), (8, Verdict::Inconclusive), "whatever varies");
         let whole = swept(7..=7, &[7]);
         let first = compared(&[("part", &part), ("whole", &whole)]);
-        assert_eq!((first.planned(), first.outcome()), (10, Verdict::NotJudged));
+        assert_eq!((first.planned(), first.outcome()), (10, Verdict::Inconclusive));
         let files = sweep_files(&first, &[], &[]);
         let read = |name: &str| {
             let (_, bytes) = files.iter().find(|(own, _)| own == name).ok_or("no such file")?;
@@ -141,7 +141,7 @@ mod tests {
         assert_eq!(back, first);
         assert_eq!(compared(&[("again", &back)]), first);
         let more = compared(&[("cmp", &back), ("b", &whole)]);
-        assert_eq!((more.planned(), more.outcome()), (12, Verdict::NotJudged));
+        assert_eq!((more.planned(), more.outcome()), (12, Verdict::Inconclusive));
         let labels: Vec<String> = more.combinations.iter().map(|c| c.values.join(" ")).collect();
         let named =
             ["cmp/part one", "cmp/part two", "cmp/whole one", "cmp/whole two", "b one", "b two"];

@@ -140,7 +140,7 @@ fn figures(sweep: &Sweep, subject: ComparedMetric) -> (String, SubjectJson) {
 pub fn tally(sweep: &Sweep, combination: usize) -> [u64; 3] {
     let rows = sweep.rows_of(combination);
     let count = |verdict| rows.iter().filter(|row| row.verdict == verdict).count() as u64;
-    [Verdict::Pass, Verdict::Fail, Verdict::NotJudged].map(count)
+    [Verdict::Pass, Verdict::Fail, Verdict::Inconclusive].map(count)
 }
 
 /// Returns the summary as one line of JSON. `wall_s` is the wall time of the sweep in seconds.

@@ -161,8 +161,8 @@ fn runs(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
 }
 
 fn expectations(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
-    let judged = row.verdicts.iter().map(|&(id, verdict)| (Some(id), verdict));
-    for (id, verdict) in judged.chain(row.panicked().then_some((None, Verdict::Fail))) {
+    let evaluated = row.verdicts.iter().map(|&(id, verdict)| (Some(id), verdict));
+    for (id, verdict) in evaluated.chain(row.panicked().then_some((None, Verdict::Fail))) {
         let failed = row.failures.iter().filter(|it| it.0 == id).map(|it| it.1.as_str());
         let open = row.inconclusive.iter().filter(|it| Some(it.0) == id).map(|it| it.1.as_str());
         let detail = Vec::from_iter(failed.chain(open)).join("; ");

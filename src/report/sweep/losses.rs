@@ -28,13 +28,13 @@ fn subjects(sweep: &Sweep) -> Vec<(ComparedMetric, &'static str)> {
         return Vec::new();
     }
     let measured = LOSSES.iter().filter_map(|(name, called, what)| {
-        let measure = sweep.metrics.iter().position(|(own, _)| own == name)?;
-        let unit = sweep.metrics[measure].1.clone();
+        let metric = sweep.metrics.iter().position(|(own, _)| own == name)?;
+        let unit = sweep.metrics[metric].1.clone();
         let (key, name) = ((*name).to_string(), (*called).to_string());
-        let measures = vec![measure as u32];
+        let metrics = vec![metric as u32];
         Some((
             ComparedMetric {
-                metrics: measures,
+                metrics,
                 key,
                 statistic: Statistic::Value,
                 name,

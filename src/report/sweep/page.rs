@@ -261,7 +261,7 @@ fn expectations(page: &mut Html, sweep: &Sweep) {
                 let rows = sweep.rows_of(c).iter().flat_map(|row| &row.verdicts);
                 rows.filter(|(e, verdict)| *e as usize == id && *verdict == wanted).count() as u64
             };
-            match [Verdict::Pass, Verdict::Fail, Verdict::NotJudged].map(count) {
+            match [Verdict::Pass, Verdict::Fail, Verdict::Inconclusive].map(count) {
                 [0, 0, 0] => {} // this setting has no such expectation
                 counts => rows.push([td("", name), setting(sweep, c), verdicts(counts)]),
             }

@@ -73,9 +73,9 @@ impl RowWriter {
     /// run.
     pub fn row(&mut self, sweep: &Sweep, faults: &[FaultSpan]) -> String {
         let Some(row) = sweep.rows.last() else { return String::new() };
-        let measures = sweep.metrics[self.metrics_written..].to_vec();
+        let metrics = sweep.metrics[self.metrics_written..].to_vec();
         self.metrics_written = sweep.metrics.len();
-        encode_row(row, measures, faults)
+        encode_row(row, metrics, faults)
     }
 }
 
@@ -99,18 +99,18 @@ pub fn read_sweep(
     let mut lines = text.lines();
     let header: SweepHeader = serde_json::from_str(lines.next().unwrap_or_default())
         .map_err(|e| ReadError(format!("it does not say what was run: {e}")))?;
-    let (measures, mut sweep) = (header.units.clone(), header.sweep(catalogue.clone()));
+    let (metrics, mut sweep) = (header.units.clone(), header.sweep(catalogue.clone()));
     if sweep.combinations.iter().any(|c| c.values.len() != sweep.axes.len()) {
         return Err(ReadError("not one value an axis".to_string()));
     }
     let row = |(number, line): (u64, &str)| {
-        let (row, ..) = read_row(line, &sweep, measures.len())
+        let (row, ..) = read_row(line, &sweep, metrics.len())
             .filter(|(_, named, _)| named.is_empty())
             .ok_or_else(|| ReadError(format!("line {number} is no run")))?;
         Ok(row)
     };
     let rows = (2..).zip(lines).map(row).collect::<Result<_, _>>()?;
-    sweep.append(measures, rows, 0);
+    sweep.append(metrics, rows, 0);
     sweep.finish();
     Ok(sweep)
 }
@@ -129,14 +129,14 @@ pub fn resume_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> 
     if first != head.trim_end() {
         return Err(unfinished_sweep_message(first, folder));
     }
-    let (mut measures, mut rows) = (Vec::new(), Vec::new());
+    let (mut metrics, mut rows) = (Vec::new(), Vec::new());
     for line in lines.split_inclusive('\n').filter(|line| line.ends_with('\n')) {
-        let Some((row, named, faults)) = read_row(line, sweep, measures.len()) else { break };
-        measures.extend(named);
+        let Some((row, named, faults)) = read_row(line, sweep, metrics.len()) else { break };
+        metrics.extend(named);
         sweep.combinations[row.combination as usize].faults.add(&faults);
         rows.push(row);
     }
-    sweep.append(measures, rows, 0);
+    sweep.append(metrics, rows, 0);
     Ok(())
 }
 
@@ -153,7 +153,7 @@ pub fn unfinished_sweep_message(first: &str, folder: &Path) -> String {
     format!("it holds a sweep that is not finished; {how}, or remove the folder")
 }
 
-fn encode_row(row: &Row, measures: Vec<(String, String)>, faults: &[FaultSpan]) -> String {
+fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -> String {
     let (mut numbers, mut distributions) = (Vec::new(), Vec::new());
     for (id, f) in &row.figures {
         if *f == MetricValues::single(f.max) {
@@ -173,7 +173,7 @@ fn encode_row(row: &Row, measures: Vec<(String, String)>, faults: &[FaultSpan]) 
         verdict: row.verdict,
         digest: format!("{:016x}", row.digest),
         events: row.events,
-        measures,
+        measures: metrics,
         judged: row.verdicts.clone(),
         failures: row.failures.clone(),
         open: row.inconclusive.clone(),

@@ -71,21 +71,14 @@ pub fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
         )
     });
     let mut all = Vec::new();
-    for (key, measures) in order {
-        let i = measures[0] as usize;
+    for (key, metrics) in order {
+        let i = metrics[0] as usize;
         let (unit, name) = (&sweep.metrics[i].1, metric_label(&sweep.catalogue, &key));
         let mut add = |of, name: String| {
-            let (measures, key, unit) = (measures.clone(), key.clone(), unit.clone());
-            all.push(ComparedMetric {
-                metrics: measures,
-                key,
-                statistic: of,
-                name,
-                unit,
-                better: better[i],
-            });
+            let (metrics, key, unit) = (metrics.clone(), key.clone(), unit.clone());
+            all.push(ComparedMetric { metrics, key, statistic: of, name, unit, better: better[i] });
         };
-        if single[i] && measures.len() == 1 {
+        if single[i] && metrics.len() == 1 {
             add(Statistic::Value, name);
         } else {
             add(Statistic::Median, format!("{name}, median of a run"));
@@ -262,8 +255,8 @@ mod tests {
         );
         let of =
             |time: &str, value| faults::RECOVER_TIME.count(&[&format!("outage.{time}")], value);
-        let measures = vec![of("1", 3.0), of("2", 9.0), of("3", 5.0)];
-        let run = RunResult { metrics: measures, ..RunResult::default() };
+        let metrics = vec![of("1", 3.0), of("2", 9.0), of("3", 5.0)];
+        let run = RunResult { metrics, ..RunResult::default() };
         sweep.add(0, 1, FinishedRun::Result(Box::new(run), Vec::new()));
         // The second occurrence never recovered.
         sweep.add(

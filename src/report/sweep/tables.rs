@@ -87,11 +87,11 @@ pub fn runs_csv(sweep: &Sweep) -> String {
             row.events.to_string(),
             describe_failures(sweep, row),
         ]);
-        let mut judged = vec![String::new(); sweep.expectations.len()];
+        let mut evaluated = vec![String::new(); sweep.expectations.len()];
         for (id, verdict) in &row.verdicts {
-            judged[*id as usize] = verdict_key(*verdict).to_string();
+            evaluated[*id as usize] = verdict_key(*verdict).to_string();
         }
-        cells.extend(judged);
+        cells.extend(evaluated);
         let figure = |v: Option<f64>| v.map_or(String::new(), |v| v.to_string());
         cells.extend(metric_cells(row, &singles).into_iter().map(figure));
         csv_row(&mut out, cells);
@@ -106,7 +106,7 @@ pub fn failures_csv(sweep: &Sweep) -> String {
     csv_row(&mut out, head);
     for row in &sweep.rows {
         let failed = row.failures.iter().map(|(id, why)| (*id, why, Verdict::Fail));
-        let open = row.inconclusive.iter().map(|(id, why)| (Some(*id), why, Verdict::NotJudged));
+        let open = row.inconclusive.iter().map(|(id, why)| (Some(*id), why, Verdict::Inconclusive));
         for (expectation, detail, verdict) in failed.chain(open) {
             csv_row(
                 &mut out,

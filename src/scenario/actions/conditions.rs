@@ -18,32 +18,34 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("measure", Table(&METRIC), "A measure at the end of the run."),
         "A number that was counted or timed all along, such as the longest time a change took to reach every server.",
-        |build, table| {
-            let measured = build.metric(table)?;
-            let says = amounts::metric_limit(&measured.name, measured.figure, &measured.limit);
-            Some(Condition::new(says, Vec::new(), ConditionEvaluation::Metric(measured)))
+        |builder, table| {
+            let measured = builder.metric(table)?;
+            let description =
+                amounts::metric_limit(&measured.name, measured.figure, &measured.limit);
+            Some(Condition::new(description, Vec::new(), ConditionEvaluation::Metric(measured)))
         },
     ),
     table_keyword(
         key("event_logged", Table(&EVENT), "A host has logged an event."),
         "What an administrator finds in the Event Viewer afterwards.",
-        |build, table| {
+        |builder, table| {
             let id = u32::try_from(table.count("id")?).ok()?;
-            check_event_id(build, id, table.get("id")?);
-            let all = || build.plan.host_refs().collect();
+            check_event_id(builder, id, table.get("id")?);
+            let all = || builder.plan.host_refs().collect();
             let hosts = match table.get("hosts") {
-                Some(node) => build.host_set(node),
+                Some(node) => builder.host_set(node),
                 None => all(),
             };
-            let on = build.describer().hosts(&hosts);
-            let here = build
+            let on = builder.describer().hosts(&hosts);
+            let here = builder
                 .plugins
                 .iter()
-                .filter(|of| of.setup.is_none_or(|it| it.is_used_by(&build.plan)));
+                .filter(|of| of.setup.is_none_or(|it| it.is_used_by(&builder.plan)));
             let here =
                 catalogue::sorted_events(here.flat_map(|plugin| (plugin.instrumentation.events)()));
-            let says = format!("{} is logged on one of {on}", catalogue::describe_event(id, &here));
-            Some(Condition::new(says, hosts.clone(), ConditionEvaluation::Event(hosts, id)))
+            let description =
+                format!("{} is logged on one of {on}", catalogue::describe_event(id, &here));
+            Some(Condition::new(description, hosts.clone(), ConditionEvaluation::Event(hosts, id)))
         },
     ),
     keyword(
@@ -53,7 +55,7 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
             "No rule is broken: of all, or of these.",
         ),
         "Servers and clients keep their word whatever breaks around them; docs/rules.md has the rules.",
-        super::rules::rules_hold,
+        super::invariants::rules_hold,
     ),
 ];
 
@@ -67,12 +69,12 @@ pub static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("service_runs", Table(&SERVICE_RUNS), "A service runs on hosts."),
         "What the list of services shows as \"Started\".",
-        |build, table| {
-            let hosts = table.get("on").and_then(|n| build.step_hosts(n))?;
+        |builder, table| {
+            let hosts = table.get("on").and_then(|n| builder.step_hosts(n))?;
             let service = table.get("service")?;
             let program = service.text()?.to_string();
-            build.require_program(&hosts.hosts, &program, service.span);
-            let says = format!("{program} runs on {}", build.describer().target(&hosts));
+            builder.require_program(&hosts.hosts, &program, service.span);
+            let description = format!("{program} runs on {}", builder.describer().target(&hosts));
             let wanted = program.clone();
             let concerns = |what: &HostEventKind| {
                 matches!(
@@ -81,11 +83,11 @@ pub static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
                 ) || what.moves_roles()
             };
             let holds = move |host: &Host| runs(host, &wanted);
-            Some(host_condition(says, hosts, concerns, holds, move |host, name| {
-                match runs(host, &program) {
-                    true => format!("{program} runs on {name}"),
-                    false => format!("{program} does not run on {name}"),
-                }
+            Some(host_condition(description, hosts, concerns, holds, move |host, name| match runs(
+                host, &program,
+            ) {
+                true => format!("{program} runs on {name}"),
+                false => format!("{program} does not run on {name}"),
             }))
         },
     ),
@@ -127,8 +129,8 @@ static SERVICE_RUNS: Spec = spec(
 
 /// Reports an error if no simulated component ever logs event `id`, since any expectation about it
 /// would be vacuous.
-fn check_event_id(build: &mut PlanBuilder<'_>, id: u32, node: &Item) {
-    let all = build.plugins.catalogue().events();
+fn check_event_id(builder: &mut PlanBuilder<'_>, id: u32, node: &Item) {
+    let all = builder.plugins.catalogue().events();
     if all.iter().any(|known| u32::from(known.id) == id) {
         return;
     }
@@ -136,7 +138,7 @@ fn check_event_id(build: &mut PlanBuilder<'_>, id: u32, node: &Item) {
     let near = &all[above.saturating_sub(1)..(above + 1).min(all.len())];
     let near: Vec<String> = near.iter().map(|known| known.id.to_string()).collect();
     let message = format!("no machine here ever logs event {id}");
-    build.out.refuse(node.span, message, format!("the nearest it knows: {}", near.join(" and ")));
+    builder.out.refuse(node.span, message, format!("the nearest it knows: {}", near.join(" and ")));
 }
 
 /// The expected state of a registry value.
@@ -147,26 +149,26 @@ enum WantedData {
     Equals(Data),
 }
 
-fn registry_value(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let hosts = table.get("on").and_then(|n| build.step_hosts(n));
+fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let hosts = table.get("on").and_then(|n| builder.step_hosts(n));
     // A condition on a host without a registry cannot be evaluated.
     let mut all = hosts.iter().flat_map(|hosts| &hosts.hosts);
-    let bare = all.find(|host| !build.plan.has_registry(**host));
+    let bare = all.find(|host| !builder.plan.has_registry(**host));
     if let (Some(bare), Some(on)) = (bare, table.get("on")) {
-        let name = &build.plan.hosts[bare.index()].name;
+        let name = &builder.plan.hosts[bare.index()].name;
         let message = format!("`{name}` has no registry");
-        build.out.refuse(on.span, message, "give the host a `registry` or a `service`");
+        builder.out.refuse(on.span, message, "give the host a `registry` or a `service`");
     }
-    let path = table.get("key").and_then(|n| build.registry_key(n));
+    let path = table.get("key").and_then(|n| builder.registry_key(n));
     let value = table.text("value").map(str::to_string);
     let absent = table.is_on("absent");
     let wanted = match table.get("data") {
         Some(node) if absent => {
             let message = "what is not there has no data";
-            build.out.refuse(node.span, message, "leave out `data` or `absent`");
+            builder.out.refuse(node.span, message, "leave out `data` or `absent`");
             WantedData::Absent
         }
-        Some(node) => WantedData::Equals(build.registry_data(node)?),
+        Some(node) => WantedData::Equals(builder.registry_data(node)?),
         None if absent => WantedData::Absent,
         None => WantedData::Present,
     };
@@ -177,24 +179,24 @@ fn registry_value(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     };
     let (hosts, path) = (hosts?, path?);
     let what = value.as_ref().map_or(path.to_string(), |v| format!("{} of {path}", value_name(v)));
-    let on = build.describer().target(&hosts);
-    let says = match &wanted {
+    let on = builder.describer().target(&hosts);
+    let description = match &wanted {
         WantedData::Absent => format!("{what} is not there on {on}"),
         WantedData::Present => format!("{what} is there on {on}"),
         WantedData::Equals(data) => format!("{what} is {} on {on}", data_of(data)),
     };
     let moves = hosts.selection != Selection::All;
     let concerns = move |what: &HostEventKind| {
-        let told =
+        let reported =
             matches!(what, HostEventKind::Up | HostEventKind::Down(_) | HostEventKind::Registry);
-        told || moves && what.moves_roles()
+        reported || moves && what.moves_roles()
     };
     let (same, key, name) = (hosts.clone(), path.clone(), value.clone());
     let has = move |host: &Host| has_value(host, &key, name.as_deref(), &wanted);
     let (key, name) = (path.clone(), value.clone());
     let found =
         move |host: &Host, name: &str| describe_registry_value(host, name, &path, value.as_deref());
-    Some(host_condition(says, hosts, concerns, has, found).echoes(move |step| {
+    Some(host_condition(description, hosts, concerns, has, found).echoes(move |step| {
         step.facts.of::<Edits>().any(|Edits(written, set)| {
             let here = same.selection == written.selection
                 && same.hosts.iter().all(|host| written.hosts.contains(host));
@@ -240,7 +242,7 @@ fn runs(host: &Host, program: &str) -> bool {
 /// Creates a condition that `holds` for every currently targeted host. `found` describes the actual
 /// state of a host that is up, given the host and its name.
 fn host_condition(
-    says: String,
+    description: String,
     hosts: HostTarget,
     concerns: impl Fn(&HostEventKind) -> bool + Send + Sync + 'static,
     holds: impl Fn(&Host) -> bool + Clone + Send + Sync + 'static,
@@ -249,7 +251,7 @@ fn host_condition(
     let (same, fits) = (hosts.clone(), holds.clone());
     let now = move |view: &View<'_>| same.holds_for_all(view.world, &holds);
     Condition::level(
-        says,
+        description,
         hosts.hosts.clone(),
         concerns,
         now,

@@ -1,8 +1,8 @@
 //! The protocol-independent steps, workloads and conditions, which any scenario can use.
 
 mod conditions;
+mod invariants;
 mod registry;
-mod rules;
 mod steps;
 mod workloads;
 
@@ -14,7 +14,7 @@ pub static COMMON: Plugin = Plugin {
     steps: steps::STEPS,
     workloads: workloads::WORKLOADS,
     conditions: conditions::CONDITIONS,
-    instrumentation: Instrumentation { oracle: rules::oracle, ..Instrumentation::EMPTY },
+    instrumentation: Instrumentation { oracle: invariants::oracle, ..Instrumentation::EMPTY },
     ..Plugin::EMPTY
 };
 

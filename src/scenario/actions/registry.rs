@@ -15,48 +15,48 @@ pub static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("set_registry", Table(&SET), "Sets a registry value."),
         "An administrator opens regedit and changes a value, or a setup program does.",
-        |build, table| {
-            let place = hosts_and_key(build, table);
+        |builder, table| {
+            let place = hosts_and_key(builder, table);
             let name = table.text("value").unwrap_or_default().to_string();
             let node = table.get("data");
-            let data = node.and_then(|node| build.registry_data(node));
+            let data = node.and_then(|node| builder.registry_data(node));
             if node.is_none() {
                 let message = "nothing is said about the data";
-                build.out.refuse(table.span("key"), message, "add data = 1, or data = \"text\"");
+                builder.out.refuse(table.span("key"), message, "add data = 1, or data = \"text\"");
             }
             let ((hosts, path), data) = (place?, data?);
             let mut written = Registry::new();
             if written.set(&path, &name, data.clone()).is_ok() {
                 let origin = RegistryOrigin::Step(node?, None);
-                build.check_edit(&hosts.hosts, &RegistryValues { registry: written, origin });
+                builder.check_edit(&hosts.hosts, &RegistryValues { registry: written, origin });
             }
             let what = format!("{} of {path} set to {}", value_name(&name), data_of(&data));
             let fact = Edits(hosts.clone(), Some((path.clone(), name.clone())));
             let change = move |registry: &mut Registry| registry.set(&path, &name, data.clone());
-            Some(edit(build, hosts, |on| format!("{what} on {on}"), change).with_fact(fact))
+            Some(edit(builder, hosts, |on| format!("{what} on {on}"), change).with_fact(fact))
         },
     ),
     table_keyword(
         key("delete_registry", Table(&DELETE), "Deletes a registry value or key."),
         "Somebody tidies up with regedit, or a program is removed and takes its keys with it.",
-        |build, table| {
-            let (hosts, path) = hosts_and_key(build, table)?;
+        |builder, table| {
+            let (hosts, path) = hosts_and_key(builder, table)?;
             let name = table.text("value").map(str::to_string);
             let of =
                 name.as_ref().map_or(String::new(), |name| format!("{} of ", value_name(name)));
-            let says = format!("{of}{path} deleted");
+            let description = format!("{of}{path} deleted");
             let change = move |registry: &mut Registry| match &name {
                 Some(name) => registry.delete_value(&path, name).map(|_| ()),
                 None => registry.delete_tree(&path),
             };
-            Some(edit(build, hosts, |on| format!("{says} on {on}"), change))
+            Some(edit(builder, hosts, |on| format!("{description} on {on}"), change))
         },
     ),
     table_keyword(
         key("protect_registry", Table(&PROTECT), "Gives a registry key a descriptor of its own."),
         "Somebody hardens a server and takes away rights on a key; a service that needs it fails at its next start.",
-        |build, table| {
-            let (hosts, path) = hosts_and_key(build, table)?;
+        |builder, table| {
+            let (hosts, path) = hosts_and_key(builder, table)?;
             let accounts = table.items("accounts").iter().filter_map(|node| node.text());
             let accounts: Vec<String> = accounts.map(str::to_string).collect();
             let (what, alone) = (format!("rights on {path}"), accounts.join(", "));
@@ -64,28 +64,28 @@ pub static STEPS: &[Keyword<Step>] = &[
                 let grants = accounts.iter().map(|account| (account.as_str(), Rights::FULL));
                 registry.set_security(&path, Some(SecurityDescriptor::from_grants(grants)))
             };
-            let says = |on: &str| format!("{what} on {on}: {alone} alone");
-            Some(edit(build, hosts, says, change))
+            let description = |on: &str| format!("{what} on {on}: {alone} alone");
+            Some(edit(builder, hosts, description, change))
         },
     ),
     table_keyword(
         key("import_reg", Table(&IMPORT), "Imports a `.reg` file."),
         "Somebody double-clicks a .reg file: all its values are set at once.",
-        |build, table| {
-            let hosts = table.get("on").and_then(|n| build.step_hosts(n));
+        |builder, table| {
+            let hosts = table.get("on").and_then(|n| builder.step_hosts(n));
             let node = table.get("file")?;
-            let file = build.reg_text(node);
+            let file = builder.reg_text(node);
             let (hosts, file) = (hosts?, file?);
             let (mut written, services) = (Registry::new(), known_key(SERVICES));
             written.apply_where(&file.contents, |at| at.is_within(&services));
             let origin = RegistryOrigin::Step(node, Some(&file));
-            build.check_edit(&hosts.hosts, &RegistryValues { registry: written, origin });
+            builder.check_edit(&hosts.hosts, &RegistryValues { registry: written, origin });
             let what = if file.path.is_empty() { "a text" } else { &file.path }.to_string();
             let change = move |registry: &mut Registry| {
                 registry.apply(&file.contents);
                 Ok(())
             };
-            Some(edit(build, hosts, |on| format!("{what} imported on {on}"), change))
+            Some(edit(builder, hosts, |on| format!("{what} imported on {on}"), change))
         },
     ),
 ];
@@ -131,26 +131,26 @@ static IMPORT: Spec = spec(
 );
 
 /// Reads the target hosts (`on`) and the registry key (`key`) from `table`.
-fn hosts_and_key(build: &mut PlanBuilder<'_>, table: &Table) -> Option<(HostTarget, KeyPath)> {
-    let hosts = table.get("on").and_then(|n| build.step_hosts(n));
-    let path = table.get("key").and_then(|n| build.registry_key(n));
+fn hosts_and_key(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<(HostTarget, KeyPath)> {
+    let hosts = table.get("on").and_then(|n| builder.step_hosts(n));
+    let path = table.get("key").and_then(|n| builder.registry_key(n));
     Some((hosts?, path?))
 }
 
 /// Creates a step that applies `change` to the registries of `hosts`. If the change fails on a
 /// host, the error is noted and the run continues.
 fn edit(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     hosts: HostTarget,
-    says: impl Fn(&str) -> String,
+    description: impl Fn(&str) -> String,
     change: impl Fn(&mut Registry) -> Result<(), RegistryError> + Send + Sync + 'static,
 ) -> Step {
-    let says = says(&build.describer().target(&hosts));
-    let bare = hosts.hosts.iter().copied().find(|host| !build.plan.has_registry(*host));
+    let description = description(&builder.describer().target(&hosts));
+    let bare = hosts.hosts.iter().copied().find(|host| !builder.plan.has_registry(*host));
     let fact = Edits(hosts.clone(), None);
-    let step = Step::new(says, move |stage| {
-        let hosts = stage.targets(&hosts);
-        stage.note_no_effect(&hosts, |host, world| match world.host(host.id()).system() {
+    let step = Step::new(description, move |context| {
+        let hosts = context.targets(&hosts);
+        context.note_no_effect(&hosts, |host, world| match world.host(host.id()).system() {
             None => Some("has no registry"),
             // A host that is shutting down still has its registry.
             Some(_) => unavailable_reason(host, world).filter(|_| !world.host(host.id()).is_up()),
@@ -158,15 +158,15 @@ fn edit(
         for host in hosts {
             let mut error = None;
             let change = |registry: &mut Registry| error = change(registry).err();
-            stage.world.edit_registry(host.id(), change, stage.sched);
+            context.world.edit_registry(host.id(), change, context.sched);
             if let Some(error) = error {
-                let name = stage.plan.name_of(host);
-                stage.note(format!("not on {name}: {error}"));
+                let name = context.plan.name_of(host);
+                context.note(format!("not on {name}: {error}"));
             }
         }
     });
-    build.warn_no_effect_if(move |build| {
-        let name = &build.plan.hosts[bare?.index()].name;
+    builder.warn_no_effect_if(move |builder| {
+        let name = &builder.plan.hosts[bare?.index()].name;
         let message = format!("this step does nothing at `{name}`: it has no registry");
         Some((message, "give the host a `registry` or a `service`"))
     });

@@ -21,14 +21,14 @@ pub static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("shut_down", Hosts, "Shuts hosts down cleanly."),
         "Somebody chooses \"Shut down\" and goes home: services end in order, and names are given up.",
-        |build, entry| {
-            let hosts = build.host_set(&entry.node);
-            let says = format!("{} shut down cleanly", build.describer().hosts(&hosts));
+        |builder, entry| {
+            let hosts = builder.host_set(&entry.node);
+            let description = format!("{} shut down cleanly", builder.describer().hosts(&hosts));
             let why_not = |host, world: &World| {
                 unavailable_reason(host, world).filter(|_| !is_on(host, world))
             };
-            let step = Step::at_each(&hosts, says, why_not, |host, stage| {
-                stage.world.shut_down(host.id(), stage.sched);
+            let step = Step::at_each(&hosts, description, why_not, |host, context| {
+                context.world.shut_down(host.id(), context.sched);
             });
             Some(
                 step.with_removal_check(move |w| {
@@ -40,11 +40,12 @@ pub static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("boot", Hosts, "Switches hosts on."),
         "Somebody presses the button. A machine that hangs is switched off first.",
-        |build, entry| {
-            let hosts = build.host_set(&entry.node);
-            let says = format!("{} switched on", build.describer().hosts(&hosts));
+        |builder, entry| {
+            let hosts = builder.host_set(&entry.node);
+            let description = format!("{} switched on", builder.describer().hosts(&hosts));
             let why_not = |host, world: &World| is_on(host, world).then_some("is on already");
-            let step = Step::at_each(&hosts, says, why_not, |host, stage| stage.boot(host));
+            let step =
+                Step::at_each(&hosts, description, why_not, |host, context| context.boot(host));
             Some(step.with_fact(Boots(hosts)))
         },
     ),
@@ -59,48 +60,48 @@ static ROAM: Spec = spec(
     ],
 );
 
-fn roam(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let hosts = build.host_set(table.get("host")?);
+fn roam(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let hosts = builder.host_set(table.get("host")?);
     let to_node = table.get("to")?;
-    let to = build.subnet(to_node)?;
+    let to = builder.subnet(to_node)?;
     let mut addresses = Vec::new();
     let given = table.get("address");
     if let Some(node) = given {
         let address = node.text().and_then(|t| values::address(t).ok())?;
         if hosts.len() > 1 {
-            build.report_error(node.span, "one address is not enough for several hosts");
+            builder.report_error(node.span, "one address is not enough for several hosts");
         }
-        if hosts.iter().any(|host| build.plan.hosts[host.index()].address.is_unspecified()) {
-            build.report_error(node.span, "the host finds its address there by itself");
+        if hosts.iter().any(|host| builder.plan.hosts[host.index()].address.is_unspecified()) {
+            builder.report_error(node.span, "the host finds its address there by itself");
         }
         if let Some(host) = hosts.first() {
-            let owner = format!("host `{}`, moved", build.plan.hosts[host.index()].name);
-            build.take_address(to, address, &owner, node.span);
+            let owner = format!("host `{}`, moved", builder.plan.hosts[host.index()].name);
+            builder.take_address(to, address, &owner, node.span);
         }
         addresses.push(address);
     }
     for host in hosts.iter().filter(|_| given.is_none()) {
-        if build.plan.hosts[host.index()].address.is_unspecified() {
+        if builder.plan.hosts[host.index()].address.is_unspecified() {
             // The host obtains its own address on the new subnet.
             addresses.push(Ipv4Addr::UNSPECIFIED);
             continue;
         }
-        let owner = format!("host `{}`, moved", build.plan.hosts[host.index()].name);
-        let Some(address) = build.require_free_address(to, &owner, to_node.span) else { break };
+        let owner = format!("host `{}`, moved", builder.plan.hosts[host.index()].name);
+        let Some(address) = builder.require_free_address(to, &owner, to_node.span) else { break };
         addresses.push(address);
     }
-    let subnet = &build.plan.subnets[to.index()].name;
+    let subnet = &builder.plan.subnets[to.index()].name;
     let there = match addresses.as_slice() {
         [one] if !one.is_unspecified() => format!("{one} on {subnet}"),
         _ => subnet.clone(),
     };
-    let says = format!("{} moves to {there}", build.describer().hosts(&hosts));
-    let step = Step::new(says, move |stage| {
+    let description = format!("{} moves to {there}", builder.describer().hosts(&hosts));
+    let step = Step::new(description, move |context| {
         for (host, &address) in hosts.iter().zip(&addresses) {
             // If another host has taken the address in the meantime, this host stays where it is.
-            if stage.world.roam(host.id(), to, address, stage.sched).is_err() {
-                let name = stage.plan.name_of(*host);
-                stage.note(format!("{name} stays where it is: {address} is taken"));
+            if context.world.roam(host.id(), to, address, context.sched).is_err() {
+                let name = context.plan.name_of(*host);
+                context.note(format!("{name} stays where it is: {address} is taken"));
             }
         }
     });

@@ -75,21 +75,21 @@ enum ArrivalDistribution {
     BurstFront,
 }
 
-fn boot_storm(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
-    let at = build.start(table, "at");
+fn boot_storm(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
+    let at = builder.start(table, "at");
     let within = table.parse("within", values::duration);
     if let (Some(at), Some(within), Some(node)) = (at, within, table.get("within"))
-        && at <= SimTime::ZERO + build.plan.duration
+        && at <= SimTime::ZERO + builder.plan.duration
     {
-        build.check_within_run(at + within, node.span);
+        builder.check_within_run(at + within, node.span);
     }
-    let hosts = build.clients_in(table)?;
-    let workload = WorkloadRef(build.plan.workloads.len() as u32);
+    let hosts = builder.clients_in(table)?;
+    let workload = WorkloadRef(builder.plan.workloads.len() as u32);
     for &host in &hosts {
-        let plan = &mut build.plan.hosts[host.index()];
+        let plan = &mut builder.plan.hosts[host.index()];
         if let Boot::ByWorkload(_) = plan.boot {
             let message = format!("`{}` is in a boot storm already", plan.name);
-            build.report_error(table.span("hosts"), message);
+            builder.report_error(table.span("hosts"), message);
             break;
         }
         plan.boot = Boot::ByWorkload(workload);
@@ -102,10 +102,10 @@ fn boot_storm(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
         _ => (ArrivalDistribution::Uniform, "spread evenly"),
     };
     let (at, within) = (at?, within?);
-    let who = build.describer().hosts(&hosts);
+    let who = builder.describer().hosts(&hosts);
     let (begins, all) = (amounts::clock(at), amounts::time(within));
-    let says = format!("{who} switched on at {begins} within {all}, {spread}");
-    Some(Workload::new(says, hosts, move |stream| at + arrival(law, within, stream), None))
+    let description = format!("{who} switched on at {begins} within {all}, {spread}");
+    Some(Workload::new(description, hosts, move |stream| at + arrival(law, within, stream), None))
 }
 
 /// Draws the offset of one arrival in a period of length `within`.
@@ -122,84 +122,85 @@ fn arrival(law: ArrivalDistribution, within: SimDuration, stream: &mut RngStream
     }
 }
 
-fn churn(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
-    let (from, until) = build.window(table);
-    let hosts = build.clients_in(table)?;
+fn churn(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
+    let (from, until) = builder.window(table);
+    let hosts = builder.clients_in(table)?;
     let every = table.parse("every", values::interval)?;
     let off_for = table.parse("off_for", values::range)?;
     let clean = table.switch("clean").unwrap_or(true);
     let (who, how) =
-        (build.describer().hosts(&hosts), if clean { "shut down cleanly" } else { "lose power" });
+        (builder.describer().hosts(&hosts), if clean { "shut down cleanly" } else { "lose power" });
     let (on, off) = (amounts::time(every), amounts::drawn(off_for));
     let when = amounts::span(from, until);
-    let says = format!("{who} {how} after {on} on average, off for {off}, {when}");
+    let description = format!("{who} {how} after {on} on average, off for {off}, {when}");
     let first = move |stream: &mut RngStream| from + stream.exponential(every);
     let work =
-        Box::new(move |host: HostRef, stage: &mut ActionContext<'_>, stream: &mut RngStream| {
-            let now = stage.now();
+        Box::new(move |host: HostRef, context: &mut ActionContext<'_>, stream: &mut RngStream| {
+            let now = context.now();
             if now >= until {
                 return NextWork::default();
             }
             let off = stream.duration(off_for.low, off_for.high).max(SimDuration(1));
             let mut next = NextWork::default();
             // A host that is already off, booting or paused is left alone.
-            if stage.world.host(host.id()).state() == HostState::On {
+            if context.world.host(host.id()).state() == HostState::On {
                 let back = (now + off).min(until);
                 if clean {
-                    stage.world.shut_down(host.id(), stage.sched);
-                    stage.record_equivalent_entry("step", now, host, |host| {
+                    context.world.shut_down(host.id(), context.sched);
+                    context.record_equivalent_entry("step", now, host, |host| {
                         format!("shut_down = {host:?}")
                     });
-                    stage.record_equivalent_entry("step", back, host, |host| {
+                    context.record_equivalent_entry("step", back, host, |host| {
                         format!("boot = {host:?}")
                     });
                 } else {
-                    stage.world.kill(host.id(), StopKind::PowerCut, stage.sched);
+                    context.world.kill(host.id(), StopKind::PowerCut, context.sched);
                     let lasts = back.since(now).0;
                     let keys = |host: &str| format!("lasts = '{lasts}ns', power_cut = {host:?}");
-                    stage.record_equivalent_entry("fault", now, host, keys);
+                    context.record_equivalent_entry("fault", now, host, keys);
                 }
                 next.returns_at = Some(back);
             }
             next.after = Some(off + stream.exponential(every));
             next
         });
-    Some(Workload::new(says, hosts, first, Some(work)))
+    Some(Workload::new(description, hosts, first, Some(work)))
 }
 
-fn roaming(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
-    let (from, until) = build.window(table);
-    let hosts = build.clients_in(table);
-    let to: Vec<_> = table.items("to").iter().filter_map(|n| build.subnet(n)).collect();
+fn roaming(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
+    let (from, until) = builder.window(table);
+    let hosts = builder.clients_in(table);
+    let to: Vec<_> = table.items("to").iter().filter_map(|n| builder.subnet(n)).collect();
     let every = table.parse("every", values::interval)?;
     let hosts = hosts?;
-    let stuck = hosts.iter().find(|h| to == [build.plan.hosts[h.index()].subnet]);
+    let stuck = hosts.iter().find(|h| to == [builder.plan.hosts[h.index()].subnet]);
     if let (Some(host), Some(node)) = (stuck, table.get("to")) {
-        let name = build.plan.name_of(*host);
+        let name = builder.plan.name_of(*host);
         let message = format!("`{name}` is there already");
-        build.out.refuse(node.span, message, "name another subnet too");
+        builder.out.refuse(node.span, message, "name another subnet too");
     }
-    let names: Vec<&str> = to.iter().map(|s| build.plan.subnets[s.index()].name.as_str()).collect();
-    let (who, between) = (build.describer().hosts(&hosts), names.join(", "));
+    let names: Vec<&str> =
+        to.iter().map(|s| builder.plan.subnets[s.index()].name.as_str()).collect();
+    let (who, between) = (builder.describer().hosts(&hosts), names.join(", "));
     let (mean, when) = (amounts::time(every), amounts::span(from, until));
-    let says = format!("{who} move between {between} after {mean} on average, {when}");
+    let description = format!("{who} move between {between} after {mean} on average, {when}");
     let first = move |stream: &mut RngStream| from + stream.exponential(every);
     let work =
-        Box::new(move |host: HostRef, stage: &mut ActionContext<'_>, stream: &mut RngStream| {
-            if stage.now() >= until {
+        Box::new(move |host: HostRef, context: &mut ActionContext<'_>, stream: &mut RngStream| {
+            if context.now() >= until {
                 return NextWork::default();
             }
-            let here = stage.world.host(host.id()).subnet();
+            let here = context.world.host(host.id()).subnet();
             let elsewhere: Vec<SubnetId> =
                 to.iter().copied().filter(|&subnet| subnet != here).collect();
             if !elsewhere.is_empty() {
                 let there = elsewhere[stream.below(elsewhere.len() as u64) as usize];
-                if let Some(address) = stage.world.net.first_free(there) {
-                    let moved = stage.world.roam(host.id(), there, address, stage.sched);
+                if let Some(address) = context.world.net.first_free(there) {
+                    let moved = context.world.roam(host.id(), there, address, context.sched);
                     debug_assert!(moved.is_ok(), "a free address is free: {moved:?}");
-                    let to = &stage.plan.subnets[there.index()].name;
+                    let to = &context.plan.subnets[there.index()].name;
                     let keys = |host: &str| format!("roam = {{ host = {host:?}, to = {to:?} }}");
-                    stage.record_equivalent_entry("step", stage.now(), host, keys);
+                    context.record_equivalent_entry("step", context.now(), host, keys);
                 }
             }
             NextWork {
@@ -207,7 +208,7 @@ fn roaming(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
                 after: Some(stream.exponential(every).max(SimDuration(1))),
             }
         });
-    Some(Workload::new(says, hosts, first, Some(work)).with_fact(Moves))
+    Some(Workload::new(description, hosts, first, Some(work)).with_fact(Moves))
 }
 
 #[cfg(test)]

@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 use winstorm_sim::AdapterSpec;
 use winstorm_sim::disk::DiskParams;
 
-/// Returns the row for one host, including the lines `said` that protocols contributed.
-pub fn host_row(plan: &Plan, host: HostRef, said: Vec<String>) -> Cells {
+/// Returns the row for one host, including the lines `text` that protocols contributed.
+pub fn host_row(plan: &Plan, host: HostRef, text: Vec<String>) -> Cells {
     let (own, group) = (&plan.hosts[host.index()], plan.group_of(host));
     let mut lines = vec![format!("{}, {}", group.profile.to_string(), boot(plan, own))];
-    lines.extend(said.into_iter().chain(adapters(plan, own)).chain(registry(group)));
+    lines.extend(text.into_iter().chain(adapters(plan, own)).chain(registry(group)));
     push_hardware_lines(group, &mut lines);
     let subnet = plan.subnets[own.subnet.index()].name.clone();
     vec![own.name.clone(), address(own), subnet, lines.join("\n")]
@@ -22,14 +22,14 @@ pub fn host_row(plan: &Plan, host: HostRef, said: Vec<String>) -> Cells {
 
 /// Returns one row for each file entry whose hosts are neither individually configured nor part of
 /// a router.
-pub(super) fn groups(plan: &Plan, mut said: BTreeMap<GroupRef, Vec<String>>) -> Vec<Cells> {
+pub(super) fn groups(plan: &Plan, mut text: BTreeMap<GroupRef, Vec<String>>) -> Vec<Cells> {
     let mut rows = Vec::new();
     for (host, hosts) in plan.by_group() {
         let (first, group) = (&hosts[0], plan.group_of(host));
         if group.is_individual || first.computer.is_empty() {
             continue;
         }
-        let mut row = host_row(plan, host, said.remove(&first.group).unwrap_or_default());
+        let mut row = host_row(plan, host, text.remove(&first.group).unwrap_or_default());
         if let ([_, .., last], false) = (hosts, first.address.is_unspecified()) {
             let together = last.address.to_bits().wrapping_sub(first.address.to_bits());
             let gaps = if together as usize == hosts.len() - 1 { "" } else { " (with gaps)" };

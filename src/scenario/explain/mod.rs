@@ -6,9 +6,9 @@
 //! where possible. The text depends only on the plan.
 
 pub mod amounts;
+mod describer;
 mod hosts;
 mod programs;
-mod words;
 
 use super::expectation::{ExpectKind, Moment, Period};
 use super::fault::FaultSchedule;
@@ -22,13 +22,13 @@ use crate::values::BANDWIDTHS;
 use crate::workload::ProbePlan;
 use crate::world_plan::{RouterPlan, SubnetPlan};
 use amounts::{clock, drawn, odds, plural, size, time};
+pub use describer::{Describer, describe_hosts, hosts_by_name};
 pub use hosts::{changes, host_row};
 pub use programs::{data_of, value_name};
 use std::fmt::Write;
 use winstorm_base::SimTime;
 use winstorm_sim::net::{MediumConfig, SubnetId};
 use winstorm_wire::CodePage;
-pub use words::{Describer, describe_hosts, hosts_by_name};
 
 /// Lines are wrapped to this width.
 const WIDTH: usize = 100;
@@ -42,19 +42,19 @@ pub fn explain(plan: &Plan) -> String {
     let _ = writeln!(out, "{}", plan.title);
     let hosts = plural(plan.host_count(), "host");
     let _ = writeln!(out, "{} of simulated time, {hosts}, seed {}", plan.duration, plan.seed);
-    let mut said = ExplainSections::default();
-    plan.plugins().setups().for_each(|setup| setup.explain(plan, &mut said));
-    if plan.code_page != CodePage::DEFAULT || said.needs_code_page {
+    let mut text = ExplainSections::default();
+    plan.plugins().setups().for_each(|setup| setup.explain(plan, &mut text));
+    if plan.code_page != CodePage::DEFAULT || text.needs_code_page {
         let _ = writeln!(out, "names in code page {}", plan.code_page.number());
     }
     section(&mut out, "reproduced failure", plan.kb.iter().flat_map(failure));
     section(&mut out, "subnets", (0..).map(SubnetId).zip(&plan.subnets).map(|s| subnet(plan, s)));
     section(&mut out, "routers", plan.routers.iter().map(|one| router(plan, one)));
     section(&mut out, "links", plan.links.iter().map(|one| link(plan, one)));
-    said.before_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
-    section(&mut out, "hosts", hosts::groups(plan, said.host_lines));
+    text.before_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
+    section(&mut out, "hosts", hosts::groups(plan, text.host_lines));
     section(&mut out, "services", programs::services(&words));
-    said.after_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
+    text.after_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
     let rows =
         plan.workloads.iter().map(|w| action_row(&w.name, &w.workload.description, &w.background));
     section(&mut out, "workloads", rows);

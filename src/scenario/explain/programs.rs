@@ -1,15 +1,15 @@
 //! Describes registry values and scenario-defined programs for `explain`.
 
 use super::amounts::{between, odds, time};
-use super::words::Describer;
+use super::describer::Describer;
 use crate::setup::Cells;
 use winstorm_registry::Value;
 use winstorm_sim::ProgramSpec;
 
 /// Returns one row for each scenario-defined service.
-pub(super) fn services(words: &Describer<'_>) -> Vec<Cells> {
+pub(super) fn services(describer: &Describer<'_>) -> Vec<Cells> {
     let mut rows = Vec::new();
-    for group in &words.plan.groups {
+    for group in &describer.plan.groups {
         for program in &group.programs {
             rows.push(vec![program.name.clone(), group.template.clone(), behaviour(program)]);
         }

@@ -25,21 +25,21 @@ static FILTER: Spec = spec(
     ],
 );
 
-fn block(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Fault> {
-    let to = Side::read(build, table.get("to")?);
-    let from = table.get("from").map(|node| Side::read(build, node));
+fn block(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Fault> {
+    let to = Side::read(builder, table.get("to")?);
+    let from = table.get("from").map(|node| Side::read(builder, node));
     let ports =
         Vec::from_iter(table.items("ports").iter().filter_map(u32::read).map(|port| port as u16));
     let only_broadcasts = table.is_on("only_broadcasts");
     if ports.is_empty() && !only_broadcasts {
         let hint = "add `ports` or `only_broadcasts`; a `partition` stops everything";
-        build.out.refuse(table.start(), "nothing says what is blocked", hint);
+        builder.out.refuse(table.start(), "nothing says what is blocked", hint);
     }
-    let words = build.describer();
-    let mut says = String::from(if only_broadcasts { "broadcasts" } else { "packets" });
-    says.extend(from.as_ref().map(|from| format!(" of {}", from.describe(&words))));
+    let describer = builder.describer();
+    let mut description = String::from(if only_broadcasts { "broadcasts" } else { "packets" });
+    description.extend(from.as_ref().map(|from| format!(" of {}", from.describe(&describer))));
     if !ports.is_empty() {
-        says +=
+        description +=
             &format!(" to port {}", Vec::from_iter(ports.iter().map(u16::to_string)).join(" or "));
     }
     let filter = PacketFilter {
@@ -48,8 +48,11 @@ fn block(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Fault> {
         ports,
         only_broadcasts,
     };
-    Some(Fault::new(format!("{says} do not reach {}", to.describe(&words)), move |hit, stage| {
-        hit.add_rule("", RuleEffect::Block(filter.clone()), stage);
-        Undo::NOTHING
-    }))
+    Some(Fault::new(
+        format!("{description} do not reach {}", to.describe(&describer)),
+        move |hit, context| {
+            hit.add_rule("", RuleEffect::Block(filter.clone()), context);
+            Undo::NOTHING
+        },
+    ))
 }

@@ -6,17 +6,17 @@ use crate::table_keyword;
 pub(super) const CLOCK_DRIFT: Keyword<Fault> = table_keyword(
     key("clock_drift", Table(&DRIFT), "Clocks run fast or slow."),
     "A cheap quartz, or a virtual machine that misses ticks of its clock: right today, minutes off in a month.",
-    |build, table| {
-        let hosts = build.target(table.get("hosts")?);
+    |builder, table| {
+        let hosts = builder.target(table.get("hosts")?);
         // The drift is in parts per billion.
         let (low, high) = table.parse("by", values::drift_range)?;
         if low != high {
-            build.report_error(table.span("by"), "a fault's drift is one value, not a range");
+            builder.report_error(table.span("by"), "a fault's drift is one value, not a range");
         }
-        let who = build.describer().target(hosts.as_ref()?);
-        let says = format!("the clock of {who} gains {}", amounts::ppm(low));
-        Some(Fault::for_each_host(hosts?, says, move |host, begins, stage| {
-            stage.world.clock_drift(host.id(), if begins { low } else { -low }, stage.sched);
+        let who = builder.describer().target(hosts.as_ref()?);
+        let description = format!("the clock of {who} gains {}", amounts::ppm(low));
+        Some(Fault::for_each_host(hosts?, description, move |host, begins, context| {
+            context.world.clock_drift(host.id(), if begins { low } else { -low }, context.sched);
         }))
     },
 );

@@ -8,13 +8,13 @@ pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
     key("clock_jump", Table(&JUMP), "Clocks jump."),
     "Somebody sets the clock by hand, or its battery was empty: what is counted in hours and days is due at once, \
      or not for a long time.",
-    |build, table| {
-        let hosts = build.target(table.get("hosts")?);
+    |builder, table| {
+        let hosts = builder.target(table.get("hosts")?);
         let by = table.parse("by", values::signed)?;
-        let who = build.describer().target(hosts.as_ref()?);
-        let says = format!("the clock of {who} jumps by {}", amounts::signed(by));
-        let fault = Fault::for_each_host(hosts?, says, move |host, begins, stage| {
-            stage.world.clock_jump(host.id(), if begins { by } else { -by }, stage.sched);
+        let who = builder.describer().target(hosts.as_ref()?);
+        let description = format!("the clock of {who} jumps by {}", amounts::signed(by));
+        let fault = Fault::for_each_host(hosts?, description, move |host, begins, context| {
+            context.world.clock_jump(host.id(), if begins { by } else { -by }, context.sched);
         });
         Some(fault.instantaneous())
     },

@@ -8,5 +8,5 @@ pub(super) const CRASH: Keyword<Fault> = keyword(
     key("crash", Hosts, "The system stops; the disk keeps what it was given."),
     "A server shows a blue screen, or hangs until somebody presses reset. Nobody is told: its names stay \
      registered until others find out.",
-    |build, entry| outage(build, entry, StopKind::Crash, "crashes"),
+    |builder, entry| outage(builder, entry, StopKind::Crash, "crashes"),
 );

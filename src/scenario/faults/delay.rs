@@ -9,11 +9,11 @@ pub(super) const DELAY: Keyword<Fault> = table_keyword(
     key("delay", Table(&WINDOW), "Datagrams take longer."),
     "The direct line is down and traffic goes the long way round, or a backup fills the line: everything arrives, \
      but late.",
-    |build, table| {
+    |builder, table| {
         let by = table.parse("by", values::range);
         let fate = |by| format!("take {} longer", amounts::drawn(by));
         let how = by.map(|by| (Impairment::Delay(by.low, by.high), "datagrams".into(), fate(by)));
-        impaired(build, table, how)
+        impaired(builder, table, how)
     },
 );
 

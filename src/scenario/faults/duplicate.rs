@@ -10,5 +10,5 @@ pub(super) const DUPLICATE: Keyword<Fault> = table_keyword(
     key("duplicate", Table(&WINDOW), "Datagrams arrive twice."),
     "Two switches are joined by two cables, or a radio bridge sends again what had arrived: whoever is asked \
      answers twice.",
-    |build, table| by_odds(build, table, Impairment::Duplicate, "arrive twice"),
+    |builder, table| by_odds(builder, table, Impairment::Duplicate, "arrive twice"),
 );

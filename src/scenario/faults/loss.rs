@@ -9,7 +9,7 @@ pub(super) const LOSS: Keyword<Fault> = table_keyword(
     key("loss", Table(&WINDOW), "Datagrams are lost."),
     "A bad cable, a line that is full or a weak radio link: some packets never arrive, and whoever waits for them \
      has to ask again.",
-    |build, table| by_odds(build, table, Impairment::Loss, "are lost"),
+    |builder, table| by_odds(builder, table, Impairment::Loss, "are lost"),
 );
 
 pub(super) static WINDOW: Spec = spec(

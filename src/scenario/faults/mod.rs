@@ -57,10 +57,10 @@ pub static FAULTS: &[Keyword<Fault>] = &[
 /// `None` if one does.
 fn unused_disk_warning(
     hosts: &HostTarget,
-    build: &PlanBuilder<'_>,
+    builder: &PlanBuilder<'_>,
 ) -> Option<(String, &'static str)> {
     let is_idle =
-        |host| !build.plan.has_registry(host) && !build.plan.hosts[host.index()].has_server;
+        |host| !builder.plan.has_registry(host) && !builder.plan.hosts[host.index()].has_server;
     hosts.hosts.iter().copied().all(is_idle).then(|| {
         let message = "this fault does nothing: these hosts write nothing to a disk".to_string();
         (message, "name a server, or a host with a `registry` or a `service`")

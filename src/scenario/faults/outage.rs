@@ -9,28 +9,28 @@ use winstorm_sim::StopKind;
 /// the boot time.
 const REBOOT_TAKES: SimDuration = SimDuration::from_secs(60);
 
-/// Creates a fault that stops the hosts named by `entry` in the manner `how`. `says` is the verb
+/// Creates a fault that stops the hosts named by `entry` in the manner `how`. `description` is the verb
 /// phrase of its description.
 pub(super) fn outage(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     entry: &Entry,
     how: StopKind,
-    says: &str,
+    description: &str,
 ) -> Option<Fault> {
-    let hosts = build.target(&entry.node)?;
-    let says = format!("{} {says}", build.describer().target(&hosts));
-    let fault = Fault::new(says, move |hit, stage| {
-        hit.silences_hosts(stage.world);
+    let hosts = builder.target(&entry.node)?;
+    let description = format!("{} {description}", builder.describer().target(&hosts));
+    let fault = Fault::new(description, move |hit, context| {
+        hit.silences_hosts(context.world);
         for &host in &hit.hosts {
             if hit.until.is_some() {
-                stage.keep_down(host);
+                context.keep_down(host);
             }
             match how {
-                StopKind::ShutDown => stage.world.shut_down(host.id(), stage.sched),
-                how => stage.world.kill(host.id(), how, stage.sched),
+                StopKind::ShutDown => context.world.shut_down(host.id(), context.sched),
+                how => context.world.kill(host.id(), how, context.sched),
             }
         }
-        Undo::by(|hit, stage| hit.hosts.iter().for_each(|&host| stage.release_down(host)))
+        Undo::by(|hit, context| hit.hosts.iter().for_each(|&host| context.release_down(host)))
     });
     let usual_length = (how == StopKind::ShutDown).then_some(REBOOT_TAKES);
     let fault = Fault { hosts: Some(hosts), default_duration: usual_length, ..fault };

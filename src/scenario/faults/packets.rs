@@ -10,15 +10,15 @@ use winstorm_sim::net::{Impairment, RuleScope};
 /// Creates a fault that impairs datagrams on the targets of the key `on`. `how` is (impairment,
 /// description of the affected datagrams, description of the effect).
 pub(super) fn impaired(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     table: &Table,
     how: Option<(Impairment, String, String)>,
 ) -> Option<Fault> {
-    let (scopes, on) = scopes(build, table.get("on")?)?;
+    let (scopes, on) = scopes(builder, table.get("on")?)?;
     let (how, what, fate) = how?;
-    Some(Fault::new(format!("{what} on {on} {fate}"), move |hit, stage| {
+    Some(Fault::new(format!("{what} on {on} {fate}"), move |hit, context| {
         scopes.iter().for_each(|&scope| {
-            hit.add_rule("", RuleEffect::Impair { scope, impairment: how }, stage)
+            hit.add_rule("", RuleEffect::Impair { scope, impairment: how }, context)
         });
         Undo::NOTHING
     }))
@@ -26,44 +26,45 @@ pub(super) fn impaired(
 
 /// Creates a fault that impairs the share of datagrams given by the key `odds`.
 pub(super) fn by_odds(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     table: &Table,
     how: fn(Odds) -> Impairment,
     fate: &str,
 ) -> Option<Fault> {
     let some = |odds| (how(odds), format!("{} of datagrams", amounts::odds(odds)), fate.into());
-    impaired(build, table, table.parse("odds", values::odds).map(some))
+    impaired(builder, table, table.parse("odds", values::odds).map(some))
 }
 
 /// Reads a list of links, of subnets or of hosts (not mixed). Returns the scopes and their
 /// description.
-fn scopes(build: &mut PlanBuilder<'_>, node: &Item) -> Option<(Vec<RuleScope>, String)> {
+fn scopes(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<(Vec<RuleScope>, String)> {
     let names: Vec<&str> = node.items().iter().filter_map(Item::text).collect();
-    let link = |n: &&str| build.plan.links.iter().any(|l| l.name == **n);
+    let link = |n: &&str| builder.plan.links.iter().any(|l| l.name == **n);
     if !names.is_empty() && names.iter().all(link) {
-        let (links, says) = build.target_links(node);
-        return Some((links.into_iter().map(RuleScope::Link).collect(), says));
+        let (links, description) = builder.target_links(node);
+        return Some((links.into_iter().map(RuleScope::Link).collect(), description));
     }
-    let subnets: Vec<_> = names.iter().filter_map(|n| build.subnet_named(n)).collect();
+    let subnets: Vec<_> = names.iter().filter_map(|n| builder.subnet_named(n)).collect();
     if !names.is_empty() && subnets.len() == names.len() {
-        let says =
-            Vec::from_iter(subnets.iter().map(|s| build.describer().subnet(*s))).join(" and ");
-        return Some((subnets.into_iter().map(RuleScope::Subnet).collect(), says));
+        let description =
+            Vec::from_iter(subnets.iter().map(|s| builder.describer().subnet(*s))).join(" and ");
+        return Some((subnets.into_iter().map(RuleScope::Subnet).collect(), description));
     }
-    if let Some(text) = names.iter().find(|n| link(n) || build.subnet_named(n).is_some()) {
+    if let Some(text) = names.iter().find(|n| link(n) || builder.subnet_named(n).is_some()) {
         let message = format!("`{text}` and the others are not of one sort");
-        build.out.refuse(node.span, message, "write one fault each");
+        builder.out.refuse(node.span, message, "write one fault each");
         return None;
     }
     // The name matches nothing, so suggest from hosts, links and subnets alike.
-    if let Some(text) = names.iter().find(|name| !build.means_hosts(name)) {
-        let things = build.entity_kinds.keys().map(String::as_str);
-        let mistake = Diagnostic::new(node.span, format!("unknown link, subnet or host `{text}`"));
-        build.out.add(mistake.suggest(nearest(text, things)));
+    if let Some(text) = names.iter().find(|name| !builder.means_hosts(name)) {
+        let things = builder.entity_kinds.keys().map(String::as_str);
+        let diagnostic =
+            Diagnostic::new(node.span, format!("unknown link, subnet or host `{text}`"));
+        builder.out.add(diagnostic.suggest(nearest(text, things)));
         return None;
     }
-    let hosts = build.host_set(node);
-    let says = format!("their way to and from {}", build.describer().hosts(&hosts));
+    let hosts = builder.host_set(node);
+    let description = format!("their way to and from {}", builder.describer().hosts(&hosts));
     (!hosts.is_empty())
-        .then(|| (hosts.iter().map(|h| RuleScope::Host(ActorId(h.0))).collect(), says))
+        .then(|| (hosts.iter().map(|h| RuleScope::Host(ActorId(h.0))).collect(), description))
 }

@@ -9,7 +9,7 @@ pub(super) const PARTITION: Keyword<Fault> = keyword(
     key("partition", Either(SYNTAXES), "Two sides cannot talk."),
     "A firewall rule or a wrong route parts two groups of machines, though each of them is well and every cable \
      is in.",
-    |build, entry| partition(build, &entry.node),
+    |builder, entry| partition(builder, &entry.node),
 );
 
 /// The accepted syntaxes: a list of two sides, or a table.
@@ -32,11 +32,11 @@ pub(super) struct Side {
     hosts: Vec<HostRef>,
 }
 
-fn partition(build: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
+fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
     let (from_node, to_node, one_way) = match &node.value {
         Toml::List(items) => {
             let [from, to] = items.as_slice() else {
-                build.report_error(node.span, "a partition has two sides");
+                builder.report_error(node.span, "a partition has two sides");
                 return None;
             };
             (from, to, false)
@@ -47,30 +47,30 @@ fn partition(build: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
         }
         _ => return None,
     };
-    let (from, to) = (Side::read(build, from_node), Side::read(build, to_node));
-    let mut hosts = build.plan.host_refs();
-    if let Some(host) = hosts.find(|&host| from.has(host, build) && to.has(host, build)) {
-        let name = build.plan.hosts[host.index()].name.clone();
-        build.report_error(to_node.span, format!("host `{name}` is on both sides"));
+    let (from, to) = (Side::read(builder, from_node), Side::read(builder, to_node));
+    let mut hosts = builder.plan.host_refs();
+    if let Some(host) = hosts.find(|&host| from.has(host, builder) && to.has(host, builder)) {
+        let name = builder.plan.hosts[host.index()].name.clone();
+        builder.report_error(to_node.span, format!("host `{name}` is on both sides"));
     }
-    let (arrow, words) =
-        (if one_way { "does not reach" } else { "is cut off from" }, build.describer());
-    let says = format!("{} {arrow} {}", from.describe(&words), to.describe(&words));
-    Some(Fault::new(says, move |hit, stage| {
+    let (arrow, describer) =
+        (if one_way { "does not reach" } else { "is cut off from" }, builder.describer());
+    let description = format!("{} {arrow} {}", from.describe(&describer), to.describe(&describer));
+    Some(Fault::new(description, move |hit, context| {
         let (from, to) = (from.members(), to.members());
-        hit.add_rule("", RuleEffect::Partition { from, to, both_ways: !one_way }, stage);
+        hit.add_rule("", RuleEffect::Partition { from, to, both_ways: !one_way }, context);
         Undo::NOTHING
     }))
 }
 
 impl Side {
-    pub(super) fn read(build: &mut PlanBuilder<'_>, node: &Item) -> Side {
+    pub(super) fn read(builder: &mut PlanBuilder<'_>, node: &Item) -> Side {
         let mut side = Side::default();
         for item in node.items() {
             let Some(text) = item.text() else { continue };
-            match build.subnet_named(text.trim_start_matches("subnet ")) {
+            match builder.subnet_named(text.trim_start_matches("subnet ")) {
                 Some(subnet) => side.subnets.push(subnet),
-                None => side.hosts.extend(build.select(text, item.span).unwrap_or_default()),
+                None => side.hosts.extend(builder.select(text, item.span).unwrap_or_default()),
             }
         }
         side.hosts.sort();
@@ -78,14 +78,14 @@ impl Side {
         side
     }
 
-    fn has(&self, host: HostRef, build: &PlanBuilder<'_>) -> bool {
-        let subnet = build.plan.hosts[host.index()].subnet;
+    fn has(&self, host: HostRef, builder: &PlanBuilder<'_>) -> bool {
+        let subnet = builder.plan.hosts[host.index()].subnet;
         self.hosts.binary_search(&host).is_ok() || self.subnets.contains(&subnet)
     }
 
-    pub(super) fn describe(&self, words: &Describer<'_>) -> String {
-        let hosts = (!self.hosts.is_empty()).then(|| words.hosts(&self.hosts));
-        let subnets = self.subnets.iter().map(|&subnet| words.subnet(subnet));
+    pub(super) fn describe(&self, describer: &Describer<'_>) -> String {
+        let hosts = (!self.hosts.is_empty()).then(|| describer.hosts(&self.hosts));
+        let subnets = self.subnets.iter().map(|&subnet| describer.subnet(subnet));
         subnets.chain(hosts).collect::<Vec<_>>().join(" and ")
     }
 

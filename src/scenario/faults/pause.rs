@@ -8,15 +8,15 @@ pub(super) const PAUSE: Keyword<Fault> = keyword(
     key("pause", Hosts, "The host stands still."),
     "A virtual machine is snapshotted or moved to other hardware, or a server swaps so hard that it answers \
      nobody. It knows nothing of it afterwards; others may have turned away meanwhile.",
-    |build, entry| {
-        let hosts = build.target(&entry.node)?;
-        let says = format!("{} stands still", build.describer().target(&hosts));
-        let fault = Fault::for_each_host(hosts, says, |host, begins, stage| {
-            match stage.hold(host, PAUSED, 0, begins) {
-                true if begins => stage.world.pause(host.id(), stage.sched),
-                true => stage.world.resume(host.id(), stage.sched),
-                false => {}
-            }
+    |builder, entry| {
+        let hosts = builder.target(&entry.node)?;
+        let description = format!("{} stands still", builder.describer().target(&hosts));
+        let fault = Fault::for_each_host(hosts, description, |host, begins, context| match context
+            .hold(host, PAUSED, 0, begins)
+        {
+            true if begins => context.world.pause(host.id(), context.sched),
+            true => context.world.resume(host.id(), context.sched),
+            false => {}
         });
         Some(fault.needs_power())
     },

@@ -8,5 +8,5 @@ pub(super) const REBOOT: Keyword<Fault> = keyword(
     key("reboot", Hosts, "A clean restart."),
     "An update wants a restart: services end in order, names are given up, and a minute later the machine starts \
      again.",
-    |build, entry| outage(build, entry, StopKind::ShutDown, "reboots"),
+    |builder, entry| outage(builder, entry, StopKind::ShutDown, "reboots"),
 );

@@ -6,16 +6,16 @@ use winstorm_sim::net::RouterId;
 pub(super) const ROUTER_DOWN: Keyword<Fault> = keyword(
     key("router_down", Refs("router"), "Routers forward nothing."),
     "A router has lost its power or its configuration: the subnets that it joins are on their own.",
-    |build, entry| {
+    |builder, entry| {
         let all: Vec<String> =
-            build.plan.routers.iter().map(|router| router.name.clone()).collect();
-        let routers = build.refs(&entry.node, "router", &all);
+            builder.plan.routers.iter().map(|router| router.name.clone()).collect();
+        let routers = builder.refs(&entry.node, "router", &all);
         let names: Vec<&str> =
             routers.iter().map(|&router| all[router as usize].as_str()).collect();
-        let says = format!("router {} forwards nothing", names.join(", "));
-        Some(Fault::new(says, move |hit, stage| {
+        let description = format!("router {} forwards nothing", names.join(", "));
+        Some(Fault::new(description, move |hit, context| {
             for &router in &routers {
-                hit.take_down(Carrier::Router(RouterId(router)), stage);
+                hit.take_down(Carrier::Router(RouterId(router)), context);
             }
             Undo::NOTHING
         }))

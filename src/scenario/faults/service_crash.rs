@@ -8,16 +8,16 @@ use winstorm_sim::{ProgramState, World};
 pub(super) const SERVICE_CRASH: Keyword<Fault> = table_keyword(
     key("service_crash", Table(&CRASH), "A service ends without a word."),
     "One program ends with an error while its machine runs on; who looks at the machine alone sees nothing.",
-    |build, table| {
-        let hosts = table.get("on").and_then(|node| build.target(node))?;
+    |builder, table| {
+        let hosts = table.get("on").and_then(|node| builder.target(node))?;
         let service = table.get("service")?;
         let program = service.text()?.to_string();
-        build.require_program(&hosts.hosts, &program, service.span);
-        let says = format!("{program} on {} crashes", build.describer().target(&hosts));
+        builder.require_program(&hosts.hosts, &program, service.span);
+        let description = format!("{program} on {} crashes", builder.describer().target(&hosts));
         let same = program.clone();
-        let fault = Fault::for_each_host(hosts, says, move |host, begins, stage| {
+        let fault = Fault::for_each_host(hosts, description, move |host, begins, context| {
             if begins {
-                stage.world.crash_program(host.id(), &program, stage.sched);
+                context.world.crash_program(host.id(), &program, context.sched);
             }
         });
         Some(fault.instantaneous().with_no_effect_check(move |hosts, world| {

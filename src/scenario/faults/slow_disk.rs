@@ -10,21 +10,22 @@ pub(super) const SLOW_DISK: Keyword<Fault> = table_keyword(
     key("slow_disk", Table(&SLOWER), "Disk operations take longer."),
     "A backup runs, an array rebuilds itself, or the disk is about to die: every write takes many times as long, \
      and so does every answer that waits for it.",
-    |build, table| {
-        let hosts = build.target(table.get("hosts")?);
+    |builder, table| {
+        let hosts = builder.target(table.get("hosts")?);
         let factor = u32::try_from(table.count("factor")?).ok()?;
         let hosts = hosts?;
-        let says = format!(
+        let description = format!(
             "the disk of {} takes {factor} times as long",
-            build.describer().target(&hosts)
+            builder.describer().target(&hosts)
         );
-        let fault = Fault::for_each_host(hosts.clone(), says, move |host, begins, stage| {
-            stage.hold(host, SLOW, factor, begins);
-            if let Some(server) = stage.world.host(host.id()).hardware() {
-                server.disk().set_slow(stage.held(host, SLOW).next_back().unwrap_or(1));
-            }
-        });
-        build.warn_no_effect_if(move |build| unused_disk_warning(&hosts, build));
+        let fault =
+            Fault::for_each_host(hosts.clone(), description, move |host, begins, context| {
+                context.hold(host, SLOW, factor, begins);
+                if let Some(server) = context.world.host(host.id()).hardware() {
+                    server.disk().set_slow(context.held(host, SLOW).next_back().unwrap_or(1));
+                }
+            });
+        builder.warn_no_effect_if(move |builder| unused_disk_warning(&hosts, builder));
         Some(fault)
     },
 );

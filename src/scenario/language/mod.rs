@@ -6,20 +6,20 @@
 //! not exist. Within each table and keyword list, the most common entries come first, because
 //! diagnostics list them in this order.
 
+mod actions;
+mod aliases;
 mod expects;
 mod hosts;
 mod kb;
-mod story;
 mod swarm;
-mod words;
 
 pub use super::grammar::{Choice, Key, Kind, Spec};
-pub use expects::EXPECT;
-pub use hosts::{CPU_PARAMETERS, DISK_PARAMETERS};
-pub use story::{EACH_OF, FAULT, PROBE, STEP, WORKLOAD};
-pub use words::{
+pub use actions::{EACH_OF, FAULT, PROBE, STEP, WORKLOAD};
+pub use aliases::{
     AliasTarget, add_tables, all_tables, keys_for_alias, resolve_alias, synonyms, tables_of,
 };
+pub use expects::EXPECT;
+pub use hosts::{CPU_PARAMETERS, DISK_PARAMETERS};
 
 use super::grammar::{key, required_key, spec};
 use crate::grammar::KeywordKind;

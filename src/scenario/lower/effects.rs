@@ -1,7 +1,7 @@
 //! Warnings for steps and faults that can have no effect. The scenario still runs.
 
 use super::PlanBuilder;
-use super::build::NoEffectReason;
+use super::plan_builder::NoEffectReason;
 use crate::diagnose::Diagnostic;
 use crate::document::Item;
 use crate::facts::{Boots, Moves};
@@ -23,11 +23,11 @@ impl PlanBuilder<'_> {
     /// Warns that the current step has no effect if none of the hosts `by`, which perform it, is
     /// ever on.
     pub(super) fn warn_if_never_on(&mut self, by: Vec<HostRef>) {
-        self.warn_no_effect_if(move |build| {
-            let name = &build.plan.hosts[by.first()?.index()].name;
+        self.warn_no_effect_if(move |builder| {
+            let name = &builder.plan.hosts[by.first()?.index()].name;
             let message = format!("this step does nothing: `{name}` is never on");
             let hint = "boot it in a step before, or name another host";
-            by.iter().all(|host| build.never_runs(*host)).then_some((message, hint))
+            by.iter().all(|host| builder.never_runs(*host)).then_some((message, hint))
         });
     }
 
@@ -54,9 +54,9 @@ impl PlanBuilder<'_> {
         let links = Vec::from_iter(self.refs(node, "link", &names).into_iter().map(LinkId));
         let named = Vec::from_iter(links.iter().map(|link| &*names[link.index()])).join(", ");
         let same = links.clone();
-        self.warn_no_effect_if(move |build| {
+        self.warn_no_effect_if(move |builder| {
             let message = "this fault does nothing: no host stands behind the link".to_string();
-            let all_blind = same.iter().all(|link| build.is_dead_end(*link));
+            let all_blind = same.iter().all(|link| builder.is_dead_end(*link));
             all_blind.then_some((message, "nobody's packets cross it"))
         });
         (links, format!("link {named}"))

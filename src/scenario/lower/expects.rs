@@ -58,7 +58,7 @@ impl PlanBuilder<'_> {
 
     /// Reads `from` and `until`, and reports a period that is certain to be empty.
     fn period(&mut self, table: &Table) -> Period {
-        let moment = |build: &mut Self, key| table.get(key).and_then(|n| build.moment(n));
+        let moment = |builder: &mut Self, key| table.get(key).and_then(|n| builder.moment(n));
         let from = moment(self, "from").unwrap_or(Moment::At(SimTime::ZERO));
         let end = SimTime::ZERO + self.plan.duration;
         let until = moment(self, "until").unwrap_or(Moment::At(end));
@@ -91,8 +91,10 @@ impl PlanBuilder<'_> {
         // Read `after` first, so that one error does not hide another.
         let after = table.get("after").map_or(Some(Moment::At(SimTime::ZERO)), |n| self.moment(n));
         let Some(within_node) = table.get("within") else {
-            let mistake = Diagnostic::new(self.label_span(node, table), "a goal needs a deadline");
-            self.out.add(mistake.note("write within = \"30min\", and after = \"heal\" or a time"));
+            let diagnostic =
+                Diagnostic::new(self.label_span(node, table), "a goal needs a deadline");
+            self.out
+                .add(diagnostic.note("write within = \"30min\", and after = \"heal\" or a time"));
             return None;
         };
         let within = values::duration(within_node.text()?).ok()?;

@@ -71,9 +71,9 @@ impl PlanBuilder<'_> {
         }
         let Some(twin) = self.find_similar_label(&label) else { return label };
         if let Some(node) = node {
-            let mistake =
+            let diagnostic =
                 Diagnostic::new(node.span, format!("another fault is labelled `{twin}` already"));
-            self.out.add(mistake.hint(match twin == label {
+            self.out.add(diagnostic.hint(match twin == label {
                 true => "choose another label".to_string(),
                 false => {
                     format!("measures would call both `{}`: choose another label", slug(&label))
@@ -126,9 +126,11 @@ impl PlanBuilder<'_> {
             .iter()
             .any(|key| has_key_or_misspelling(self.plugins.vocabulary(), table, key, &FAULT))
         {
-            let mistake = Diagnostic::new(self.label_span(node, table), "this fault has no time");
+            let diagnostic =
+                Diagnostic::new(self.label_span(node, table), "this fault has no time");
             self.out.add(
-                mistake.note("write at = \"09:00\", between = \"09:00..17:00\" or every = \"2h\""),
+                diagnostic
+                    .note("write at = \"09:00\", between = \"09:00..17:00\" or every = \"2h\""),
             );
         }
         Some(FaultSchedule::At(at?))

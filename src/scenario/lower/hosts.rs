@@ -60,9 +60,9 @@ impl PlanBuilder<'_> {
         } else if let Some(other) = self.hosts_by_computer.get(&computer) {
             let other = &self.plan.hosts[other.index()].name;
             let message = format!("computer name {computer} is already that of host `{other}`");
-            let mistake = Diagnostic::new(span, message);
+            let diagnostic = Diagnostic::new(span, message);
             let hint = if count > 1 { "use {n} in it" } else { "choose another" };
-            self.out.add(mistake.hint(hint));
+            self.out.add(diagnostic.hint(hint));
         }
         let boot = match table.get("boot") {
             Some(node) if node.text() == Some("off") => Boot::Off,

@@ -4,9 +4,9 @@ use super::PlanBuilder;
 use super::hosts::group;
 use crate::document::{Entry, Table};
 use crate::installed::{InstalledPlan, InstalledService};
+use crate::keyword::KeywordSelector;
 use crate::setup::ReadPass;
 use crate::types::{DurationRange, GroupRef, HostRef};
-use crate::word::KeywordSelector;
 use crate::world_plan::{Boot, GroupPlan, HostPlan};
 use winstorm_sim::AdapterSpec;
 

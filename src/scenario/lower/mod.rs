@@ -5,30 +5,30 @@
 //! reports all errors. A value that the structural check has already rejected is treated as absent
 //! and is not reported again.
 
-mod build;
+mod bundles;
 mod effects;
 mod expects;
 mod faults;
 mod hosts;
-mod idle_keys;
+mod ineffective_keys;
 mod installed;
 mod interfaces;
-mod measures;
+mod keywords;
+mod metrics;
 mod moments;
 mod names;
 mod network;
+mod plan_builder;
 mod programs;
 mod registry;
-mod several;
 mod steps;
 mod swarm;
-mod words;
 mod workloads;
 
-pub use build::{PlanBuilder, ReadFile};
+pub use bundles::bundle_members;
 pub use faults::default_label;
 pub use names::netbios_uppercase;
-pub use several::bundle_members;
+pub use plan_builder::{PlanBuilder, ReadFile};
 pub use steps::default_label as made_step_label;
 
 use super::diagnose::Diagnostics;

@@ -75,9 +75,9 @@ impl PlanBuilder<'_> {
         if text == "heal" {
             let any = self.plan.faults.iter().any(|fault| fault.length().is_some());
             if !any && !self.has_invalid_faults() {
-                let mistake = Diagnostic::new(node.span, "no fault of this scenario ever heals");
-                let mistake = mistake.hint("give one `lasts`");
-                self.out.add(mistake.based_on(Basis::Faults));
+                let diagnostic = Diagnostic::new(node.span, "no fault of this scenario ever heals");
+                let diagnostic = diagnostic.hint("give one `lasts`");
+                self.out.add(diagnostic.based_on(Basis::Faults));
             }
             return Some(Moment::LastHeal);
         }
@@ -122,14 +122,15 @@ impl PlanBuilder<'_> {
     fn unknown_moment(&mut self, text: &str, node: &Item) {
         let labels: Vec<&str> =
             self.fault_labels.keys().chain(self.step_labels.keys()).map(String::as_str).collect();
-        let mistake = Diagnostic::new(node.span, format!("unknown moment `{text}`"));
-        let mistake = mistake.suggest(nearest(text, labels.iter().copied().chain(["heal"])));
+        let diagnostic = Diagnostic::new(node.span, format!("unknown moment `{text}`"));
+        let diagnostic = diagnostic.suggest(nearest(text, labels.iter().copied().chain(["heal"])));
         let known = match labels.is_empty() {
             true => "the scenario has no fault and no step".to_string(),
             false => format!("labels: {}", labels.join(", ")),
         };
-        self.out
-            .add(mistake.note("write a time, a label, \"heal\" or \"heal of LABEL\"").note(known));
+        self.out.add(
+            diagnostic.note("write a time, a label, \"heal\" or \"heal of LABEL\"").note(known),
+        );
     }
 }
 

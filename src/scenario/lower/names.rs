@@ -124,7 +124,7 @@ impl PlanBuilder<'_> {
     pub(super) fn template(&mut self, text: &str, span: Span) -> Option<Vec<expand::ExpandedName>> {
         let names = expand::expand(text);
         names
-            .map_err(|unfit| self.out.refuse(span, format!("bad template `{text}`"), unfit.why))
+            .map_err(|error| self.out.refuse(span, format!("bad template `{text}`"), error.why))
             .ok()
     }
 
@@ -157,10 +157,10 @@ impl PlanBuilder<'_> {
                 self.plan.groups.iter().map(|g| format!("{}-*", g.label)).collect();
             nearest(text, patterns.iter().map(String::as_str)).map(str::to_string)
         });
-        let mistake = Diagnostic::new(span, message).suggest(near.as_deref());
+        let diagnostic = Diagnostic::new(span, message).suggest(near.as_deref());
         let hosts = format!("hosts: {}", listed(near.as_deref(), entries.into_iter(), LISTED));
         let sets = format!("or a set: {}, a pattern with *", self.host_selectors().join(", "));
-        self.out.add(mistake.note(hosts).note(sets));
+        self.out.add(diagnostic.note(hosts).note(sets));
     }
 
     /// Resolves the name of a single host, or reports an error.

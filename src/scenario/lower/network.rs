@@ -43,8 +43,8 @@ impl PlanBuilder<'_> {
             self.plan.subnets.push(subnet);
         }
         if let Some(span) = self.root.key_span("host").filter(|_| self.plan.subnets.is_empty()) {
-            let mistake = Diagnostic::new(span, "the scenario has no subnet");
-            self.out.add(mistake.note("write [subnet] and below it: office = \"10.1.0.0/24\""));
+            let diagnostic = Diagnostic::new(span, "the scenario has no subnet");
+            self.out.add(diagnostic.note("write [subnet] and below it: office = \"10.1.0.0/24\""));
         }
     }
 
@@ -74,8 +74,8 @@ impl PlanBuilder<'_> {
                 let place = router.attached.iter_mut().find(|(s, _)| Some(*s) == subnet);
                 let Some((subnet, place)) = place else {
                     let message = format!("the router does not stand on `{}`", entry.key);
-                    let mistake = Diagnostic::new(entry.key_span, message);
-                    self.out.add(mistake.based_on(Basis::Around));
+                    let diagnostic = Diagnostic::new(entry.key_span, message);
+                    self.out.add(diagnostic.based_on(Basis::Around));
                     continue;
                 };
                 if let Some(address) = entry.node.text().and_then(|t| values::address(t).ok()) {
@@ -122,8 +122,9 @@ impl PlanBuilder<'_> {
         let Some(subnet) = self.subnet_named(name) else {
             let subnets = self.plan.subnets.iter().map(|s| &s.name);
             let known = Vec::from_iter(subnets.chain(self.plan.routers.iter().map(|r| &r.name)));
-            let mistake = Diagnostic::new(node.span, format!("unknown subnet or router `{name}`"));
-            self.out.add(mistake.suggest_among(name, "there is", &known));
+            let diagnostic =
+                Diagnostic::new(node.span, format!("unknown subnet or router `{name}`"));
+            self.out.add(diagnostic.suggest_among(name, "there is", &known));
             return None;
         };
         let stands_on = |r: &RouterPlan| r.attached.iter().any(|(s, _)| *s == subnet);
@@ -190,8 +191,8 @@ impl PlanBuilder<'_> {
         let text = node.text()?;
         let found = names.iter().position(|name| name == text);
         if found.is_none() {
-            let mistake = Diagnostic::new(node.span, format!("unknown {what} `{text}`"));
-            self.out.add(mistake.suggest_among(text, &format!("{what}s"), names).if_none(none));
+            let diagnostic = Diagnostic::new(node.span, format!("unknown {what} `{text}`"));
+            self.out.add(diagnostic.suggest_among(text, &format!("{what}s"), names).if_none(none));
         }
         found.map(|place| place as u32)
     }

@@ -60,10 +60,10 @@ impl PlanBuilder<'_> {
             _ => None,
         };
         let meant = meant.filter(|meant| KeyPath::parse(meant).is_ok());
-        let mistake = Diagnostic::new(node.span, error.to_string());
+        let diagnostic = Diagnostic::new(node.span, error.to_string());
         self.out.add(match meant {
-            Some(meant) => mistake.hint(format!("write '{meant}'")),
-            None => mistake,
+            Some(meant) => diagnostic.hint(format!("write '{meant}'")),
+            None => diagnostic,
         });
         None
     }
@@ -107,11 +107,11 @@ impl PlanBuilder<'_> {
             _ => None,
         };
         if data.is_none() {
-            let mistake = Diagnostic::new(node.span, "this is no data of a registry value");
-            let mistake = mistake.note(format!("write {DATA_HELP}"));
+            let diagnostic = Diagnostic::new(node.span, "this is no data of a registry value");
+            let diagnostic = diagnostic.note(format!("write {DATA_HELP}"));
             self.out.add(match node.value {
-                Toml::Table(_) => mistake.note(RARE_DATA_HELP),
-                _ => mistake,
+                Toml::Table(_) => diagnostic.note(RARE_DATA_HELP),
+                _ => diagnostic,
             });
         }
         data
@@ -134,16 +134,16 @@ impl PlanBuilder<'_> {
         let mut file = RegistryFile { path, contents: Arc::default(), text: text.into() };
         match parsed {
             Ok(contents) => file.contents = Arc::new(contents),
-            Err(mistakes) => {
-                self.report_reg_errors(node, &file, &mistakes);
+            Err(diagnostics) => {
+                self.report_reg_errors(node, &file, &diagnostics);
                 return None;
             }
         }
         for SkippedSections { root, line, sections } in file.contents.skipped_sections() {
             let message = format!("keys below {root} are passed over: it belongs to no machine");
             let hint = format!("{sections} of them in all; only HKEY_LOCAL_MACHINE is simulated");
-            let remark = self.reg_text_diagnostic(node, &file, *line, message).hint(hint);
-            self.out.warn(remark);
+            let warning = self.reg_text_diagnostic(node, &file, *line, message).hint(hint);
+            self.out.warn(warning);
         }
         Some(file)
     }
@@ -163,17 +163,22 @@ impl PlanBuilder<'_> {
         }
     }
 
-    fn report_reg_errors(&mut self, node: &Item, file: &RegistryFile, mistakes: &[RegParseError]) {
+    fn report_reg_errors(
+        &mut self,
+        node: &Item,
+        file: &RegistryFile,
+        diagnostics: &[RegParseError],
+    ) {
         let name = match file.path.is_empty() {
             true => "the text".to_string(),
             false => format!("`{}`", file.path),
         };
-        for mistake in mistakes.iter().take(REG_ERRORS_SHOWN) {
+        for diagnostic in diagnostics.iter().take(REG_ERRORS_SHOWN) {
             let message = format!("{name} cannot be imported");
-            self.out.refuse(node.span, message, mistake.to_string());
+            self.out.refuse(node.span, message, diagnostic.to_string());
         }
-        if mistakes.len() > REG_ERRORS_SHOWN {
-            let more = mistakes.len() - REG_ERRORS_SHOWN;
+        if diagnostics.len() > REG_ERRORS_SHOWN {
+            let more = diagnostics.len() - REG_ERRORS_SHOWN;
             self.out.add(Diagnostic::new(node.span, format!("{name} has {more} more mistakes")));
         }
     }
@@ -195,11 +200,11 @@ impl PlanBuilder<'_> {
         let Some((host, programs)) = all.find(|(_, own)| !own.iter().any(is_it)) else { return };
         let name = self.plan.name_of(host);
         let known: Vec<&str> = programs.iter().map(|p| p.name.as_str()).collect();
-        let mistake = Diagnostic::new(span, format!("host `{name}` has no service `{program}`"));
+        let diagnostic = Diagnostic::new(span, format!("host `{name}` has no service `{program}`"));
         let template = &self.plan.group_of(host).template;
         let write = format!("[host.\"{template}\".service.{program}]");
         let none = format!("it must be installed on every node that can run it: {write}");
-        self.out.add(mistake.suggest_among(program, "services there", &known).if_none(&none));
+        self.out.add(diagnostic.suggest_among(program, "services there", &known).if_none(&none));
     }
 
     /// Reads the services and programs of a host entry.

@@ -54,23 +54,23 @@ impl PlanBuilder<'_> {
     pub fn warn_unusable_values(
         &mut self,
         origin: RegistryOrigin<'_>,
-        mistakes: &[ParameterDiagnostic],
+        diagnostics: &[ParameterDiagnostic],
     ) {
-        for ParameterDiagnostic { path, name, expected, found } in mistakes {
+        for ParameterDiagnostic { path, name, expected, found } in diagnostics {
             let (key, value) = match path.join(name) {
                 Ok(below) if *expected == ADDRESS_KEY => (below, ""),
                 _ => (path.clone(), name.as_str()),
             };
             let message = format!("`{name}` is {found}, where {expected} is expected");
-            let remark = self.registry_diagnostic(origin, &key, value, message);
-            self.out.warn(remark.hint("it counts as missing"));
+            let warning = self.registry_diagnostic(origin, &key, value, message);
+            self.out.warn(warning.hint("it counts as missing"));
         }
     }
 
     /// Warns about values that `service` does not read because they are misspelt, in the wrong key,
     /// or not modelled.
-    pub fn warn_unread_values(&mut self, said: &RegistryValues<'_>, service: &'static ServiceKey) {
-        let (origin, registry) = (said.origin, &said.registry);
+    pub fn warn_unread_values(&mut self, text: &RegistryValues<'_>, service: &'static ServiceKey) {
+        let (origin, registry) = (text.origin, &text.registry);
         for UnreadEntry { path, value, known, belongs_in } in service.unread(registry) {
             let name = value.as_deref().unwrap_or(path.name());
             let message = match (&value, belongs_in.is_some()) {
@@ -85,7 +85,7 @@ impl PlanBuilder<'_> {
                 }
                 _ => format!("`{name}` is not modelled: it is kept, and nothing follows it"),
             };
-            let remark = match &value {
+            let warning = match &value {
                 Some(value) => self.registry_diagnostic(origin, &path, value, message),
                 None => {
                     let named = self.first_named(origin, registry, path.clone());
@@ -93,8 +93,8 @@ impl PlanBuilder<'_> {
                 }
             };
             self.out.warn(match belongs_in {
-                Some(key) => remark.hint(format!("it belongs in `{key}`")),
-                None => remark.suggest(nearest(name, known.iter().copied())),
+                Some(key) => warning.hint(format!("it belongs in `{key}`")),
+                None => warning.suggest(nearest(name, known.iter().copied())),
             });
         }
         let key = service_key(service.name);
@@ -102,8 +102,8 @@ impl PlanBuilder<'_> {
             == Some(&Value::Dword(StartType::Disabled.number()))
         {
             let message = format!("`Start` disables the service {}, which runs here", service.name);
-            let remark = self.registry_diagnostic(origin, &key, ServiceEntry::START, message);
-            self.out.warn(remark.hint("the scenario says what runs, not the registry"));
+            let warning = self.registry_diagnostic(origin, &key, ServiceEntry::START, message);
+            self.out.warn(warning.hint("the scenario says what runs, not the registry"));
         }
     }
 
@@ -121,15 +121,15 @@ impl PlanBuilder<'_> {
         }
     }
 
-    fn warn_ineffective_service(&mut self, said: &RegistryValues<'_>, service: &str, why: &str) {
-        let (origin, registry, key) = (said.origin, &said.registry, service_key(service));
+    fn warn_ineffective_service(&mut self, text: &RegistryValues<'_>, service: &str, why: &str) {
+        let (origin, registry, key) = (text.origin, &text.registry, service_key(service));
         if !registry.exists(&key) {
             return;
         }
         let key = self.first_named(origin, registry, key);
         let message = format!("what is set for the service {service} has no effect");
-        let remark = self.registry_diagnostic(origin, &key, "", message).hint(why);
-        self.out.warn(remark);
+        let warning = self.registry_diagnostic(origin, &key, "", message).hint(why);
+        self.out.warn(warning);
     }
 
     /// Returns `key`, or its first descendant that has a line in the source. A file names the key
@@ -158,15 +158,15 @@ impl PlanBuilder<'_> {
     }
 
     /// Warns about registry values written by a step that have no effect, or a surprising one.
-    pub fn check_edit(&mut self, hosts: &[HostRef], said: &RegistryValues<'_>) {
+    pub fn check_edit(&mut self, hosts: &[HostRef], text: &RegistryValues<'_>) {
         let idle = hosts.first().map(|&host| self.idle_services(host)).unwrap_or_default();
         for (service, why) in idle {
             let everywhere =
                 |&host: &HostRef| self.idle_services(host).iter().any(|(idle, _)| *idle == service);
             if hosts.iter().all(everywhere) {
-                self.warn_ineffective_service(said, service, why);
+                self.warn_ineffective_service(text, service, why);
             }
         }
-        self.plugins.setups().for_each(|setup| setup.check_edit(self, hosts, said));
+        self.plugins.setups().for_each(|setup| setup.check_edit(self, hosts, text));
     }
 }

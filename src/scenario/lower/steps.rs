@@ -13,9 +13,9 @@ impl PlanBuilder<'_> {
         for (node, bundle) in self.expand_bundles("step") {
             let Some(table) = node.table() else { continue };
             if let (None, Some(_)) = (table.get("at"), bundle) {
-                let mistake =
+                let diagnostic =
                     Diagnostic::new(self.label_span(&node, table), "this step has no time");
-                self.out.add(mistake.hint("give `at` here, or once for all beside `each_of`"));
+                self.out.add(diagnostic.hint("give `at` here, or once for all beside `each_of`"));
             }
             let at = self.start(table, "at");
             if action(table).is_none() {

@@ -99,9 +99,9 @@ impl PlanBuilder<'_> {
             let hit =
                 hosts.iter().filter(|host| targets().any(|it| it.hosts.contains(host))).count();
             if hit == 0 || lasts.is_none() && at_once.is_some_and(|most| most >= hit as u64) {
-                let remark = Diagnostic::new(node.span, "no fault can go beyond this budget");
+                let warning = Diagnostic::new(node.span, "no fault can go beyond this budget");
                 self.out.warn(
-                    remark.hint(format!("faults have {hit} of its hosts among their victims")),
+                    warning.hint(format!("faults have {hit} of its hosts among their victims")),
                 );
             }
         }
@@ -110,8 +110,9 @@ impl PlanBuilder<'_> {
             at_once.map(|n| format!("{n} at a time")),
             lasts.map(|time| format!("for {time} at most")),
         ];
-        let says = format!("{of}: {}", limits.into_iter().flatten().collect::<Vec<_>>().join(", "));
-        Some(FaultBudget { description: says, hosts, at_once, lasts })
+        let description =
+            format!("{of}: {}", limits.into_iter().flatten().collect::<Vec<_>>().join(", "));
+        Some(FaultBudget { description, hosts, at_once, lasts })
     }
 
     /// Reports an error if a swarm has no expectation about the time after healing.
@@ -128,11 +129,11 @@ impl PlanBuilder<'_> {
         let are_read =
             self.plan.expects.len() == self.root.items("expect").len() && heal_at > SimTime::ZERO;
         if are_read && !converges {
-            let mistake = Diagnostic::new(
+            let diagnostic = Diagnostic::new(
                 self.root.inner("swarm").span("heal_at"),
                 "nothing has to converge after this",
             );
-            self.out.add(mistake.hint("expect a goal with after = \"heal\""));
+            self.out.add(diagnostic.hint("expect a goal with after = \"heal\""));
         }
     }
 }

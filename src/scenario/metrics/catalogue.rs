@@ -25,7 +25,7 @@ pub struct InvariantGroup {
     /// The short names of the invariants.
     pub names: &'static [&'static str],
     /// The metric that counts their violations.
-    pub breaches: &'static MetricDefinition,
+    pub violations: &'static MetricDefinition,
 }
 
 impl Catalogue {
@@ -79,14 +79,14 @@ impl Catalogue {
     /// match, the most specific one wins.
     pub fn find(&self, name: &str) -> Option<&'static MetricDefinition> {
         let fits = self.metrics().filter(|definition| definition.parts(name).is_some());
-        let said = |definition: &&MetricDefinition| {
+        let text = |definition: &&MetricDefinition| {
             let words = || definition.name.split('.');
             (
                 words().filter(|word| name.split('.').any(|own| own == *word)).count(),
                 words().count(),
             )
         };
-        fits.max_by_key(said)
+        fits.max_by_key(text)
     }
 
     /// Returns the metrics whose printed form could be `text`. That form uses spaces and puts names
@@ -127,12 +127,12 @@ pub(crate) fn sorted_events(entries: impl IntoIterator<Item = LogEntry>) -> Vec<
 
 /// The protocol-independent metrics, by heading.
 static LISTS: [(Heading, &[&MetricDefinition]); 6] = [
-    (Heading::Names, super::impact::MEASURES),
-    (Heading::Names, super::lookups::MEASURES),
-    (Heading::Names, super::losses::MEASURES),
-    (Heading::Names, super::convergence::MEASURES),
-    (Heading::Faults, super::faults::MEASURES),
-    (Heading::Network, super::network::MEASURES),
+    (Heading::Names, super::impact::METRICS),
+    (Heading::Names, super::lookups::METRICS),
+    (Heading::Names, super::losses::METRICS),
+    (Heading::Names, super::convergence::METRICS),
+    (Heading::Faults, super::faults::METRICS),
+    (Heading::Network, super::network::METRICS),
 ];
 
 /// The ranks of the protocol-independent metrics, by name prefix.

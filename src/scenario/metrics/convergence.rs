@@ -8,14 +8,14 @@
 //! do not count as disagreement.
 
 use super::Readings;
-use super::definition::measures;
+use super::definition::metrics;
 use super::distribution::Distribution;
 use super::result::Metric;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
 
-measures! {
+metrics! {
     LAG = each "replication.lag", "s", Less, TwoServers,
         "From the moment a server gave a record a new version until another server had stored it, or until \
          the run ended before it reached one that replicates with it; versions replaced meanwhile are left out.";

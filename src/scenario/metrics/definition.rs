@@ -1,7 +1,7 @@
 //! Metric definitions: name, description, unit and preferred direction.
 //!
 //! A [`Metric`] can only be created from its [`MetricDefinition`], so the code that records a metric
-//! also documents it. Each module declares its metrics in one `measures!` list, and
+//! also documents it. Each module declares its metrics in one `metrics!` list, and
 //! [`super::catalogue`] combines the lists for lookup.
 //!
 //! A name is a pattern. An uppercase part is a placeholder for something in the scenario
@@ -76,11 +76,11 @@ pub struct MetricDefinition {
     pub what: &'static str,
 }
 
-/// Declares a static for each metric definition, and the list `MEASURES` of all of them. Before a
+/// Declares a static for each metric definition, and the list `METRICS` of all of them. Before a
 /// name, `each` marks a distribution and `latest` marks a value that may decrease.
 #[doc(hidden)]
 #[macro_export]
-macro_rules! __measures {
+macro_rules! __metrics {
     (@is each each) => { true };
     (@is latest latest) => { true };
     (@is each $(latest)?) => { false };
@@ -94,8 +94,8 @@ macro_rules! __measures {
             pub static $id: $crate::metrics::definition::MetricDefinition =
                 $crate::metrics::definition::MetricDefinition {
                     name: $name,
-                    each: $crate::metrics::definition::measures!(@is each $($kind)?),
-                    may_fall: $crate::metrics::definition::measures!(@is latest $($kind)?),
+                    each: $crate::metrics::definition::metrics!(@is each $($kind)?),
+                    may_fall: $crate::metrics::definition::metrics!(@is latest $($kind)?),
                     unit: $unit,
                     better: $crate::metrics::definition::Better::$better,
                     needs: $crate::metrics::definition::MetricRequirement::$needs,
@@ -103,11 +103,11 @@ macro_rules! __measures {
                 };
         )*
         /// All metrics defined in this module.
-        pub static MEASURES: &[&$crate::metrics::definition::MetricDefinition] = &[$(&$id),*];
+        pub static METRICS: &[&$crate::metrics::definition::MetricDefinition] = &[$(&$id),*];
     };
 }
 #[doc(inline)]
-pub use __measures as measures;
+pub use __metrics as metrics;
 
 impl MetricDefinition {
     /// Creates a single-valued metric. `parts` fill the name's placeholders in order; empty parts

@@ -4,9 +4,9 @@
 //! occurrence is appended. Anything that happens while several faults are active counts toward each
 //! of them.
 
-use super::definition::measures;
+use super::definition::metrics;
 
-measures! {
+metrics! {
     DETECT_TIME = each "fault.LABEL.detect_time", "s", Less, ServerHit,
         "From the beginning of the fault until a client turned from the server that it hit to another one.";
     UNRESOLVED_TIME = each "fault.LABEL.unresolved_time", "s", Less, LookUps,

@@ -5,12 +5,12 @@
 //! the scenario and each name. Lookups of a name whose holder was down are inconclusive and are
 //! excluded.
 
-use super::definition::measures;
+use super::definition::metrics;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-measures! {
+metrics! {
     CUT_OFF = latest "impact.cut_off", "hosts", Less, Change,
         "Hosts that in the end do not find a name, or are sent elsewhere, unless that was so before the change too.";
     SLOWED = latest "impact.slowed", "hosts", Less, Change,

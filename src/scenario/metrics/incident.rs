@@ -28,7 +28,7 @@ pub enum IncidentKind {
     /// Routine protocol activity.
     Routine,
     /// A host or a service starts or ends.
-    Life,
+    Lifecycle,
     /// A state machine changes its role or the data it holds.
     Change,
     /// An event that is shown in the timeline.
@@ -60,17 +60,17 @@ pub struct PacketDescription {
 
 impl PacketDescription {
     /// Creates the description of a packet that involves no particular object.
-    pub fn new(label: impl Into<String>, says: impl Into<String>) -> PacketDescription {
+    pub fn new(label: impl Into<String>, description: impl Into<String>) -> PacketDescription {
         PacketDescription {
             label: label.into(),
-            description: says.into(),
+            description: description.into(),
             ..PacketDescription::default()
         }
     }
 
     /// Creates the description of a keep-alive packet.
-    pub fn routine(label: &str, says: &str) -> PacketDescription {
-        PacketDescription { is_routine: true, ..PacketDescription::new(label, says) }
+    pub fn routine(label: &str, description: &str) -> PacketDescription {
+        PacketDescription { is_routine: true, ..PacketDescription::new(label, description) }
     }
 }
 

@@ -1,14 +1,14 @@
 //! Lookup metrics from the clients' point of view: outcomes, durations, and how long names stayed
 //! unresolved.
 
-use super::definition::measures;
+use super::definition::metrics;
 use super::distribution::Distribution;
 use super::result::{Histogram, Metric, Series};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime};
 
-measures! {
+metrics! {
     SUCCESS = latest "lookup.success", "%", More, LookUps,
         "Right answers, late ones included, among all look-ups that could have succeeded.";
     PROMPT = latest "lookup.prompt", "%", More, LookUps,
@@ -224,10 +224,10 @@ impl Lookups {
 
     /// Appends the lookup metrics to `out`.
     pub fn metrics(&self, out: &mut Vec<Metric>) {
-        let (right, judged) = self.success();
-        if judged > 0 {
-            out.push(SUCCESS.count(&[], percent(right, judged)));
-            out.push(PROMPT.count(&[], percent(right - self.slow, judged)));
+        let (right, evaluated) = self.success();
+        if evaluated > 0 {
+            out.push(SUCCESS.count(&[], percent(right, evaluated)));
+            out.push(PROMPT.count(&[], percent(right - self.slow, evaluated)));
         }
         let all = self.count();
         out.push(COUNT.count(&[], all as f64));
@@ -258,18 +258,18 @@ impl Lookups {
     fn line(&self, name: &str, sites: Range<usize>, slow_is_good: bool) -> Option<Series> {
         let mut points = Vec::new();
         for (index, row) in self.windows.chunks(self.sites.len().max(1)).enumerate() {
-            let (mut right, mut judged) = (0u64, 0u64);
+            let (mut right, mut evaluated) = (0u64, 0u64);
             for w in &row[sites.clone()] {
                 let late = if slow_is_good { 0 } else { w.slow };
                 right += u64::from(w.answers[LookupResult::Right as usize] - late);
-                judged += EVALUATED_RESULTS
+                evaluated += EVALUATED_RESULTS
                     .iter()
                     .map(|&a| u64::from(w.answers[a as usize]))
                     .sum::<u64>();
             }
-            if judged > 0 {
+            if evaluated > 0 {
                 let end = (index as u64 + 1) * self.window.0;
-                points.push((SimTime(end).as_secs_f64(), percent(right, judged)));
+                points.push((SimTime(end).as_secs_f64(), percent(right, evaluated)));
             }
         }
         let (chart, line, unit) = ("resolution".into(), name.into(), "%".into());

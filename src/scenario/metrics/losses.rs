@@ -13,14 +13,14 @@
 //! surviving database is evaluated when a server runs again. A name that reappears within
 //! [`LOST_AFTER`] is considered to have been in transit.
 
-use super::definition::measures;
+use super::definition::metrics;
 use super::lookups::{Lookup, LookupResult};
 use super::result::Metric;
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::NetbiosName;
 
-measures! {
+metrics! {
     UNRESOLVED_TIME = "loss.unresolved_time", "s", Less, LookUps,
         "Client-seconds without names, of all clients together: from the beginning of a look-up that failed to \
          the end of the client's next one with an answer, whatever the name and however much later it asked, \
@@ -183,13 +183,13 @@ mod tests {
     /// lookups are.
     #[test]
     fn rare_lookups_estimate_an_outage_without_bias() {
-        let mut chance = winstorm_base::RngFactory::new(1).stream("losses");
+        let mut rng = winstorm_base::RngFactory::new(1).stream("losses");
         let (clients, outage) = (4000u32, (at(10_000), at(10_100)));
         let mut losses = Losses::default();
         for client in 0..clients {
             let mut now = SimTime::ZERO;
             while now < at(20_000) {
-                now += chance.exponential(SimDuration::from_secs(300));
+                now += rng.exponential(SimDuration::from_secs(300));
                 let answer = match now >= outage.0 && now < outage.1 {
                     true => LookupResult::Failed,
                     false => LookupResult::Right,

@@ -110,8 +110,8 @@ impl Sweep {
 
     /// Appends `rows`, whose metric IDs index into the given `(name, unit)` list, and adds `first`
     /// to their combination indices.
-    pub fn append(&mut self, measures: Vec<(String, String)>, rows: Vec<Row>, first: u32) {
-        let ids: Vec<u32> = measures.iter().map(|(n, u)| self.metric_id(n, u)).collect();
+    pub fn append(&mut self, metrics: Vec<(String, String)>, rows: Vec<Row>, first: u32) {
+        let ids: Vec<u32> = metrics.iter().map(|(n, u)| self.metric_id(n, u)).collect();
         for mut row in rows {
             row.combination += first;
             row.figures.iter_mut().for_each(|(id, _)| *id = ids[*id as usize]);

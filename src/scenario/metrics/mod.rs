@@ -2,14 +2,15 @@
 //! the simulation.
 
 pub mod catalogue;
+mod collector;
 pub mod convergence;
 pub mod definition;
+mod diagnosis;
 pub mod distribution;
 pub mod failures;
 pub mod faults;
 pub mod impact;
 mod incident;
-mod inquest;
 pub mod lookups;
 pub mod losses;
 pub mod merge;
@@ -19,11 +20,11 @@ mod result;
 pub mod sampled;
 mod state;
 pub mod sweep;
-mod watcher;
 
 pub use catalogue::Catalogue;
+pub use collector::{Caption, Collector, Counts, Heading, Rank, Readings};
+pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
 pub use incident::{Incident, IncidentKind, PacketDescription, mentions};
-pub use inquest::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
 pub use picture::{Excerpt, LaneMarker, LaneTone, MessageDelivery, TimeLane};
 pub use result::{
     Dispersion, EventOrigin, ExpectationKind, ExpectationResult, Explanation, FaultSpan, Histogram,
@@ -31,4 +32,3 @@ pub use result::{
     Violation,
 };
 pub use state::{StateTable, StateTableHeader, StateTables};
-pub use watcher::{Caption, Collector, Counts, Heading, Rank, Readings};

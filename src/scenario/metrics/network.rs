@@ -1,8 +1,8 @@
 //! Metrics for network traffic and event log entries.
 
-use super::definition::measures;
+use super::definition::metrics;
 
-measures! {
+metrics! {
     EVENTS = "events.ID", "1", Neither, Nothing,
         "Entries with this number in the event logs of all hosts.";
     PACKETS = "net.packets", "packets", Neither, Nothing,

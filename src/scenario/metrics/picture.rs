@@ -36,10 +36,10 @@ pub struct TimeLane {
 impl TimeLane {
     /// Sets the state from `at` on. This replaces a change made at the same instant, and adds no
     /// span if the state is unchanged.
-    pub fn set(&mut self, at: SimTime, tone: LaneTone, says: &str) {
+    pub fn set(&mut self, at: SimTime, tone: LaneTone, description: &str) {
         self.spans.pop_if(|last| last.0 == at);
-        if self.spans.last().is_none_or(|last| (last.1, &*last.2) != (tone, says)) {
-            self.spans.push((at, tone, says.into()));
+        if self.spans.last().is_none_or(|last| (last.1, &*last.2) != (tone, description)) {
+            self.spans.push((at, tone, description.into()));
         }
     }
 }
@@ -52,7 +52,7 @@ pub trait LaneMarker {
 
     /// Sets the state of a resource that has its own lane. A serving resource whose description
     /// differs from its first one is shown as failed over.
-    fn set_resource_state(&mut self, name: &str, tone: LaneTone, says: &str);
+    fn set_resource_state(&mut self, name: &str, tone: LaneTone, description: &str);
 }
 
 /// The delivery record of a message.

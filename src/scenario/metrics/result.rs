@@ -92,7 +92,8 @@ pub enum Verdict {
     /// The expectation held.
     Pass,
     /// Inconclusive: the run never reached a state in which the expectation could be evaluated.
-    NotJudged,
+    #[serde(rename = "not-judged")]
+    Inconclusive,
     /// The expectation was violated.
     Fail,
 }
@@ -350,8 +351,8 @@ impl FaultSpan {
     /// Metric names use [`FaultSpan::slug`] instead, which does not depend on the affected hosts.
     pub fn title(&self) -> String {
         let is_part = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
-        let said = self.name.split(|c| !is_part(c)).any(|word| word == self.hit);
-        match self.hit.is_empty() || said {
+        let text = self.name.split(|c| !is_part(c)).any(|word| word == self.hit);
+        match self.hit.is_empty() || text {
             true => self.name.clone(),
             false => format!("{} ({})", self.name, self.hit),
         }

@@ -66,10 +66,10 @@ pub fn sample(
 ) -> Vec<SampledSeries> {
     let finite = |s: &&Series| s.points.iter().any(|p| p.1.is_finite());
     let end = duration.as_secs_f64();
-    let told = [faults.first(), faults.get(first_effective_fault(faults))];
+    let reported = [faults.first(), faults.get(first_effective_fault(faults))];
     let one = |s: &Series| {
         let mut kept = vec![between(s, (0.0, end))];
-        for span in told.iter().flatten().filter_map(|fault| close_up(&s.chart, fault, end)) {
+        for span in reported.iter().flatten().filter_map(|fault| close_up(&s.chart, fault, end)) {
             if !kept.iter().any(|known| known.has_span(span)) {
                 kept.push(between(s, span));
             }

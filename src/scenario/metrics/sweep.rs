@@ -226,28 +226,30 @@ impl Sweep {
                 let has = |of: &MetricDefinition| {
                     result.metrics.iter().any(|m| of.parts(&m.name).is_some())
                 };
-                let rules = self.catalogue.invariants().iter().filter(|rules| has(rules.breaches));
+                let rules =
+                    self.catalogue.invariants().iter().filter(|rules| has(rules.violations));
                 let rules = Vec::from_iter(
                     rules.filter_map(|one| Some((place(one.title)? as u32, one.names))),
                 );
                 row.verdicts.extend(rules.iter().map(|&(id, _)| (id, Verdict::Pass)));
                 for (name, e) in names.iter().zip(&result.expectations) {
-                    let rule = e.violation.as_ref().and_then(|breach| breach.invariant.as_deref());
-                    let ruling = rules
+                    let rule =
+                        e.violation.as_ref().and_then(|violation| violation.invariant.as_deref());
+                    let invariants = rules
                         .iter()
                         .find(|(_, names)| rule.is_some_and(|rule| names.contains(&rule)));
-                    let (id, detail) = match (place(name), ruling.map(|(id, _)| *id)) {
+                    let (id, detail) = match (place(name), invariants.map(|(id, _)| *id)) {
                         (Some(id), _) => (id as u32, e.detail.clone()),
                         (None, Some(id)) => (id, format!("{name}: {}", e.detail)),
                         (None, None) => continue,
                     };
-                    match row.verdicts.iter_mut().find(|(judged, _)| *judged == id) {
+                    match row.verdicts.iter_mut().find(|(evaluated, _)| *evaluated == id) {
                         Some((_, verdict)) => *verdict = e.verdict.max(*verdict),
                         None => row.verdicts.push((id, e.verdict)),
                     }
                     match e.verdict {
                         Verdict::Fail => row.failures.push((Some(id), detail)),
-                        Verdict::NotJudged => row.inconclusive.push((id, detail)),
+                        Verdict::Inconclusive => row.inconclusive.push((id, detail)),
                         Verdict::Pass => {}
                     }
                 }
@@ -369,7 +371,7 @@ impl Sweep {
             return Verdict::Fail;
         }
         match self.rows.is_empty() || !self.always_inconclusive().is_empty() {
-            true => Verdict::NotJudged,
+            true => Verdict::Inconclusive,
             false => Verdict::Pass,
         }
     }
@@ -379,11 +381,11 @@ impl Sweep {
     pub fn always_inconclusive(&self) -> Vec<(u32, &str)> {
         let all = 0..self.expectations.len() as u32;
         let verdicts = |id: u32| {
-            let judged = self.rows.iter().flat_map(|row| &row.verdicts);
-            judged.filter(move |(own, _)| *own == id).map(|(_, verdict)| *verdict)
+            let evaluated = self.rows.iter().flat_map(|row| &row.verdicts);
+            evaluated.filter(move |(own, _)| *own == id).map(|(_, verdict)| *verdict)
         };
         let open = all.filter(|&id| {
-            verdicts(id).next().is_some() && verdicts(id).all(|v| v == Verdict::NotJudged)
+            verdicts(id).next().is_some() && verdicts(id).all(|v| v == Verdict::Inconclusive)
         });
         let why = |id: u32| {
             let mut reasons = self.rows.iter().flat_map(|row| &row.inconclusive);
@@ -405,7 +407,7 @@ impl Sweep {
     /// Returns the verdict, downgrading a pass to inconclusive if runs are missing.
     pub fn outcome(&self) -> Verdict {
         match self.verdict() {
-            Verdict::Pass if self.missing() > 0 => Verdict::NotJudged,
+            Verdict::Pass if self.missing() > 0 => Verdict::Inconclusive,
             verdict => verdict,
         }
     }
@@ -546,9 +548,9 @@ pub(super) mod tests {
         };
         let mut sweep = empty();
         sweep.expectations.push("so does that".into());
-        assert_eq!(sweep.verdict(), Verdict::NotJudged, "nothing has run");
-        sweep.add(0, 1, run(Verdict::NotJudged));
-        assert_eq!(sweep.verdict(), Verdict::NotJudged, "one of two is not enough");
+        assert_eq!(sweep.verdict(), Verdict::Inconclusive, "nothing has run");
+        sweep.add(0, 1, run(Verdict::Inconclusive));
+        assert_eq!(sweep.verdict(), Verdict::Inconclusive, "one of two is not enough");
         sweep.add(0, 2, run(Verdict::Pass));
         assert_eq!(sweep.verdict(), Verdict::Pass);
         sweep.add(0, 3, run(Verdict::Fail));

@@ -13,12 +13,12 @@ mod ports;
 
 pub use options::BrowserOptions;
 
-use super::ask::duration;
+use super::client::duration;
 use super::clock::{RealClock, time_of_day};
 use super::interfaces::local_subnets;
-use super::opening::SignalFlags;
 use super::options::ServeError;
 use super::sockets;
+use super::startup::SignalFlags;
 use super::streams::StreamTable;
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token};
@@ -61,14 +61,14 @@ struct LiveBrowser<'a> {
 /// Returns an error if a name is invalid or already in use, the address is not local, or a port
 /// cannot be opened.
 pub fn serve_browser(options: &BrowserOptions) -> Result<(), ServeError> {
-    let (address, mistake) = (options.listen, |why| ServeError::Settings(vec![why]));
+    let (address, problem) = (options.listen, |why| ServeError::Settings(vec![why]));
     let machine = |error| ServeError::System("the network cannot be used", error);
     let (names, browser) = options
         .state_machines(RngFactory::new(time_of_day().0))
-        .map_err(|error| mistake(error.to_string()))?;
+        .map_err(|error| problem(error.to_string()))?;
     let own = local_subnets().map_err(machine)?.into_iter().find(|(own, _)| *own == address);
     let (_, subnet) = own.ok_or_else(|| {
-        mistake(format!(
+        problem(format!(
             "--listen {address}: no interface of this machine that can broadcast has this address"
         ))
     })?;
@@ -88,7 +88,7 @@ pub fn serve_browser(options: &BrowserOptions) -> Result<(), ServeError> {
     live.run(poll).map_err(machine)?;
     match live.effects.name_is_taken {
         true => {
-            Err(mistake(format!("another machine is called {}: give another --name", options.name)))
+            Err(problem(format!("another machine is called {}: give another --name", options.name)))
         }
         false => Ok(()),
     }

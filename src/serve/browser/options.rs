@@ -78,8 +78,8 @@ impl BrowserOptions {
             ..BrowserProfile::new(BrowserVersion::W2k3, 0, role)
         };
         let config = Arc::new(BrowserConfig { profile, domain: identity.domain });
-        let chance = (streams, SuspendedRngStream::new("serve/browser"));
-        let browser = BrowserHost::new(config, identity.computer, role, &[self.listen], chance);
+        let rng = (streams, SuspendedRngStream::new("serve/browser"));
+        let browser = BrowserHost::new(config, identity.computer, role, &[self.listen], rng);
         Ok((NameHost::new(Some(netbt.with_unknown_adapter())), browser))
     }
 }

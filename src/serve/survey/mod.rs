@@ -6,15 +6,15 @@
 //!
 //! The survey registers no names, forces no election, and terminates regardless of the responses.
 
-mod asking;
-mod fetching;
+mod discovery;
+mod fetch;
 mod findings;
 
 pub use findings::{SurveyedBrowser, SurveyedServer, Workgroup};
 
-use super::ask::ClientError;
+use super::client::ClientError;
 use super::interfaces::local_subnets;
-use asking::HostDiscovery;
+use discovery::HostDiscovery;
 use std::io;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration};
@@ -87,11 +87,11 @@ pub fn survey(order: &SurveyOptions) -> Result<Survey, ClientError> {
     let problems =
         silent.chain(wins.map(|at| format!("WINS server {at} did not answer"))).collect();
     hosts.retain(|host| order.workgroups.is_empty() || order.workgroups.contains(&host.workgroup));
-    fetching::fetch_lists(&mut hosts, order).map_err(failed)?;
+    fetch::fetch_lists(&mut hosts, order).map_err(failed)?;
     // A master's browse list reveals further backup browsers, if its backup list omitted them or
     // was sent to port 138.
     findings::mark_backups(&mut hosts);
-    fetching::fetch_lists(&mut hosts, order).map_err(failed)?;
+    fetch::fetch_lists(&mut hosts, order).map_err(failed)?;
     let workgroups = findings::workgroups(&hosts, &subnets);
     Ok(Survey { subnets, workgroups, problems })
 }

@@ -83,7 +83,7 @@ impl Medium {
         let odds = [config.loss, config.duplicate, config.reorder];
         let quiet = odds.iter().all(|o| o.is_never());
         let stream = |what: &str| streams.stream(&format!("{path}/{what}"));
-        let chance = (!quiet || !is_fixed).then(|| {
+        let rng = (!quiet || !is_fixed).then(|| {
             Box::new(MediumRngs {
                 loss: stream("loss"),
                 duplicate: stream("duplicate"),
@@ -102,7 +102,7 @@ impl Medium {
             place,
             busy_until: SimTime::ZERO,
             last_arrival: SimTime::ZERO,
-            rngs: chance,
+            rngs: rng,
         }
     }
 
@@ -125,14 +125,14 @@ impl Medium {
 
     /// Draws random loss, duplication and reordering for one packet.
     pub(super) fn draw_fate(&mut self) -> PacketFate {
-        let Some(chance) = &mut self.rngs else { return PacketFate::PASS };
+        let Some(rng) = &mut self.rngs else { return PacketFate::PASS };
         let mut verdict = PacketFate::PASS;
-        if chance.loss.bernoulli(self.config.loss) {
+        if rng.loss.bernoulli(self.config.loss) {
             verdict.dropped = Some(DropCause::Loss);
             return verdict;
         }
-        verdict.duplicate = chance.duplicate.bernoulli(self.config.duplicate);
-        if chance.reorder.bernoulli(self.config.reorder) {
+        verdict.duplicate = rng.duplicate.bernoulli(self.config.duplicate);
+        if rng.reorder.bernoulli(self.config.reorder) {
             verdict.extra_delay = self.config.reorder_extra;
             self.counters.reordered += 1;
         }
@@ -156,9 +156,9 @@ impl Medium {
         let (low, high) = self.config.delay;
         let mut delay = low;
         if low != high
-            && let Some(chance) = &mut self.rngs
+            && let Some(rng) = &mut self.rngs
         {
-            delay = SimDuration(chance.delay.between(low.0, high.0));
+            delay = SimDuration(rng.delay.between(low.0, high.0));
         }
         if self.config.jitter.is_zero() {
             if extra.is_zero() && self.channel.is_some() {
@@ -166,8 +166,8 @@ impl Medium {
             }
             return Arrival::At(leaves + delay + extra);
         }
-        if let Some(chance) = &mut self.rngs {
-            delay += SimDuration(chance.jitter.between(0, self.config.jitter.0));
+        if let Some(rng) = &mut self.rngs {
+            delay += SimDuration(rng.jitter.between(0, self.config.jitter.0));
         }
         // Jitter alone never reorders packets; only the extra delay can.
         let arrives = (leaves + delay).max(self.last_arrival);

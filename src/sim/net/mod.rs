@@ -22,7 +22,7 @@ mod medium;
 mod network;
 mod outage;
 mod packet;
-mod postmark;
+mod packet_event;
 mod routes;
 mod rules;
 mod stream;
@@ -33,7 +33,7 @@ pub use counters::{DropCause, MediumCounters};
 pub use network::{Delivery, NETWORK_EVENT, Network, SendError};
 pub use outage::Carrier;
 pub use packet::{PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, TTL_DEFAULT, Transport};
-pub use postmark::PacketEvent;
+pub use packet_event::PacketEvent;
 pub use rules::{
     Impairment, PacketFilter, Rule, RuleCounters, RuleEffect, RuleId, RuleScope, SideMembers,
 };

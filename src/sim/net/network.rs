@@ -9,7 +9,7 @@ use super::outage::{Carrier, Outages};
 use super::packet::{
     HopTarget, PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, Packets, PrefetchHistory,
 };
-use super::postmark::{PacketEvent, PacketEventLog};
+use super::packet_event::{PacketEvent, PacketEventLog};
 use super::routes::{Hop, Routes};
 use super::rules::{PacketAttributes, Rule, RuleCounters, RuleId, Rules};
 use super::topology::{
@@ -781,8 +781,9 @@ impl Network {
             let concerned =
                 if is_broadcast && sender.subnet.0 == slot.subnet { None } else { subnet };
             let port = Some((self.packets.header(index).destination.port(), is_broadcast));
-            let judged = PacketAttributes { place, source, destination: (concerned, host), port };
-            self.rules.apply(&judged, now, &mut verdict);
+            let evaluated =
+                PacketAttributes { place, source, destination: (concerned, host), port };
+            self.rules.apply(&evaluated, now, &mut verdict);
         }
         verdict
     }

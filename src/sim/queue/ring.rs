@@ -13,7 +13,7 @@ use super::chunks::NONE;
 pub const BUCKETS: u64 = 1 << 9;
 /// The base-2 logarithm of the ratio between the bucket widths of adjacent rings.
 const COARSER: u32 = 6;
-const WORDS: usize = BUCKETS as usize / 64;
+const NAMES: usize = BUCKETS as usize / 64;
 const MASK: usize = BUCKETS as usize - 1;
 /// The maximum number of rings. At the finest width of 2^2 ns, eight are needed to span 2^64 ns.
 const LEVELS_MAX: usize = 10;
@@ -38,7 +38,7 @@ pub const NO_STRANDS: Strands = [NONE; STRANDS];
 pub struct RingLevel {
     bags: Box<[u32; BUCKETS as usize]>,
     lists: Box<[Strands; BUCKETS as usize]>,
-    words: [u64; WORDS],
+    words: [u64; NAMES],
     summary: u64,
     /// The first bucket number, counted from time zero, that this ring does not hold.
     end: u64,
@@ -69,7 +69,7 @@ impl RingLevel {
         RingLevel {
             bags: Box::new([0; BUCKETS as usize]),
             lists: Box::new([NO_STRANDS; BUCKETS as usize]),
-            words: [0; WORDS],
+            words: [0; NAMES],
             summary: 0,
             end,
         }
@@ -77,12 +77,12 @@ impl RingLevel {
 
     #[inline(always)]
     fn mark(&mut self, index: usize) {
-        self.words[(index >> 6) & (WORDS - 1)] |= 1 << (index & 63);
+        self.words[(index >> 6) & (NAMES - 1)] |= 1 << (index & 63);
         self.summary |= 1 << (index >> 6);
     }
 
     fn unmark(&mut self, index: usize) {
-        let word = &mut self.words[(index >> 6) & (WORDS - 1)];
+        let word = &mut self.words[(index >> 6) & (NAMES - 1)];
         *word &= !(1 << (index & 63));
         if *word == 0 {
             self.summary &= !(1 << (index >> 6));

@@ -217,7 +217,7 @@ impl SharedBus {
 
     /// Power-cycles the disk enclosure. All reservations are cleared, writes in flight are kept,
     /// dropped or torn, and nodes lose their mounted volumes.
-    pub fn enclosure_power_cut(&mut self, now: SimTime, chance: &mut RngStream) {
+    pub fn enclosure_power_cut(&mut self, now: SimTime, rng: &mut RngStream) {
         self.on_deadline(now);
         for i in 0..self.disks.len() {
             for n in 0..self.nodes.len() {
@@ -228,7 +228,7 @@ impl SharedBus {
                 disk.volume.record_node_loss(node, now);
             }
             disk.reserved_by = None;
-            disk.platter.apply_loss(DiskLoss::PowerCut, now, chance);
+            disk.platter.apply_loss(DiskLoss::PowerCut, now, rng);
             disk.platter.stall(self.busy_until);
         }
         self.bus_changed(now);

@@ -29,10 +29,10 @@
 
 mod faults;
 mod files;
-mod look;
 mod nodes;
 mod params;
 mod reserve;
+mod snapshot;
 mod types;
 mod volume;
 
@@ -40,8 +40,8 @@ mod volume;
 mod tests;
 
 pub use faults::{BusFault, MediaError};
-pub use look::{BusNodeSnapshot, BusSnapshot, DiskSnapshot};
 pub use params::{BusParams, BusQuirks, CACHE_BYTES_MAX, EVENTS_MAX};
+pub use snapshot::{BusNodeSnapshot, BusSnapshot, DiskSnapshot};
 pub use types::{
     BootReport, BusAnswer, BusEvent, BusEventKind, BusViolation, Chkdsk, FileError, Flush,
     Initiator, MountError, MountPhase, MountRule, Mounted, NodeCounters, ResetScope, ScsiError,

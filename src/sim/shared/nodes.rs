@@ -52,14 +52,14 @@ impl SharedBus {
 
     /// Stops a node. If it is already down, only its power state can change.
     ///
-    /// `chance` decides the fate of the node's writes that were not yet durable. Returns a report
+    /// `rng` decides the fate of the node's writes that were not yet durable. Returns a report
     /// for each disk that had such writes.
     pub fn stop(
         &mut self,
         node: Initiator,
         how: StopKind,
         now: SimTime,
-        chance: &mut RngStream,
+        rng: &mut RngStream,
     ) -> Vec<(Signature, DiskLossReport)> {
         self.on_deadline(now);
         if self.nodes[usize::from(node.0)].state == BusNodeState::Down {
@@ -83,7 +83,7 @@ impl SharedBus {
                 && let Some(loss) = loss
             {
                 disk.volume.record_node_loss(node, now);
-                let report = disk.platter.apply_loss(loss, now, chance);
+                let report = disk.platter.apply_loss(loss, now, rng);
                 if report != DiskLossReport::default() {
                     reports.push((disk.signature, report));
                 }

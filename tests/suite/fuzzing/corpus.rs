@@ -118,13 +118,13 @@ pub fn scripts() -> Vec<Vec<u8>> {
         push_step(Op::Data, &[&[0], &bytes[..]].concat(), &mut all);
     }
     seeds.push(all);
-    let mut chance = RngFactory::new(3).stream("fuzz/scripts");
+    let mut rng = RngFactory::new(3).stream("fuzz/scripts");
     for n in 0..24u8 {
         let mut script = vec![n];
         push_step(Op::Durable, &[], &mut script);
         for _ in 0..60 {
             // Choose mostly requests and replication, with lifecycle and time steps in between.
-            let op = match chance.below(20) {
+            let op = match rng.below(20) {
                 0..8 => Op::Request,
                 8 => Op::AnswerChallenge,
                 9 => Op::Connected,
@@ -137,7 +137,7 @@ pub fn scripts() -> Vec<Vec<u8>> {
                 _ => Op::Advance,
             };
             let len = if op == Op::Reply { 40 } else { 8 };
-            let payload: Vec<u8> = (0..len).map(|_| chance.next_u64() as u8).collect();
+            let payload: Vec<u8> = (0..len).map(|_| rng.next_u64() as u8).collect();
             push_step(op, &payload, &mut script);
         }
         seeds.push(script);

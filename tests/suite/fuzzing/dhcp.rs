@@ -68,9 +68,8 @@ fn converse(stranger: Option<(u8, &[u8])>, features: &mut Features) -> Vec<DhcpM
     let mut server = server(now);
     let mut relay =
         RelayAgent::new(RelayConfig { secs_min: 0, ..RelayConfig::new(vec![SERVER]) }, vec![RELAY]);
-    let (profile, chance) = (Arc::new(ClientProfile::w2k()), SuspendedRngStream::new("desk"));
-    let mut client =
-        DhcpClient::new(profile, [2, 0, 0, 0, 0, 1], b"DESK", RngFactory::new(1), chance);
+    let (profile, rng) = (Arc::new(ClientProfile::w2k()), SuspendedRngStream::new("desk"));
+    let mut client = DhcpClient::new(profile, [2, 0, 0, 0, 0, 1], b"DESK", RngFactory::new(1), rng);
     let (mut asked, mut answered, mut relayed) =
         (Outbox::default(), Outbox::default(), Outbox::default());
     client.handle(ClientInput::Start { remembered: None }, now, &mut asked);
@@ -78,33 +77,33 @@ fn converse(stranger: Option<(u8, &[u8])>, features: &mut Features) -> Vec<DhcpM
     let mut said = Vec::new();
     for round in 0..ROUNDS {
         let (of_client, of_server) = (std::mem::take(&mut asked), std::mem::take(&mut answered));
-        let mut heard = Vec::new();
+        let mut received = Vec::new();
         for output in &of_client.items {
             features.variant(round, output);
             if let ClientOutput::Send { to, bytes, .. } = output {
-                heard.push((to.is_broadcast(), of_client.bytes(*bytes)));
+                received.push((to.is_broadcast(), of_client.bytes(*bytes)));
             }
         }
         for output in &of_server.items {
             match *output {
-                ServerOutput::Send { bytes, .. } => heard.push((false, of_server.bytes(bytes))),
+                ServerOutput::Send { bytes, .. } => received.push((false, of_server.bytes(bytes))),
                 ServerOutput::Write { ticket, .. } | ServerOutput::Replace { ticket, .. } => {
                     server.handle(ServerInput::Durable { ticket }, now, &mut answered);
                 }
                 _ => features.shape(round, output),
             }
         }
-        said.extend(heard.iter().map(|(_, bytes)| read(bytes)));
+        said.extend(received.iter().map(|(_, bytes)| read(bytes)));
         if let Some((_, bytes)) = stranger.filter(|(when, _)| *when == round) {
-            heard.splice(..0, [(true, bytes), (false, bytes)]);
+            received.splice(..0, [(true, bytes), (false, bytes)]);
         }
-        if heard.is_empty() && answered.items.is_empty() {
+        if received.is_empty() && answered.items.is_empty() {
             let time = client.next_deadline().unwrap_or(now.time).max(now.time);
             now = Now { time, wall: now.wall + time.since(now.time) };
             server.on_deadline(now, &mut answered);
             client.on_deadline(now, &mut asked);
         }
-        for (broadcast, bytes) in heard {
+        for (broadcast, bytes) in received {
             server.handle(
                 ServerInput::Datagram { interface: SERVER, broadcast, bytes },
                 now,

@@ -13,9 +13,9 @@ pub fn export(bytes: &[u8], features: &mut Features) {
         Err(why) => return features.variant(0, &why),
     };
     features.shape(1, &export.format);
-    for remark in &export.warnings {
-        features.reach(2, hash_bytes([export.format, remark.why].concat().as_bytes()));
-        assert!(!remark.text.contains(char::is_control));
+    for warning in &export.warnings {
+        features.reach(2, hash_bytes([export.format, warning.why].concat().as_bytes()));
+        assert!(!warning.text.contains(char::is_control));
     }
     assert!(
         export.records.iter().flat_map(|record| &record.addresses).all(|&a| is_host_address(a))

@@ -43,13 +43,13 @@ const DICTIONARY: [&[u8]; 30] = [
 ];
 
 /// Returns a mutated copy of `input`, which may include parts of `other`.
-pub fn mutate(input: &[u8], other: &[u8], script: bool, chance: &mut RngStream) -> Vec<u8> {
+pub fn mutate(input: &[u8], other: &[u8], script: bool, rng: &mut RngStream) -> Vec<u8> {
     let mut data = input.to_vec();
-    for _ in 0..chance.between(1, 4) {
-        if script && chance.below(2) == 0 {
-            data = mutate_steps(&data, other, chance);
+    for _ in 0..rng.between(1, 4) {
+        if script && rng.below(2) == 0 {
+            data = mutate_steps(&data, other, rng);
         } else {
-            mutate_bytes(&mut data, other, chance);
+            mutate_bytes(&mut data, other, rng);
         }
     }
     data.truncate(LEN_MAX);
@@ -57,57 +57,57 @@ pub fn mutate(input: &[u8], other: &[u8], script: bool, chance: &mut RngStream) 
 }
 
 /// Returns a random index in `0..=data.len()`.
-fn random_index(data: &[u8], chance: &mut RngStream) -> usize {
-    chance.between(0, data.len() as u64) as usize
+fn random_index(data: &[u8], rng: &mut RngStream) -> usize {
+    rng.between(0, data.len() as u64) as usize
 }
 
 /// Returns a random, usually short range within `data`.
-fn random_range(data: &[u8], chance: &mut RngStream) -> std::ops::Range<usize> {
-    let start = random_index(data, chance);
-    let most = [4, 16, 64, 4096][chance.below(4) as usize];
-    let len = chance.between(0, most).min((data.len() - start) as u64) as usize;
+fn random_range(data: &[u8], rng: &mut RngStream) -> std::ops::Range<usize> {
+    let start = random_index(data, rng);
+    let most = [4, 16, 64, 4096][rng.below(4) as usize];
+    let len = rng.between(0, most).min((data.len() - start) as u64) as usize;
     start..start + len
 }
 
-fn mutate_bytes(data: &mut Vec<u8>, other: &[u8], chance: &mut RngStream) {
-    match chance.below(9) {
+fn mutate_bytes(data: &mut Vec<u8>, other: &[u8], rng: &mut RngStream) {
+    match rng.below(9) {
         0 => {
-            let at = random_index(data, chance);
+            let at = random_index(data, rng);
             if let Some(byte) = data.get_mut(at) {
-                *byte ^= 1 << chance.below(8);
+                *byte ^= 1 << rng.below(8);
             }
         }
         1 => {
-            let at = random_index(data, chance);
+            let at = random_index(data, rng);
             if let Some(byte) = data.get_mut(at) {
-                *byte = chance.next_u64() as u8;
+                *byte = rng.next_u64() as u8;
             }
         }
-        2 => data.truncate(random_index(data, chance)),
-        3 => drop(data.drain(random_range(data, chance))),
+        2 => data.truncate(random_index(data, rng)),
+        3 => drop(data.drain(random_range(data, rng))),
         4 => {
             // Repeat a range up to 40 times, to push lists beyond their limits.
-            let part = data[random_range(data, chance)].to_vec();
-            let at = random_index(data, chance);
-            let times = chance.between(1, 40) as usize;
+            let part = data[random_range(data, rng)].to_vec();
+            let at = random_index(data, rng);
+            let times = rng.between(1, 40) as usize;
             data.splice(at..at, part.repeat(times.min(LEN_MAX / part.len().max(1))));
         }
         5 => {
-            let part = other[random_range(other, chance)].to_vec();
-            let range = random_range(data, chance);
+            let part = other[random_range(other, rng)].to_vec();
+            let range = random_range(data, rng);
             data.splice(range, part);
         }
         6 => {
-            let word = DICTIONARY[chance.below(DICTIONARY.len() as u64) as usize];
-            let at = random_index(data, chance);
-            let end = if chance.below(2) == 0 { at } else { (at + word.len()).min(data.len()) };
+            let word = DICTIONARY[rng.below(DICTIONARY.len() as u64) as usize];
+            let at = random_index(data, rng);
+            let end = if rng.below(2) == 0 { at } else { (at + word.len()).min(data.len()) };
             data.splice(at..end, word.iter().copied());
         }
-        7 => lie_about_length(data, chance),
+        7 => lie_about_length(data, rng),
         _ => {
-            let at = random_index(data, chance);
+            let at = random_index(data, rng);
             if let Some(byte) = data.get_mut(at) {
-                *byte = byte.wrapping_add([1, 255, 2, 128][chance.below(4) as usize]);
+                *byte = byte.wrapping_add([1, 255, 2, 128][rng.below(4) as usize]);
             }
         }
     }
@@ -115,12 +115,12 @@ fn mutate_bytes(data: &mut Vec<u8>, other: &[u8], chance: &mut RngStream) {
 
 /// Overwrites two or four bytes with a number close to the remaining length or to their maximum
 /// value.
-fn lie_about_length(data: &mut [u8], chance: &mut RngStream) {
-    let at = random_index(data, chance);
+fn lie_about_length(data: &mut [u8], rng: &mut RngStream) {
+    let at = random_index(data, rng);
     let left = data.len().saturating_sub(at) as u64;
-    let near = left.wrapping_add(chance.below(9)).wrapping_sub(4);
-    let number = [near, 0, 1, u64::MAX, near << 8, 1 << 24][chance.below(6) as usize];
-    let width = [1, 2, 4][chance.below(3) as usize];
+    let near = left.wrapping_add(rng.below(9)).wrapping_sub(4);
+    let number = [near, 0, 1, u64::MAX, near << 8, 1 << 24][rng.below(6) as usize];
+    let width = [1, 2, 4][rng.below(3) as usize];
     let bytes = number.to_be_bytes();
     for (to, from) in data[at..].iter_mut().take(width).zip(&bytes[8 - width..]) {
         *to = *from;
@@ -128,25 +128,25 @@ fn lie_about_length(data: &mut [u8], chance: &mut RngStream) {
 }
 
 /// Drops, repeats or swaps steps of a script, or borrows steps from `other`.
-fn mutate_steps(data: &[u8], other: &[u8], chance: &mut RngStream) -> Vec<u8> {
+fn mutate_steps(data: &[u8], other: &[u8], rng: &mut RngStream) -> Vec<u8> {
     let mut list: Vec<&[u8]> = steps(data).map(|range| &data[range]).collect();
     let lent: Vec<&[u8]> = steps(other).map(|range| &other[range]).collect();
-    let at = chance.between(0, list.len() as u64) as usize;
-    match chance.below(4) {
+    let at = rng.between(0, list.len() as u64) as usize;
+    match rng.below(4) {
         0 if !list.is_empty() => drop(list.remove(at.min(list.len() - 1))),
         1 if !list.is_empty() => {
-            let again = list[chance.below(list.len() as u64) as usize];
-            let times = chance.between(1, 12) as usize;
+            let again = list[rng.below(list.len() as u64) as usize];
+            let times = rng.between(1, 12) as usize;
             list.splice(at..at, std::iter::repeat_n(again, times));
         }
         2 if list.len() > 1 => {
-            let from = chance.below(list.len() as u64) as usize;
+            let from = rng.below(list.len() as u64) as usize;
             let to = at.min(list.len() - 1);
             list.swap(from, to);
         }
         _ if !lent.is_empty() => {
-            let from = chance.below(lent.len() as u64) as usize;
-            let count = chance.between(1, 8) as usize;
+            let from = rng.below(lent.len() as u64) as usize;
+            let count = rng.between(1, 8) as usize;
             list.splice(at..at, lent[from..].iter().take(count).copied());
         }
         _ => {}

@@ -297,8 +297,8 @@ impl Rig {
     /// Restarts the server from the contents of the store.
     fn start(&mut self, features: &mut Features) {
         self.starts += 1;
-        let chance = RngFactory::new(1).stream(&format!("wins/{}", self.starts));
-        self.server = WinsServer::new(config(self.version), chance);
+        let rng = RngFactory::new(1).stream(&format!("wins/{}", self.starts));
+        self.server = WinsServer::new(config(self.version), rng);
         let decode = |(key, body): (&Vec<u8>, &Vec<u8>)| {
             NameRecord::decode(&[&key[..], body].concat()).expect("what was stored decodes")
         };

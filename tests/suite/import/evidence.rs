@@ -2,7 +2,7 @@
 
 use super::{assert_contains_all, captured, file, office, scenario, with_plan};
 use crate::loopback_support::{Folder, expect_exit};
-use crate::made_up::{SyntheticCapture, WINS};
+use crate::synthetic::{SyntheticCapture, WINS};
 use winstorm_import::facts::Export;
 
 fn cut_off(text: &str, plan: &str) -> u64 {

@@ -31,12 +31,12 @@ fn tshark_decodes_every_kind_of_frame_and_the_sessions_of_a_run() {
     if !tshark_is_installed() {
         return print_skipped("tshark is not installed, no frame of a run was read");
     }
-    let (folder, mut remarks) =
+    let (folder, mut warnings) =
         (tempfile::tempdir().expect("a temporary folder"), NoteCounts::new());
     let capture = capture_of("every-frame", &[], folder.path());
-    assert_eq!(check(&capture, &mut remarks), [""; 0]);
+    assert_eq!(check(&capture, &mut warnings), [""; 0]);
     for kind in FrameKind::ALL {
-        assert!(remarks.contains_key(&(138, format!("frames: {kind:?}"))), "no {kind:?} was sent");
+        assert!(warnings.contains_key(&(138, format!("frames: {kind:?}"))), "no {kind:?} was sent");
     }
     for part in by_interface(&capture) {
         assert_eq!(dissect(&part).1, [""; 0]);

@@ -61,7 +61,7 @@ fn of_nmbd() -> [Sample; 11] {
     let nmbd = |name, c, d| (name, [10, 77, c, d], DatagramFlags::SAMBA, MailslotStyle::Plain);
     let (master, member) = (nmbd("MSTR#00", 1, 11), nmbd("PEERB#00", 1, 13));
     let (os_version, comment) = ([6, 1], b"Samba 4.17.12-Debian");
-    let says = |update_count, name: &[u8], bits, period_s| {
+    let description = |update_count, name: &[u8], bits, period_s| {
         ServerAnnouncement { update_count, os_version, comment, ..announcement(name, bits, period_s) }
     };
     let roles = Criteria::PREFERRED_MASTER | Criteria::MAINTAINS_LIST;
@@ -69,9 +69,9 @@ fn of_nmbd() -> [Sample; 11] {
     let server_type = ServerType(0x0081_9A03);
     [
         ("nmbd_host_announcement", member, 0x1869, "LABGRP#1D",
-            HostAnnouncement(says(0, b"PEERB", 0x0080_9A03, 60))),
+            HostAnnouncement(description(0, b"PEERB", 0x0080_9A03, 60))),
         ("nmbd_farewell", nmbd("GOER0B#00", 2, 12), 0x19B9, "LABGRP#1D",
-            HostAnnouncement(says(1, b"GOER0B", 0, 0))),
+            HostAnnouncement(description(1, b"GOER0B", 0, 0))),
         ("nmbd_announcement_request", master, 0x181C, "LABGRP#1E",
             AnnouncementRequest { unused: 1, name: b"MSTR", nul_first: true }),
         ("nmbd_election", master, 0x1815, "LABGRP#1E",
@@ -81,13 +81,13 @@ fn of_nmbd() -> [Sample; 11] {
         ("nmbd_backup_list", master, 0x181F, "CLIENT#00",
             GetBackupListResponse { token: 0x1234_5678, names }),
         ("nmbd_domain_announcement", master, 0x181E, MSBROWSE,
-            DomainAnnouncement(ServerAnnouncement { comment: b"MSTR", ..says(2, b"LABGRP", 0x8000_1000, 120) })),
+            DomainAnnouncement(ServerAnnouncement { comment: b"MSTR", ..description(2, b"LABGRP", 0x8000_1000, 120) })),
         ("nmbd_master_announcement", nmbd("FARHOST#00", 2, 11), 0x17D6, "DMASTER#00",
             MasterAnnouncement { name: b"FARHOST" }),
         ("nmbd_reset_state", master, 0x18FD, "__SAMBA__#20",
             ResetState { options: RESET_CLEAR_ALL }),
         ("nmbd_local_master_announcement", master, 0x181D, "LABGRP#1E",
-            LocalMasterAnnouncement(says(2, b"MSTR", 0x0084_9A03, 120))),
+            LocalMasterAnnouncement(description(2, b"MSTR", 0x0084_9A03, 120))),
         ("nmbd_lanman_announcement", nmbd("LV1B4#00", 2, 14), 0x1846, "GRPB4#00",
             LanManAnnouncement { server_type, os_version, period_s: 20, name: b"LV1B4", comment: b"LAB MACHINE" }),
     ]

@@ -4,35 +4,35 @@
 //! If a plan sends any datagram, the program is installed on every host with NetBT, whether or not
 //! it runs a browser.
 
+mod keywords;
+mod metrics;
+mod oracle;
 mod service;
-mod watch;
-mod witness;
-mod words;
 
 pub(super) use service::addressees;
 
+use keywords::PlannedDatagram;
+use metrics::DatagramCollector;
+use oracle::DatagramOracle;
 use service::MailslotProgram;
-use watch::DatagramCollector;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Instrumentation, Plan, Plugin, Setup, WorldBuilder};
 use winstorm_wire::NameError;
-use witness::DatagramOracle;
-use words::PlannedDatagram;
 
 /// The plugin for mailslot datagrams.
 pub static MAILSLOTS: Plugin = Plugin {
-    steps: words::STEPS,
-    conditions: words::CONDITIONS,
+    steps: keywords::STEPS,
+    conditions: keywords::CONDITIONS,
     aliases: &[(&["net_send", "mailslot", "datagram"], &["send_datagram"])],
     setup: Some(&MailslotSetup),
-    checks: &[words::check],
+    checks: &[keywords::check],
     instrumentation: Instrumentation {
         oracle: |plan| MailslotSetup.is_used_by(plan).then(|| Box::new(DatagramOracle) as _),
         collector: |plan| {
             MailslotSetup.is_used_by(plan).then(|| Box::<DatagramCollector>::default() as _)
         },
-        metrics: &[(Heading::Clients, watch::MEASURES)],
+        metrics: &[(Heading::Clients, metrics::METRICS)],
         ranks: &[("datagrams.", Rank::First(25))],
         ..Instrumentation::EMPTY
     },

@@ -1,7 +1,7 @@
 //! The program that writes to its mailslot on other hosts and reads its own. It has one datagram
 //! service per adapter.
 
-use super::watch::DatagramProtocolEvent;
+use super::metrics::DatagramProtocolEvent;
 use crate::datagram::{
     DatagramInput, DatagramOutput, DatagramProfile, DatagramRoute, DatagramService, NameHolders,
 };
@@ -59,76 +59,71 @@ impl MailslotProgram {
     }
 
     /// Sends a message to the holders of the name `to`.
-    pub(super) fn send(&mut self, to: NetbiosName, message: &[u8], desk: &mut HostContext<'_>) {
+    pub(super) fn send(&mut self, to: NetbiosName, message: &[u8], cx: &mut HostContext<'_>) {
         let write = MailslotWrite::new(MailslotStyle::NtProgram, MAILSLOT, message);
         let (from, route) = (self.computer, DatagramRoute::Resolve);
         for at in 0..self.endpoints.len() {
-            self.feed(at, DatagramInput::Send { from, to, route, write }, desk);
+            self.feed(at, DatagramInput::Send { from, to, route, write }, cx);
         }
     }
 
-    fn open(&mut self, settings: (ScopeId, NodeType), desk: &mut HostContext<'_>) {
-        self.close(desk);
+    fn open(&mut self, settings: (ScopeId, NodeType), cx: &mut HostContext<'_>) {
+        self.close(cx);
         let profile =
             DatagramProfile { flags: DatagramFlags::for_node_type(settings.1), ..self.profile };
-        for adapter @ (_, on, address) in Vec::from_iter(desk.adapters()) {
-            desk.listen(on, PORT, TOPIC, Subscription::Member);
+        for adapter @ (_, on, address) in Vec::from_iter(cx.adapters()) {
+            cx.listen(on, PORT, TOPIC, Subscription::Member);
             let service = DatagramService::new(profile, address, settings.0.clone(), 1);
             self.endpoints.push((adapter, service));
         }
         self.settings = Some(settings);
     }
 
-    fn close(&mut self, desk: &mut HostContext<'_>) {
+    fn close(&mut self, cx: &mut HostContext<'_>) {
         self.settings = None;
         for ((_, on, _), _) in self.endpoints.drain(..) {
-            desk.listen(on, PORT, TOPIC, Subscription::Unsubscribed);
+            cx.listen(on, PORT, TOPIC, Subscription::Unsubscribed);
         }
     }
 
-    fn feed(&mut self, at: usize, input: DatagramInput<'_>, desk: &mut HostContext<'_>) {
+    fn feed(&mut self, at: usize, input: DatagramInput<'_>, cx: &mut HostContext<'_>) {
         let Some((_, service)) = self.endpoints.get_mut(at) else { return };
         let mut out = Outbox::default();
-        service.handle(input, desk.now(), &mut out);
-        self.apply_outputs(at, &out, desk);
+        service.handle(input, cx.now(), &mut out);
+        self.apply_outputs(at, &out, cx);
     }
 
-    fn apply_outputs(
-        &mut self,
-        at: usize,
-        out: &Outbox<DatagramOutput>,
-        desk: &mut HostContext<'_>,
-    ) {
+    fn apply_outputs(&mut self, at: usize, out: &Outbox<DatagramOutput>, cx: &mut HostContext<'_>) {
         let ((interface, on, address), adapter) = (self.endpoints[at].0, at as u8);
         let header = |to| PacketHeader::udp(SocketAddrV4::new(address, PORT), to);
         for output in &out.items {
             match *output {
                 DatagramOutput::Broadcast { bytes } => {
-                    let to = SocketAddrV4::new(desk.broadcast_of(on), PORT);
-                    desk.send(interface, &header(to), out.bytes(bytes));
+                    let to = SocketAddrV4::new(cx.broadcast_of(on), PORT);
+                    cx.send(interface, &header(to), out.bytes(bytes));
                 }
                 DatagramOutput::Send { to, bytes }
-                    if desk.adapter_toward(*to.ip()).0 == interface =>
+                    if cx.adapter_toward(*to.ip()).0 == interface =>
                 {
-                    desk.send(interface, &header(to), out.bytes(bytes));
+                    cx.send(interface, &header(to), out.bytes(bytes));
                 }
                 DatagramOutput::NotSent { to, why } if at == 0 => {
-                    desk.emit_event(DatagramProtocolEvent::NotSent(to, why));
+                    cx.emit_event(DatagramProtocolEvent::NotSent(to, why));
                 }
                 // Every adapter broadcasts, but unicasts and failure reports happen once per host.
                 DatagramOutput::Send { .. } | DatagramOutput::NotSent { .. } => {}
                 DatagramOutput::Resolve { name } => {
                     let request = FIRST_REQUEST + u32::from(adapter);
-                    desk.notify(HostNotice::NameCall(NameCall::Resolve { request, name, adapter }));
+                    cx.notify(HostNotice::NameCall(NameCall::Resolve { request, name, adapter }));
                 }
                 DatagramOutput::Delivered(message) => {
                     let (from, to, bytes) =
                         (message.from, message.to, out.bytes(message.data).len());
                     self.arrived = Some(DatagramProtocolEvent::Received { from, to, bytes });
-                    desk.notify(HostNotice::NameCall(NameCall::Holds { name: to, adapter }));
+                    cx.notify(HostNotice::NameCall(NameCall::Holds { name: to, adapter }));
                 }
                 DatagramOutput::Discarded(why) => {
-                    desk.emit_event(DatagramProtocolEvent::Discarded(why))
+                    cx.emit_event(DatagramProtocolEvent::Discarded(why))
                 }
             }
         }
@@ -144,11 +139,15 @@ impl Service for MailslotProgram {
         self.listens_on(port) && addressees(payload).is_some()
     }
 
-    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
+    fn on_datagram(
+        &mut self,
+        received: &Received<'_>,
+        cx: &mut HostContext<'_>,
+    ) -> Option<CpuWork> {
         let address =
-            if heard.broadcast { desk.receiving_adapter(heard)?.2 } else { *heard.to.ip() };
+            if received.broadcast { cx.receiving_adapter(received)?.2 } else { *received.to.ip() };
         let at = self.endpoints.iter().position(|(adapter, _)| adapter.2 == address)?;
-        self.feed(at, DatagramInput::Packet { bytes: heard.bytes, holds: &|_| true }, desk);
+        self.feed(at, DatagramInput::Packet { bytes: received.bytes, holds: &|_| true }, cx);
         None
     }
 
@@ -156,51 +155,52 @@ impl Service for MailslotProgram {
         self.endpoints.iter().filter_map(|(_, service)| service.next_deadline()).min()
     }
 
-    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
+    fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
         for at in 0..self.endpoints.len() {
             let mut out = Outbox::default();
-            self.endpoints[at].1.on_deadline(desk.now(), &mut out);
-            self.apply_outputs(at, &out, desk);
+            self.endpoints[at].1.on_deadline(cx.now(), &mut out);
+            self.apply_outputs(at, &out, cx);
         }
     }
 
-    fn boot(&mut self, desk: &mut HostContext<'_>) {
-        desk.notify(HostNotice::NameCall(NameCall::Settings));
+    fn boot(&mut self, cx: &mut HostContext<'_>) {
+        cx.notify(HostNotice::NameCall(NameCall::Settings));
     }
 
-    fn on_host_down(&mut self, _: StopKind, desk: &mut HostContext<'_>) {
-        self.close(desk);
+    fn on_host_down(&mut self, _: StopKind, cx: &mut HostContext<'_>) {
+        self.close(cx);
     }
 
-    fn moved(&mut self, _: SubnetId, desk: &mut HostContext<'_>) {
+    fn moved(&mut self, _: SubnetId, cx: &mut HostContext<'_>) {
         if let Some(settings) = self.settings.take() {
-            self.open(settings, desk);
+            self.open(settings, cx);
         }
     }
 
-    fn notice(&mut self, notice: &HostNotice, desk: &mut HostContext<'_>) {
+    fn notice(&mut self, notice: &HostNotice, cx: &mut HostContext<'_>) {
         let reply = match notice {
             HostNotice::NameReply(reply) => reply,
-            HostNotice::Netbios(true) => return self.boot(desk),
-            HostNotice::Netbios(false) => return self.close(desk),
+            HostNotice::Netbios(true) => return self.boot(cx),
+            HostNotice::Netbios(false) => return self.close(cx),
             _ => return,
         };
         match *reply {
             NameReply::Settings { ref scope, node_type, .. } => {
                 let settings = (scope.clone(), node_type);
                 if self.settings.as_ref() != Some(&settings) {
-                    self.open(settings, desk);
+                    self.open(settings, cx);
                 }
             }
             NameReply::Resolved { request, name, ref addresses, group, by_broadcast } => {
                 let Some(at) = request.checked_sub(FIRST_REQUEST) else { return };
                 let holders = NameHolders { addresses, is_group: group, by_broadcast };
-                self.feed(at as usize, DatagramInput::Resolved { name, holders }, desk);
+                self.feed(at as usize, DatagramInput::Resolved { name, holders }, cx);
             }
             NameReply::Holds { name, held } => {
-                if let Some(news) = self.arrived.take().filter(|_| held || name == NetbiosName::ANY)
+                if let Some(event) =
+                    self.arrived.take().filter(|_| held || name == NetbiosName::ANY)
                 {
-                    desk.emit_event(news);
+                    cx.emit_event(event);
                 }
             }
             _ => {}

@@ -16,7 +16,7 @@ macro_rules! bits {
                 pub const $name: ServerType = ServerType($bit);
             )*
         }
-        const WORDS: &[(ServerType, &str)] = &[$((ServerType::$name, $words)),*];
+        const NAMES: &[(ServerType, &str)] = &[$((ServerType::$name, $words)),*];
     };
 }
 
@@ -78,7 +78,7 @@ impl ServerType {
 
     /// Returns a description of each known bit that is set, lowest bit first.
     pub fn descriptions(self) -> impl Iterator<Item = &'static str> {
-        WORDS.iter().filter(move |(bit, _)| self.contains(*bit)).map(|(_, words)| *words)
+        NAMES.iter().filter(move |(bit, _)| self.contains(*bit)).map(|(_, words)| *words)
     }
 }
 

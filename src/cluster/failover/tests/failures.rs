@@ -1,6 +1,6 @@
 //! Tests of polls, timeouts, restarts, thresholds, monitors and limits.
 
-use super::around::FailoverLab;
+use super::harness::FailoverLab;
 use super::setup::{A, B, G, MIDDLE, TOP, config, resource};
 use crate::unit_tests::lab::secs;
 use crate::{
@@ -322,19 +322,19 @@ impl Model {
 fn thresholds_and_periods_are_those_of_the_model() {
     let mut ends = BTreeMap::new();
     for seed in 0..300 {
-        let mut chance = RngFactory::new(seed).stream("thresholds");
+        let mut rng = RngFactory::new(seed).stream("thresholds");
         let mut profile = profile();
         profile.retry_period = SimDuration::ZERO;
-        let mut config = config(chance.between(2, 4) as u8, profile);
-        config.resources[4].restart_threshold = Some(chance.below(4) as u32);
-        config.resources[4].restart_period = Some(secs(chance.between(10, 100)));
-        config.groups[1].failover_threshold = Some(chance.below(5) as u32);
-        config.groups[1].failover_period = secs(chance.between(60, 600));
+        let mut config = config(rng.between(2, 4) as u8, profile);
+        config.resources[4].restart_threshold = Some(rng.below(4) as u32);
+        config.resources[4].restart_period = Some(secs(rng.between(10, 100)));
+        config.groups[1].failover_threshold = Some(rng.below(5) as u32);
+        config.groups[1].failover_period = secs(rng.between(60, 600));
         let mut lab = FailoverLab::new(config);
         let mut model =
             Model { restarts: Vec::new(), failovers: Vec::new(), owner: 1, failed: false };
         while !model.failed && lab.now < SimTime::ZERO + SimDuration::from_mins(40) {
-            lab.run(secs(chance.between(1, 40)));
+            lab.run(secs(rng.between(1, 40)));
             model.fail(lab.now, &lab.config);
             let owner = lab.owner(G).unwrap();
             lab.event(owner, TOP, ResourceEvent::Failed);

@@ -1,6 +1,6 @@
 //! Tests of groups that come online, move, fail, fail over and fail back.
 
-use super::around::FailoverLab;
+use super::harness::FailoverLab;
 use super::setup::{A, B, C, DISK, G, MIDDLE, TOP, config};
 use crate::{
     ClusterProfile, Control, Failback, GroupConfig, GroupId, NodeId, ResourceCall, ResourceEvent,

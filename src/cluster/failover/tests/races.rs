@@ -1,6 +1,6 @@
 //! Tests of group ownership under concurrent events.
 
-use super::around::FailoverLab;
+use super::harness::FailoverLab;
 use super::setup::{A, B, C, DISK, G, TOP, config};
 use crate::unit_tests::lab::secs;
 use crate::{

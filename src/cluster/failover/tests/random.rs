@@ -4,7 +4,7 @@
 //! The harness checks the invariants at every instant. Once the faults have ended, every resource
 //! that can be online must be online.
 
-use super::around::{ActualState, FailoverLab, Node};
+use super::harness::{ActualState, FailoverLab, Node};
 use super::setup::{disk, resource};
 use crate::{
     ClusterConfig, ClusterProfile, Control, Failback, GroupConfig, GroupId, NodeId, ResourceEvent,
@@ -16,45 +16,45 @@ use winstorm_base::{RngFactory, RngStream, SimDuration, seeds};
 const STEPS: usize = 60;
 
 /// Generates a random cluster in which each group can run entirely on some node.
-fn random_config(chance: &mut RngStream) -> ClusterConfig {
-    let nodes = chance.between(2, 4) as u8;
-    let profile = match chance.below(3) {
-        0 => ClusterProfile::nt40(chance.between(3, 6) as u8),
-        1 => ClusterProfile::w2k(chance.between(0, 4) as u8),
-        _ => ClusterProfile::w2k3(chance.below(2) as u8),
+fn random_config(rng: &mut RngStream) -> ClusterConfig {
+    let nodes = rng.between(2, 4) as u8;
+    let profile = match rng.below(3) {
+        0 => ClusterProfile::nt40(rng.between(3, 6) as u8),
+        1 => ClusterProfile::w2k(rng.between(0, 4) as u8),
+        _ => ClusterProfile::w2k3(rng.below(2) as u8),
     };
     let mut config = super::setup::config(nodes, profile);
-    config.name = format!("c{}", chance.below(10));
+    config.name = format!("c{}", rng.below(10));
     config.groups.truncate(1);
     config.resources.truncate(2);
     for number in 1..=3u16 {
         let mut group = GroupConfig::new("g");
-        let any = |chance: &mut RngStream| NodeId(chance.between(1, u64::from(nodes)) as u8);
-        group.preferred_owners = (0..chance.below(3)).map(|_| any(chance)).collect();
-        group.failback = match chance.below(3) {
+        let any = |rng: &mut RngStream| NodeId(rng.between(1, u64::from(nodes)) as u8);
+        group.preferred_owners = (0..rng.below(3)).map(|_| any(rng)).collect();
+        group.failback = match rng.below(3) {
             0 => Failback::Prevent,
             1 => Failback::Immediate,
-            _ => Failback::Window { start: chance.below(24) as u8, end: chance.below(24) as u8 },
+            _ => Failback::Window { start: rng.below(24) as u8, end: rng.below(24) as u8 },
         };
-        group.failover_threshold = (chance.below(3) > 0).then_some(chance.below(4) as u32);
-        group.online_at_start = chance.below(5) > 0;
+        group.failover_threshold = (rng.below(3) > 0).then_some(rng.below(4) as u32);
+        group.online_at_start = rng.below(5) > 0;
         config.groups.push(group);
         let first = config.resources.len() as u16;
         config.resources.push(disk(number, number));
-        let home = any(chance);
-        for place in 1..=chance.below(5) as u16 {
+        let home = any(rng);
+        for place in 1..=rng.below(5) as u16 {
             let depends_on: Vec<u16> =
-                (first..first + place).filter(|_| chance.below(2) == 0).collect();
+                (first..first + place).filter(|_| rng.below(2) == 0).collect();
             let mut resource = resource("r", number, &depends_on);
-            if chance.below(4) == 0 {
-                resource.possible_owners = vec![home, any(chance), any(chance)];
+            if rng.below(4) == 0 {
+                resource.possible_owners = vec![home, any(rng), any(rng)];
             }
-            resource.restart_action = match chance.below(4) {
+            resource.restart_action = match rng.below(4) {
                 0 => RestartAction::Restart,
                 _ => RestartAction::AffectGroup,
             };
-            resource.restart_threshold = Some(chance.below(4) as u32);
-            resource.separate_monitor = chance.below(4) == 0;
+            resource.restart_threshold = Some(rng.below(4) as u32);
+            resource.separate_monitor = rng.below(4) == 0;
             config.resources.push(resource);
         }
     }
@@ -71,11 +71,11 @@ struct RandomRun {
 
 impl RandomRun {
     fn new(seed: u64) -> RandomRun {
-        let mut chance = RngFactory::new(seed).stream("story");
-        let config = random_config(&mut chance);
-        let delay = chance.below(300);
+        let mut rng = RngFactory::new(seed).stream("story");
+        let config = random_config(&mut rng);
+        let delay = rng.below(300);
         let lab = FailoverLab::with_delays(config, delay, seed);
-        RandomRun { lab, chance, asked: BTreeMap::new(), step_counts: BTreeMap::new() }
+        RandomRun { lab, chance: rng, asked: BTreeMap::new(), step_counts: BTreeMap::new() }
     }
 
     fn node(&mut self, up: bool) -> Option<NodeId> {

@@ -1,6 +1,6 @@
 //! Tests of graceful stops, shutdowns that exceed their time limit, and halts.
 
-use super::around::FailoverLab;
+use super::harness::FailoverLab;
 use super::setup::{A, B, C, G, MIDDLE, TOP, config};
 use crate::unit_tests::lab::secs;
 use crate::{ClusterProfile, Control, GroupId, NodeId, ResourceCall, ResourceState};

@@ -1,6 +1,6 @@
 //! Tests of forming, joining, heartbeats and the basic two-node regroup.
 
-use super::around::*;
+use super::harness::*;
 use crate::{ClusterEvent, ClusterProfile, HaltReason, NetworkId, NodeId};
 use winstorm_base::seeds;
 
@@ -69,7 +69,7 @@ fn one_network_lost_is_no_node_lost() {
     assert_eq!(event.as_ref().map(ClusterEvent::id), Some(1122), "with the next heartbeat");
     assert_eq!(
         event,
-        Some(ClusterEvent::InterfaceHeard { node: NodeId(1), network: NetworkId(0) })
+        Some(ClusterEvent::InterfaceResponded { node: NodeId(1), network: NetworkId(0) })
     );
 }
 

@@ -2,7 +2,7 @@
 //! incarnations.
 
 use super::super::channel::Channel;
-use super::around::*;
+use super::harness::*;
 use crate::wire::Segment;
 use crate::{ClusterProfile, NodeId};
 use std::collections::BTreeMap;
@@ -108,18 +108,18 @@ fn a_member_that_takes_nothing_more_is_removed() {
 fn channels_alone_keep_their_promise() {
     let profile = ClusterProfile::w2k(3);
     for seed in seeds(120) {
-        let mut chance = RngFactory::new(seed).stream("channel");
+        let mut rng = RngFactory::new(seed).stream("channel");
         let mut ends = [Channel::default(), Channel::default()];
         let mut wire: BTreeMap<(u64, u64), (usize, Vec<u8>, Segment<'static>)> = BTreeMap::new();
         let (mut sent, mut got) = ([0u32; 2], [0u32; 2]);
         let mut order = 0;
-        let loss = chance.below(400);
+        let loss = rng.below(400);
         for now in (0..200_000u64).map(|n| n * 1_000_000) {
             let time = SimTime(now);
-            if sent.iter().sum::<u32>() < 80 && chance.below(20) == 0 {
-                let from = chance.below(2) as usize;
+            if sent.iter().sum::<u32>() < 80 && rng.below(20) == 0 {
+                let from = rng.below(2) as usize;
                 let mut body = sent[from].to_le_bytes().to_vec();
-                body.resize(4 + chance.below(9000) as usize, from as u8);
+                body.resize(4 + rng.below(9000) as usize, from as u8);
                 assert!(ends[from].push(9, body));
                 sent[from] += 1;
             }
@@ -137,10 +137,10 @@ fn channels_alone_keep_their_promise() {
             }
             for (from, end) in ends.iter_mut().enumerate() {
                 end.poll(time, &profile, |segment| {
-                    for _ in 0..=u64::from(chance.below(10) == 0) {
+                    for _ in 0..=u64::from(rng.below(10) == 0) {
                         order += 1;
-                        if chance.below(1000) >= loss {
-                            let at = now + chance.below(40) * 1_000_000;
+                        if rng.below(1000) >= loss {
+                            let at = now + rng.below(40) * 1_000_000;
                             let bytes = segment.bytes.to_vec();
                             wire.insert(
                                 (at, order),

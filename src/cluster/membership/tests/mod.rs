@@ -1,6 +1,6 @@
 //! In-memory tests of the membership protocol on whole clusters.
 
-mod around;
+mod harness;
 mod joins;
 mod messages;
 mod regroups;

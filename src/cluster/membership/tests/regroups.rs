@@ -2,7 +2,7 @@
 //! detection times.
 
 use super::super::regroup::{SurvivalVerdict, majority_of_previous};
-use super::around::*;
+use super::harness::*;
 use crate::{ClusterProfile, HaltReason, NetworkRole, NodeId, QuorumKind, SurvivalRule};
 
 fn four(seed: u64) -> MembershipLab {
@@ -232,8 +232,8 @@ fn bytes_from_non_members_are_ignored() {
     let from = std::net::Ipv4Addr::new(10, 0, 0, 2);
     for seed in 0..1000u64 {
         let mut bytes = b"WSMC\x01".to_vec();
-        let mut chance = winstorm_base::RngFactory::new(seed).stream("bytes");
-        bytes.push(chance.below(11) as u8);
+        let mut rng = winstorm_base::RngFactory::new(seed).stream("bytes");
+        bytes.push(rng.below(11) as u8);
         bytes.extend([2, 1]);
         let instance = winstorm_base::hash_path("lab") as u32;
         bytes.extend(instance.to_le_bytes());
@@ -241,7 +241,7 @@ fn bytes_from_non_members_are_ignored() {
             (lab.node(2).membership.incarnation, lab.node(1).membership.incarnation);
         bytes.extend(theirs.to_le_bytes());
         bytes.extend(mine.to_le_bytes());
-        bytes.extend((0..chance.below(120)).map(|_| (chance.next_u64() & chance.next_u64()) as u8));
+        bytes.extend((0..rng.below(120)).map(|_| (rng.next_u64() & rng.next_u64()) as u8));
         lab.act(NodeId(1), |membership, step| membership.datagram(network, from, &bytes, step));
         if lab.node(1).halted.is_some() {
             // A well-formed packet from a member, such as a poison packet, is trusted.

@@ -1,7 +1,7 @@
 //! Randomized tests over thousands of seeds: after any faults, the survivors agree, can reach each
 //! other and form one cluster.
 
-use super::around::*;
+use super::harness::*;
 use crate::{ClusterProfile, NodeId, NodeSet};
 use winstorm_base::{SimDuration, seeds};
 

@@ -43,17 +43,17 @@ impl ClusterHost {
     }
 
     /// Takes the address at the end of the ARP probes, or fails the resource.
-    pub(super) fn take_address(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
-        match self.try_address(resource, desk) {
+    pub(super) fn take_address(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
+        match self.try_address(resource, cx) {
             Ok(()) => self.finish_online(resource),
-            Err(why) => self.failed(resource, why, desk),
+            Err(why) => self.failed(resource, why, cx),
         }
     }
 
     fn try_address(
         &mut self,
         resource: ResourceId,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) -> Result<(), ResourceFailure> {
         let dll = self.dll(resource).ok_or(NO_NETWORK)?;
         let (&ResourceKind::IpAddress { address, network, netbios }, &DllBehavior::Address(code)) =
@@ -62,37 +62,37 @@ impl ClusterHost {
             return Err(NO_NETWORK);
         };
         let (card, known_as) = self.card(network).ok_or(NO_NETWORK)?;
-        if desk.adapter_of(card).2 != known_as {
+        if cx.adapter_of(card).2 != known_as {
             // The cluster treats an adapter with a different address as being on a new network
             // (Q230356, Q267548).
             return Err(NO_NETWORK);
         }
-        if self.spec.config.profile.detects_link_failure && !desk.is_up(card) {
+        if self.spec.config.profile.detects_link_failure && !cx.is_up(card) {
             // Versions that detect link failures add no address to a dead adapter (Q257925).
             return Err(NO_LINK);
         }
         if netbios && self.attached().filter(|(.., has_names)| *has_names).count() >= NETBIOS_MAX {
             return Err(NETBIOS_LIMIT);
         }
-        let taken = desk.take_address(card, address, code.interface);
+        let taken = cx.take_address(card, address, code.interface);
         let interface = taken.ok_or(ADDRESS_IN_USE)?;
         self.dlls[usize::from(resource.0)].code = DllBehavior::Address(AddressState {
             interface: Some(interface),
             attached: true,
             has_names: netbios,
         });
-        desk.notify(HostNotice::AddressUp { number: resource.0, interface, has_names: netbios });
+        cx.notify(HostNotice::AddressUp { number: resource.0, interface, has_names: netbios });
         Ok(())
     }
 
     /// Releases the address immediately, without releasing the names still registered on it.
-    pub(super) fn drop_address(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
+    pub(super) fn drop_address(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
         let dll = self.dlls.get_mut(usize::from(resource.0));
         let Some(DllBehavior::Address(code)) = dll.map(|dll| &mut dll.code) else { return };
         let attached = std::mem::take(&mut code.attached);
         if let Some(interface) = code.interface.filter(|_| attached) {
             self.names.retain(|(number, _), _| *number != resource.0);
-            desk.notify(HostNotice::AddressDown { number: resource.0, interface });
+            cx.notify(HostNotice::AddressDown { number: resource.0, interface });
         }
     }
 

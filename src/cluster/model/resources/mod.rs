@@ -18,7 +18,7 @@ mod name;
 mod program;
 
 use super::service::{ClusterHost, ScheduledWork};
-use crate::model::news::ClusterProtocolEvent;
+use crate::model::events::ClusterProtocolEvent;
 use crate::{
     ClusterInput, FailureCause, ResourceCall, ResourceConfig, ResourceEvent, ResourceId,
     ResourceKind,
@@ -182,12 +182,12 @@ impl ClusterHost {
     ///
     /// A bare file name is found wherever the system folder is. A full path must be the same on
     /// this node as on the node where the type was installed (Q176522).
-    fn dll_loads(&self, resource: ResourceId, desk: &HostContext<'_>) -> bool {
+    fn dll_loads(&self, resource: ResourceId, cx: &HostContext<'_>) -> bool {
         let (Some(service), Some(dll)) = (&self.machine, self.dll(resource)) else { return true };
         let Some(file) = service.database().dll_of_type(&dll.config.kind) else { return true };
         let Some((folder, _)) = file.rsplit_once('\\') else { return true };
         let root = KeyPath::parse(SYSTEM_ROOT.0).ok();
-        let root = root.and_then(|key| desk.registry()?.get(&key, SYSTEM_ROOT.1)?.as_text());
+        let root = root.and_then(|key| cx.registry()?.get(&key, SYSTEM_ROOT.1)?.as_text());
         let root = root.unwrap_or(SYSTEM_ROOT.2).to_lowercase();
         folder.to_lowercase().starts_with(&root)
     }
@@ -218,12 +218,12 @@ impl ClusterHost {
         &mut self,
         resource: ResourceId,
         call: ResourceCall,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
         if call == ResourceCall::Online {
             self.reread_resource(resource);
-            if !self.dll_loads(resource, desk) {
-                return self.failed(resource, NO_MODULE, desk);
+            if !self.dll_loads(resource, cx) {
+                return self.failed(resource, NO_MODULE, cx);
             }
         }
         let Some(dll) = self.dlls.get_mut(usize::from(resource.0)) else {
@@ -238,15 +238,15 @@ impl ClusterHost {
         match call {
             ResourceCall::Online => {
                 dll.phase = DllPhase::Starting;
-                desk.emit_event(ClusterProtocolEvent::ResourceRuns { resource, runs: true });
+                cx.emit_event(ClusterProtocolEvent::ResourceRuns { resource, runs: true });
                 match &dll.code {
-                    DllBehavior::Delay => self.done_after(resource, TRANSITION_DELAY, desk),
-                    DllBehavior::Address(_) => self.done_after(resource, ARP_PROBES, desk),
-                    DllBehavior::Name => self.name_online(resource, desk),
-                    DllBehavior::Share => self.share_online(resource, desk),
+                    DllBehavior::Delay => self.done_after(resource, TRANSITION_DELAY, cx),
+                    DllBehavior::Address(_) => self.done_after(resource, ARP_PROBES, cx),
+                    DllBehavior::Name => self.name_online(resource, cx),
+                    DllBehavior::Share => self.share_online(resource, cx),
                     DllBehavior::Program { name, .. } => {
                         let name = name.clone();
-                        self.program_online(resource, name, desk);
+                        self.program_online(resource, name, cx);
                     }
                 }
             }
@@ -254,34 +254,34 @@ impl ClusterHost {
                 dll.phase = DllPhase::Stopping;
                 match &dll.code {
                     DllBehavior::Delay | DllBehavior::Address(_) | DllBehavior::Share => {
-                        self.done_after(resource, TRANSITION_DELAY, desk);
+                        self.done_after(resource, TRANSITION_DELAY, cx);
                     }
-                    DllBehavior::Name => self.name_offline(resource, desk),
+                    DllBehavior::Name => self.name_offline(resource, cx),
                     DllBehavior::Program { name, .. } => {
                         let name = name.clone();
-                        self.program_offline(resource, name, desk);
+                        self.program_offline(resource, name, cx);
                     }
                 }
             }
-            ResourceCall::Terminate => self.end_resource(resource, desk),
+            ResourceCall::Terminate => self.end_resource(resource, cx),
         }
     }
 
-    fn share_online(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
+    fn share_online(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
         let config = self.dll(resource).map(|dll| &dll.config.kind);
         let Some(ResourceKind::FileShare { path, .. }) = config else { return };
-        match desk.shared_file(path) {
-            Some((None, _)) => self.failed(resource, NO_FOLDER, desk),
+        match cx.shared_file(path) {
+            Some((None, _)) => self.failed(resource, NO_FOLDER, cx),
             // The folder is on a local disk, or on a shared disk that is mounted here.
-            None | Some((Some(_), _)) => self.done_after(resource, TRANSITION_DELAY, desk),
+            None | Some((Some(_), _)) => self.done_after(resource, TRANSITION_DELAY, cx),
         }
     }
 
     /// Schedules the completion of the current call after `time`. A later call cancels it.
-    fn done_after(&mut self, resource: ResourceId, time: SimDuration, desk: &HostContext<'_>) {
+    fn done_after(&mut self, resource: ResourceId, time: SimDuration, cx: &HostContext<'_>) {
         let Some(dll) = self.dll(resource) else { return };
         let (call, online) = (dll.call, dll.phase == DllPhase::Starting);
-        self.later(desk.time() + time, ScheduledWork::Step { resource, call, online });
+        self.later(cx.time() + time, ScheduledWork::Step { resource, call, online });
     }
 
     /// Completes a call that `done_after` scheduled, unless a later call has superseded it.
@@ -290,13 +290,13 @@ impl ClusterHost {
         resource: ResourceId,
         call: u32,
         online: bool,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
         match self.dll(resource).filter(|dll| dll.call == call).map(|dll| &dll.code) {
             None => {}
-            Some(DllBehavior::Address(_)) if online => self.take_address(resource, desk),
+            Some(DllBehavior::Address(_)) if online => self.take_address(resource, cx),
             Some(_) if online => self.finish_online(resource),
-            Some(_) => self.finish_offline(resource, desk),
+            Some(_) => self.finish_offline(resource, cx),
         }
     }
 
@@ -307,21 +307,21 @@ impl ClusterHost {
         }
     }
 
-    fn finish_offline(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
-        self.end_resource(resource, desk);
+    fn finish_offline(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
+        self.end_resource(resource, cx);
         self.report_to_service(resource, ResourceEvent::Offline);
     }
 
     /// Fails a resource that could not be brought online or that detected its own failure.
-    fn failed(&mut self, resource: ResourceId, why: ResourceFailure, desk: &mut HostContext<'_>) {
-        desk.emit_event(ClusterProtocolEvent::ResourceError { resource, error: why.error });
-        self.end_resource(resource, desk);
+    fn failed(&mut self, resource: ResourceId, why: ResourceFailure, cx: &mut HostContext<'_>) {
+        cx.emit_event(ClusterProtocolEvent::ResourceError { resource, error: why.error });
+        self.end_resource(resource, cx);
         let event = why.cause.map_or(ResourceEvent::Failed, ResourceEvent::FailedFor);
         self.report_to_service(resource, event);
     }
 
     /// Removes everything that a resource has on this node.
-    fn end_resource(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
+    fn end_resource(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
         let Some(dll) = self.dlls.get_mut(usize::from(resource.0)) else { return };
         dll.call += 1;
         if std::mem::take(&mut dll.phase) == DllPhase::Stopped {
@@ -329,11 +329,11 @@ impl ClusterHost {
         }
         match &dll.code {
             DllBehavior::Delay | DllBehavior::Share => {}
-            DllBehavior::Address(_) => self.drop_address(resource, desk),
-            DllBehavior::Name => self.drop_name(resource, desk),
-            DllBehavior::Program { name, .. } => program::kill(name, desk),
+            DllBehavior::Address(_) => self.drop_address(resource, cx),
+            DllBehavior::Name => self.drop_name(resource, cx),
+            DllBehavior::Program { name, .. } => program::kill(name, cx),
         }
-        desk.emit_event(ClusterProtocolEvent::ResourceRuns { resource, runs: false });
+        cx.emit_event(ClusterProtocolEvent::ResourceRuns { resource, runs: false });
     }
 
     /// Returns `resource` and all of its transitive dependencies.
@@ -354,7 +354,7 @@ impl ClusterHost {
 /// Resource monitors.
 impl ClusterHost {
     /// Kills the resource monitor that hosts `resource`, along with all code in it.
-    pub(super) fn kill_monitor(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
+    pub(super) fn kill_monitor(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
         let separate = |r| self.dll(r).is_some_and(|dll| dll.config.separate_monitor);
         let all = (0..self.dlls.len() as u16).map(ResourceId).filter(|&r| self.runs(r));
         let dead: Vec<ResourceId> = match separate(resource) {
@@ -362,9 +362,9 @@ impl ClusterHost {
             false => all.filter(|&r| !separate(r)).collect(),
         };
         for &resource in &dead {
-            self.call(resource, ResourceCall::Terminate, desk);
+            self.call(resource, ResourceCall::Terminate, cx);
         }
         dead.into_iter().for_each(|r| self.report_to_service(r, ResourceEvent::MonitorDied));
-        self.drain(desk);
+        self.drain(cx);
     }
 }

@@ -33,34 +33,29 @@ impl ClusterHost {
         below
     }
 
-    pub(super) fn name_online(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
-        if !self.request_names(resource, true, desk) {
-            self.failed(resource, NO_ADDRESS, desk);
+    pub(super) fn name_online(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
+        if !self.request_names(resource, true, cx) {
+            self.failed(resource, NO_ADDRESS, cx);
         }
     }
 
-    pub(super) fn name_offline(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
-        self.drop_name(resource, desk);
-        self.check_name(resource, desk);
+    pub(super) fn name_offline(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
+        self.drop_name(resource, cx);
+        self.check_name(resource, cx);
     }
 
     /// Drops the name immediately, releasing it if an address remains to send the release from.
-    pub(super) fn drop_name(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
-        self.request_names(resource, false, desk);
+    pub(super) fn drop_name(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
+        self.request_names(resource, false, cx);
     }
 
     /// Asks the addresses that a name depends on to register (`wanted`) or release it. Returns
     /// `false` if there are no names or no addresses.
-    fn request_names(
-        &self,
-        resource: ResourceId,
-        wanted: bool,
-        desk: &mut HostContext<'_>,
-    ) -> bool {
+    fn request_names(&self, resource: ResourceId, wanted: bool, cx: &mut HostContext<'_>) -> bool {
         let (names, addresses) = (self.names_of(resource), self.addresses_below(resource));
         for address in &addresses {
             for &name in &names {
-                desk.notify(HostNotice::Name { number: address.0, name, wanted });
+                cx.notify(HostNotice::Name { number: address.0, name, wanted });
             }
         }
         !names.is_empty() && !addresses.is_empty()
@@ -89,7 +84,7 @@ impl ClusterHost {
 
     /// Checks whether a pending registration or release has completed, or a registered name has
     /// been lost.
-    fn check_name(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
+    fn check_name(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
         let (names, addresses) = (self.names_of(resource), self.addresses_below(resource));
         let held = self.names.iter().filter(|((address, name), _)| {
             addresses.contains(&ResourceId(*address)) && names.contains(name)
@@ -98,12 +93,12 @@ impl ClusterHost {
         let conflict = states.contains(&VirtualNameStatus::Refused);
         let registered = states.iter().filter(|state| **state == VirtualNameStatus::Held).count();
         match self.phase(resource) {
-            DllPhase::Starting if conflict => self.failed(resource, DUPLICATE_NAME, desk),
+            DllPhase::Starting if conflict => self.failed(resource, DUPLICATE_NAME, cx),
             DllPhase::Starting if registered == names.len() * addresses.len() => {
                 self.finish_online(resource);
             }
             DllPhase::Running if conflict => self.report_health(resource, false),
-            DllPhase::Stopping if states.is_empty() => self.finish_offline(resource, desk),
+            DllPhase::Stopping if states.is_empty() => self.finish_offline(resource, cx),
             _ => {}
         }
     }

@@ -31,8 +31,8 @@ pub(super) fn file_name(command_line: &str) -> String {
 }
 
 /// Kills the named program if it is still running.
-pub(super) fn kill(name: &Arc<str>, desk: &mut HostContext<'_>) {
-    desk.notify(HostNotice::Halt(name.clone(), StopKind::Crash));
+pub(super) fn kill(name: &Arc<str>, cx: &mut HostContext<'_>) {
+    cx.notify(HostNotice::Halt(name.clone(), StopKind::Crash));
 }
 
 impl ClusterHost {
@@ -40,12 +40,12 @@ impl ClusterHost {
         &mut self,
         resource: ResourceId,
         name: Arc<str>,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
-        match self.service_place(resource, desk) {
-            Err(why) => self.failed(resource, why, desk),
-            Ok(place) if desk.has_program(&name) => desk.notify(HostNotice::Run(name, place)),
-            Ok(_) => self.done_after(resource, TRANSITION_DELAY, desk),
+        match self.service_place(resource, cx) {
+            Err(why) => self.failed(resource, why, cx),
+            Ok(place) if cx.has_program(&name) => cx.notify(HostNotice::Run(name, place)),
+            Ok(_) => self.done_after(resource, TRANSITION_DELAY, cx),
         }
     }
 
@@ -53,11 +53,11 @@ impl ClusterHost {
         &mut self,
         resource: ResourceId,
         name: Arc<str>,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
-        match desk.has_program(&name) {
-            true => desk.notify(HostNotice::Halt(name, StopKind::ShutDown)),
-            false => self.done_after(resource, TRANSITION_DELAY, desk),
+        match cx.has_program(&name) {
+            true => cx.notify(HostNotice::Halt(name, StopKind::ShutDown)),
+            false => self.done_after(resource, TRANSITION_DELAY, cx),
         }
     }
 
@@ -92,14 +92,14 @@ impl ClusterHost {
     fn service_place(
         &self,
         resource: ResourceId,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) -> Result<Option<ServicePlacement>, ResourceFailure> {
         let (path, default, needs_name) = match self.dll(resource).map(|dll| &dll.config.kind) {
             Some(ResourceKind::Wins { database_path, .. }) => (database_path, "wins.mdb", false),
             Some(ResourceKind::Dhcp { database_path, .. }) => (database_path, "dhcp.mdb", true),
             _ => return Ok(None),
         };
-        let Some((Some(lease), file)) = desk.shared_file(path) else {
+        let Some((Some(lease), file)) = cx.shared_file(path) else {
             return Err(MISSING_DEPENDENCY);
         };
         let named = if file.is_empty() || file.ends_with('\\') { default } else { "" };

@@ -1,6 +1,6 @@
 //! Tests of challenge and defence with random timing, pauses and resets.
 
-use super::around::*;
+use super::harness::*;
 use crate::step::Notice;
 use crate::{ClusterProfile, HaltReason, NetworkId, NodeId, NodeSet, StartSwitches};
 use winstorm_base::{RngFactory, SimDuration, SimTime, seeds};
@@ -25,10 +25,10 @@ fn play(
     challengers: usize,
     pause: SimDuration,
 ) -> ContestOutcome {
-    let mut chance = RngFactory::new(seed).stream("arbitration");
+    let mut rng = RngFactory::new(seed).stream("arbitration");
     let phases: Vec<SimDuration> =
-        (0..8).map(|_| chance.duration(SimDuration::ZERO, SimDuration::from_secs(8))).collect();
-    let mut lab = QuorumLab::new(config(4, profile), chance);
+        (0..8).map(|_| rng.duration(SimDuration::ZERO, SimDuration::from_secs(8))).collect();
+    let mut lab = QuorumLab::new(config(4, profile), rng);
     assert_eq!(lab.form(0, StartSwitches::default()), Ok(()));
     (1..=challengers).for_each(|node| lab.boot(node, StartSwitches::default()));
     for node in 0..=challengers {

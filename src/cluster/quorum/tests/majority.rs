@@ -1,6 +1,6 @@
 //! Tests of a majority node set: voting, and recovery from any majority of the replicas.
 
-use super::around::*;
+use super::harness::*;
 use super::power::{Cluster, SWITCHES};
 use crate::step::Notice;
 use crate::{ClusterProfile, HaltReason, NodeId, NodeSet, QuorumKind, StartSwitches};
@@ -71,13 +71,13 @@ fn of_two_that_form_at_once_one_wins_at_most() {
     let mut won = 0;
     for seed in seeds(200) {
         let mut five = cluster(5, seed);
-        let mut chance = RngFactory::new(seed).stream("two");
-        five.lab.storage.unreachable = (0..5).filter(|_| chance.below(5) == 0).collect();
+        let mut rng = RngFactory::new(seed).stream("two");
+        five.lab.storage.unreachable = (0..5).filter(|_| rng.below(5) == 0).collect();
         for node in 0..3 {
             five.lab.boot(node, SWITCHES);
             let members = NodeSet::only(NodeId(node as u8 + 1));
             five.lab.act(node, |it, step| it.quorum.arbitrate((members, 0), &mut it.disks, step));
-            five.lab.run(chance.duration(SimDuration::ZERO, SimDuration::from_millis(4)));
+            five.lab.run(rng.duration(SimDuration::ZERO, SimDuration::from_millis(4)));
         }
         five.lab.run(SimDuration::from_secs(60));
         let winners = five.lab.nodes.iter().filter(|node| {

@@ -2,7 +2,7 @@
 //! damaged.
 
 mod arbitration;
-mod around;
+mod harness;
 mod majority;
 mod model;
 mod power;

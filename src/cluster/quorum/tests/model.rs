@@ -4,7 +4,7 @@
 use super::power::{Cluster, SWITCHES};
 use crate::quorum::log;
 use crate::quorum::log::{LogCheckpoint, LogRecord, SequencedRecord};
-use crate::quorum::tests::around::Tear;
+use crate::quorum::tests::harness::Tear;
 use crate::step::Notice;
 use crate::wire::{QuorumFileOperation, QuorumFileResult};
 use crate::{ClusterProfile, NodeId, NodeSet, Part, Ticket};
@@ -16,14 +16,14 @@ use winstorm_base::{RngFactory, SimDuration, seeds};
 /// After every power cut some node forms. It must recover a state that once existed and is no older
 /// than the last one that must survive.
 fn history(seed: u64, profile: &ClusterProfile) -> Result<u32, String> {
-    let mut chance = RngFactory::new(seed).stream("history");
+    let mut rng = RngFactory::new(seed).stream("history");
     let mut cluster = Cluster::new(3, profile.clone(), RngFactory::new(seed).stream("lab"));
     let mut forms = 0;
     for _ in 0..12 {
         let tears = [Tear::Nothing, Tear::Half, Tear::Whole];
-        let tear = tears[chance.below(3) as usize];
-        cluster.lab.storage.cut = Some((chance.between(1, 60) as u32, tear));
-        let former = chance.below(3) as usize;
+        let tear = tears[rng.below(3) as usize];
+        cluster.lab.storage.cut = Some((rng.between(1, 60) as u32, tear));
+        let former = rng.below(3) as usize;
         if cluster.form(former, SWITCHES).is_ok() {
             forms += 1;
             let state =
@@ -33,7 +33,7 @@ fn history(seed: u64, profile: &ClusterProfile) -> Result<u32, String> {
             }
             cluster.continue_from(state);
             while cluster.lab.storage.cut.is_some() {
-                let ended = random_event(&mut cluster, &mut chance).is_none();
+                let ended = random_event(&mut cluster, &mut rng).is_none();
                 if ended && cluster.lab.storage.cut.is_some() {
                     return Err(format!("seed {seed}: stuck"));
                 }
@@ -47,20 +47,20 @@ fn history(seed: u64, profile: &ClusterProfile) -> Result<u32, String> {
 }
 
 /// Applies a random event to the cluster. Returns `None` if the cluster has ended.
-fn random_event(cluster: &mut Cluster, chance: &mut winstorm_base::RngStream) -> Option<()> {
+fn random_event(cluster: &mut Cluster, rng: &mut winstorm_base::RngStream) -> Option<()> {
     let up: Vec<usize> = cluster.up();
     let other = up.iter().copied().find(|node| *node != cluster.owner());
     let down = (0..3).find(|node| !up.contains(node));
-    match (chance.below(16), other, down) {
+    match (rng.below(16), other, down) {
         (0, Some(other), _) => cluster.lose(other).then_some(()),
         (1 | 2, _, Some(down)) => cluster.join(down).then_some(()),
-        (3, Some(_), _) => cluster.lose_owner(chance.below(2) == 0).then_some(()),
+        (3, Some(_), _) => cluster.lose_owner(rng.below(2) == 0).then_some(()),
         (4, Some(other), _) => cluster.move_to(other).then_some(()),
         (5, ..) => {
             cluster.lab.run(SimDuration::from_mins(10));
             cluster.alive().then_some(())
         }
-        _ => cluster.commit(chance.below(150) as usize).ok(),
+        _ => cluster.commit(rng.below(150) as usize).ok(),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Tests of recovery by the forming node after power cuts at every write and damage of every kind.
 
-use super::around::*;
+use super::harness::*;
 use crate::quorum::{journal, log};
 use crate::step::Notice;
 use crate::wire::errors;
@@ -44,14 +44,14 @@ fn members(cluster: &Cluster) -> Vec<usize> {
 impl Cluster {
     /// Returns a cluster that node 0 has formed alone.
     fn formed(nodes: u8, profile: ClusterProfile, seed: u64) -> Option<Cluster> {
-        let chance = RngFactory::new(seed).stream("power");
-        let mut cluster = Cluster::new(nodes, profile, chance);
+        let rng = RngFactory::new(seed).stream("power");
+        let mut cluster = Cluster::new(nodes, profile, rng);
         cluster.form(0, SWITCHES).ok()?;
         Some(cluster)
     }
 
-    pub fn new(nodes: u8, profile: ClusterProfile, chance: RngStream) -> Cluster {
-        let lab = QuorumLab::new(config(nodes, profile), chance);
+    pub fn new(nodes: u8, profile: ClusterProfile, rng: RngStream) -> Cluster {
+        let lab = QuorumLab::new(config(nodes, profile), rng);
         let states = vec![lab.nodes[0].database.digest()];
         Cluster {
             lab,
@@ -282,8 +282,8 @@ fn cut_everywhere(profile: &ClusterProfile, check: impl Fn(&mut Cluster, &str)) 
     let writes = whole.lab.storage.writes;
     for write in 1..=writes {
         for tear in [Tear::Nothing, Tear::Half, Tear::Whole] {
-            let chance = RngFactory::new(1).stream("power");
-            let mut cluster = Cluster::new(3, profile.clone(), chance);
+            let rng = RngFactory::new(1).stream("power");
+            let mut cluster = Cluster::new(3, profile.clone(), rng);
             cluster.lab.storage.cut = Some((write, tear));
             if cluster.form(0, SWITCHES).is_ok() {
                 let _ = workload(&mut cluster);

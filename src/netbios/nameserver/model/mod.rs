@@ -4,8 +4,8 @@
 //! because on Windows each such address has its own NetBT. The WINS server, if any, runs with the
 //! first instance, or with the one at the address of its cluster.
 
-mod acting;
-pub mod asked;
+mod effects;
+pub mod operations;
 mod ports;
 pub mod scenario;
 mod store;
@@ -13,7 +13,7 @@ mod switching;
 mod table_store;
 mod wins;
 
-pub use asked::{install_clustered_wins, install_names};
+pub use operations::{install_clustered_wins, install_names};
 pub use ports::open_ports;
 pub use store::SimulatedStore;
 pub use table_store::TableStore;
@@ -25,7 +25,7 @@ use crate::nbt::model::NbtProtocolEvent;
 use crate::nbt::{NbtClient, NbtConfig, NbtInput, OwnSubnet};
 use crate::wins::{WinsInput, WinsServer};
 use crate::wire::discovery::PORT as DISCOVERY_PORT;
-use acting::SimulatedEffects;
+use effects::SimulatedEffects;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use wins::WinsPart;
@@ -123,10 +123,10 @@ impl NetbiosNameService {
     fn act(
         &mut self,
         at: AddressSlot,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
         input: impl FnOnce(&mut NameHost, winstorm_base::Now, &mut SimulatedEffects<'_, '_>),
     ) {
-        let now = desk.now();
+        let now = cx.now();
         let has_wins = self.wins.is_some() && at == self.wins_slot();
         let (host, further) = match at {
             AddressSlot::Own => (&mut self.own, None),
@@ -137,42 +137,42 @@ impl NetbiosNameService {
         };
         let wins = self.wins.as_deref_mut().filter(|_| has_wins);
         let mut fx =
-            SimulatedEffects { desk, extra_address: further, wins, after: Default::default() };
+            SimulatedEffects { cx, extra_address: further, wins, after: Default::default() };
         input(host, now, &mut fx);
         let after = fx.after;
         if !after.inputs.is_empty() {
-            after.inputs.into_iter().for_each(|input| self.handle_wins(input, desk));
+            after.inputs.into_iter().for_each(|input| self.handle_wins(input, cx));
         }
         if after.failed {
-            return self.wins_crashed(ServiceStop::Fault, desk);
+            return self.wins_crashed(ServiceStop::Fault, cx);
         }
         if has_wins {
-            self.after_wins(desk);
+            self.after_wins(cx);
         }
-        if after.stopped && desk.host_state() == HostState::ShuttingDown {
-            self.stop_wins(desk);
-            desk.stopped();
+        if after.stopped && cx.host_state() == HostState::ShuttingDown {
+            self.stop_wins(cx);
+            cx.stopped();
         } else if after.stopped {
-            self.on_netbt_stopped(desk);
+            self.on_netbt_stopped(cx);
         }
     }
 
-    fn handle_netbt(&mut self, at: AddressSlot, input: NbtInput<'_>, desk: &mut HostContext<'_>) {
-        self.act(at, desk, |host, now, fx| host.handle_netbt(input, now, fx));
+    fn handle_netbt(&mut self, at: AddressSlot, input: NbtInput<'_>, cx: &mut HostContext<'_>) {
+        self.act(at, cx, |host, now, fx| host.handle_netbt(input, now, fx));
     }
 
-    fn handle_wins(&mut self, input: WinsInput<'_>, desk: &mut HostContext<'_>) {
-        self.act(self.wins_slot(), desk, |host, now, fx| host.handle_wins(input, now, fx));
+    fn handle_wins(&mut self, input: WinsInput<'_>, cx: &mut HostContext<'_>) {
+        self.act(self.wins_slot(), cx, |host, now, fx| host.handle_wins(input, now, fx));
     }
 
     /// Notifies NetBT if the host's address has changed. A paused host is notified when it resumes.
-    fn learn_address(&mut self, desk: &mut HostContext<'_>) {
-        let address = desk.adapter().2;
+    fn learn_address(&mut self, cx: &mut HostContext<'_>) {
+        let address = cx.adapter().2;
         let knows = self.own.netbt().is_none_or(|netbt| netbt.address() == address);
         if let Some(install) = self.install.as_ref().filter(|_| !knows) {
             let servers = self.servers(&install.servers);
             let input = NbtInput::AddressChanged { address, servers: &servers };
-            self.handle_netbt(AddressSlot::Own, input, desk);
+            self.handle_netbt(AddressSlot::Own, input, cx);
         }
     }
 
@@ -184,14 +184,14 @@ impl NetbiosNameService {
 
     /// Returns `set` with the node type and scope supplied by the network, except where the host
     /// has its own.
-    fn config(&self, set: Arc<NbtConfig>, desk: &mut HostContext<'_>) -> Arc<NbtConfig> {
+    fn config(&self, set: Arc<NbtConfig>, cx: &mut HostContext<'_>) -> Arc<NbtConfig> {
         let Some((_, node_type, scope)) = self.from_lease.as_deref() else { return set };
         let node_type = if set.keeps_node_type { set.node_type } else { *node_type };
         let scope = if set.keeps_scope { &set.scope } else { scope };
         if (node_type, scope) == (set.node_type, &set.scope) {
             return set;
         }
-        let known = &mut desk.shared::<LeaseConfigCache>().0;
+        let known = &mut cx.shared::<LeaseConfigCache>().0;
         let fits = |(of, made): &&(Arc<NbtConfig>, Arc<NbtConfig>)| {
             Arc::ptr_eq(of, &set) && made.node_type == node_type && made.scope == *scope
         };
@@ -205,30 +205,30 @@ impl NetbiosNameService {
     }
 
     /// Passes the currently effective servers, node type and scope to NetBT.
-    fn apply_settings(&mut self, desk: &mut HostContext<'_>) {
+    fn apply_settings(&mut self, cx: &mut HostContext<'_>) {
         let (Some(install), Some(netbt)) =
             (&self.install, self.netbt().filter(|_| !self.switch.is_stopping))
         else {
             return;
         };
         let (servers, from) = (self.servers(&install.servers), netbt.current_server());
-        let config = self.config(netbt.config().clone(), desk);
+        let config = self.config(netbt.config().clone(), cx);
         if !Arc::ptr_eq(&config, netbt.config()) {
-            self.handle_netbt(AddressSlot::Own, NbtInput::Configure { config }, desk);
+            self.handle_netbt(AddressSlot::Own, NbtInput::Configure { config }, cx);
         }
-        self.handle_netbt(AddressSlot::Own, NbtInput::SetServers { servers: &servers }, desk);
+        self.handle_netbt(AddressSlot::Own, NbtInput::SetServers { servers: &servers }, cx);
         let to = self.netbt().and_then(NbtClient::current_server);
         if let Some((from, to)) = from.zip(to).filter(|_| from != to) {
-            desk.emit_event(NbtProtocolEvent::ServerSwitched { from, to });
+            cx.emit_event(NbtProtocolEvent::ServerSwitched { from, to });
         } else if from != to {
-            desk.emit_event(NbtProtocolEvent::HasServer(to.is_some()));
+            cx.emit_event(NbtProtocolEvent::HasServer(to.is_some()));
         }
     }
 
     /// Starts or stops receiving all broadcasts on a subnet, if the host is a proxy agent.
-    fn sniff(&self, on: SubnetId, wants: bool, desk: &mut HostContext<'_>) {
+    fn sniff(&self, on: SubnetId, wants: bool, cx: &mut HostContext<'_>) {
         if self.netbt().is_some_and(|netbt| netbt.config().profile.proxy) {
-            desk.sniff(on, PORT, wants);
+            cx.sniff(on, PORT, wants);
         }
     }
 
@@ -254,9 +254,9 @@ impl NetbiosNameService {
 }
 
 /// Starts or stops listening for all names held at an address.
-fn listen(host: &NameHost, on: SubnetId, listens: bool, desk: &mut HostContext<'_>) {
+fn listen(host: &NameHost, on: SubnetId, listens: bool, cx: &mut HostContext<'_>) {
     for own in host.netbt().into_iter().flat_map(NbtClient::owned_names) {
-        ports::listen(desk, on, &own.name, own.kind, listens);
+        ports::listen(cx, on, &own.name, own.kind, listens);
     }
 }
 
@@ -269,63 +269,67 @@ impl Service for NetbiosNameService {
         name == WINS && self.is_clustered()
     }
 
-    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
-        let (from, to, bytes) = (heard.from, *heard.to.ip(), heard.bytes);
-        if heard.to.port() == DISCOVERY_PORT {
-            if !heard.broadcast || desk.reaches_host(heard) {
-                self.handle_wins(WinsInput::Discovery { from, bytes }, desk);
+    fn on_datagram(
+        &mut self,
+        received: &Received<'_>,
+        cx: &mut HostContext<'_>,
+    ) -> Option<CpuWork> {
+        let (from, to, bytes) = (received.from, *received.to.ip(), received.bytes);
+        if received.to.port() == DISCOVERY_PORT {
+            if !received.broadcast || cx.reaches_host(received) {
+                self.handle_wins(WinsInput::Discovery { from, bytes }, cx);
             }
             return None;
         }
-        let input = || NbtInput::Datagram { from, broadcast: heard.broadcast, bytes };
-        if heard.broadcast {
-            if desk.reaches_host(heard) {
-                self.handle_netbt(AddressSlot::Own, input(), desk);
+        let input = || NbtInput::Datagram { from, broadcast: received.broadcast, bytes };
+        if received.broadcast {
+            if cx.reaches_host(received) {
+                self.handle_netbt(AddressSlot::Own, input(), cx);
             }
             for place in 0..self.extra_addresses.len() {
-                if desk.reaches(heard, self.extra_addresses[place].interface) {
-                    self.handle_netbt(AddressSlot::Extra(place), input(), desk);
+                if cx.reaches(received, self.extra_addresses[place].interface) {
+                    self.handle_netbt(AddressSlot::Extra(place), input(), cx);
                 }
             }
             return None;
         }
-        let is_at = |further: &ExtraAddress| desk.adapter_of(further.interface).2 == to;
+        let is_at = |further: &ExtraAddress| cx.adapter_of(further.interface).2 == to;
         let at = self
             .extra_addresses
             .iter()
             .position(is_at)
             .map_or(AddressSlot::Own, AddressSlot::Extra);
-        let (first, runs) = (desk.adapter().2, at == self.wins_slot() && self.wins().is_some());
+        let (first, runs) = (cx.adapter().2, at == self.wins_slot() && self.wins().is_some());
         let Some(part) = self.wins.as_mut().filter(|part| runs && part.listens_at(to, first))
         else {
             if at != AddressSlot::Own || !self.is_for_stopped_server(bytes) {
-                self.handle_netbt(at, input(), desk);
+                self.handle_netbt(at, input(), cx);
             }
             return None;
         };
         part.note_asked_adapter(from, to, first);
-        let waiting = desk.hardware().map_or(0, |hardware| hardware.cpu().waiting(NAME_CHANGES));
+        let waiting = cx.hardware().map_or(0, |hardware| hardware.cpu().waiting(NAME_CHANGES));
         let mut work = None;
-        self.act(at, desk, |host, now, fx| {
+        self.act(at, cx, |host, now, fx| {
             work = host.on_datagram(from, bytes, waiting as u32, now, fx);
         });
         work
     }
 
-    fn on_sniffed(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) {
-        let Some((_, on, address)) = desk.receiving_adapter(heard) else { return };
-        let mask = desk.netmask_of(on);
+    fn on_sniffed(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>) {
+        let Some((_, on, address)) = cx.receiving_adapter(received) else { return };
+        let mask = cx.netmask_of(on);
         let subnet = OwnSubnet { network: address & mask, mask };
         self.handle_netbt(
             AddressSlot::Own,
-            NbtInput::Sniffed { from: heard.from, subnet, bytes: heard.bytes },
-            desk,
+            NbtInput::Sniffed { from: received.from, subnet, bytes: received.bytes },
+            cx,
         );
     }
 
-    fn on_served(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) {
-        self.act(self.wins_slot(), desk, |host, now, fx| {
-            host.serve(heard.from, heard.bytes, now, fx)
+    fn on_served(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>) {
+        self.act(self.wins_slot(), cx, |host, now, fx| {
+            host.serve(received.from, received.bytes, now, fx)
         });
     }
 
@@ -338,7 +342,7 @@ impl Service for NetbiosNameService {
         &mut self,
         stream: TcpStreamId,
         event: &StreamEvent,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
         use StreamEvent::*;
         let Some(part) = &mut self.wins else { return };
@@ -350,7 +354,7 @@ impl Service for NetbiosNameService {
             Data(bytes) => WinsInput::StreamData { stream, bytes },
             Closed | Reset | TimedOut => WinsInput::StreamClosed { stream },
         };
-        self.handle_wins(input, desk);
+        self.handle_wins(input, cx);
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
@@ -362,107 +366,107 @@ impl Service for NetbiosNameService {
         next
     }
 
-    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
-        self.wins_deadlines(desk);
-        self.act(AddressSlot::Own, desk, |host, now, fx| host.on_deadline(now, fx));
+    fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
+        self.wins_deadlines(cx);
+        self.act(AddressSlot::Own, cx, |host, now, fx| host.on_deadline(now, fx));
         for place in 0..self.extra_addresses.len() {
-            self.act(AddressSlot::Extra(place), desk, |host, now, fx| host.on_deadline(now, fx));
+            self.act(AddressSlot::Extra(place), cx, |host, now, fx| host.on_deadline(now, fx));
         }
     }
 
-    fn set_up(&mut self, desk: &mut HostContext<'_>) {
-        self.keys = desk.registry().map(|registry| Box::new(NetBtKeys::read(registry)));
+    fn set_up(&mut self, cx: &mut HostContext<'_>) {
+        self.keys = cx.registry().map(|registry| Box::new(NetBtKeys::read(registry)));
         if let Some(part) = &self.wins {
             // A new registry always has room for these values.
-            desk.set_up_registry(|registry| {
+            cx.set_up_registry(|registry| {
                 let _ = super::wins_keys::write_setup_values(registry, &part.install.config);
             });
         }
     }
 
-    fn boot(&mut self, desk: &mut HostContext<'_>) {
+    fn boot(&mut self, cx: &mut HostContext<'_>) {
         self.switch.is_stopped = self.is_switched_off();
         if let Some(install) = self.install.as_ref().filter(|_| !self.switch.is_stopped) {
-            let addresses: Vec<Ipv4Addr> = desk.adapters().map(|(.., address)| address).collect();
+            let addresses: Vec<Ipv4Addr> = cx.adapters().map(|(.., address)| address).collect();
             // Vary the first transaction ID so that two boots of a host do not repeat each other's
             // IDs.
-            let ids = (desk.host().0 as u16)
+            let ids = (cx.host().0 as u16)
                 .wrapping_mul(0x9E37)
-                .wrapping_add((desk.boots() as u16).wrapping_mul(0x3D4D));
-            let (config, servers) = match (&self.keys, desk.registry()) {
+                .wrapping_add((cx.boots() as u16).wrapping_mul(0x3D4D));
+            let (config, servers) = match (&self.keys, cx.registry()) {
                 (Some(keys), Some(registry)) => {
                     keys.startup_config(&NetBtKeys::read(registry), install)
                 }
                 _ => (install.config.clone(), install.servers.clone()),
             };
-            let (config, servers) = (self.config(config, desk), self.servers(&servers));
+            let (config, servers) = (self.config(config, cx), self.servers(&servers));
             let netbt = NbtClient::new(config, &install.identity, &addresses, servers, ids);
             self.own = NameHost::new(Some(netbt));
-            for (_, on, _) in Vec::from_iter(desk.adapters()) {
-                self.sniff(on, true, desk);
+            for (_, on, _) in Vec::from_iter(cx.adapters()) {
+                self.sniff(on, true, cx);
             }
         }
-        self.schedule_wins_start(desk);
-        self.handle_netbt(AddressSlot::Own, NbtInput::Boot, desk);
+        self.schedule_wins_start(cx);
+        self.handle_netbt(AddressSlot::Own, NbtInput::Boot, cx);
     }
 
-    fn stop(&mut self, desk: &mut HostContext<'_>) -> bool {
+    fn stop(&mut self, cx: &mut HostContext<'_>) -> bool {
         if self.own.netbt().is_some() {
-            self.handle_netbt(AddressSlot::Own, NbtInput::ShutDown, desk);
+            self.handle_netbt(AddressSlot::Own, NbtInput::ShutDown, cx);
             return false;
         }
-        self.stop_wins(desk);
+        self.stop_wins(cx);
         true
     }
 
-    fn on_host_down(&mut self, _how: StopKind, desk: &mut HostContext<'_>) {
-        self.cancel_subscriptions(desk);
+    fn on_host_down(&mut self, _how: StopKind, cx: &mut HostContext<'_>) {
+        self.cancel_subscriptions(cx);
         (self.switch.is_stopping, self.switch.is_stopped) = (false, false);
         if let Some(place) = self.wins.as_ref().and_then(|part| part.place.as_ref()) {
             // Closing the database would write to it, which a dead host cannot do.
             place.lease.release();
         }
-        self.discard_wins(desk);
+        self.discard_wins(cx);
         if let Some(part) = &mut self.wins {
             part.place = None;
         }
         for further in std::mem::take(&mut self.extra_addresses) {
-            listen(&further.host, desk.adapter_of(further.interface).1, false, desk);
+            listen(&further.host, cx.adapter_of(further.interface).1, false, cx);
         }
         self.own = NameHost::default();
     }
 
-    fn resumed(&mut self, desk: &mut HostContext<'_>) {
-        self.learn_address(desk);
+    fn resumed(&mut self, cx: &mut HostContext<'_>) {
+        self.learn_address(cx);
     }
 
-    fn disk_has_room(&mut self, desk: &mut HostContext<'_>) {
+    fn disk_has_room(&mut self, cx: &mut HostContext<'_>) {
         if self.wins_stopped().is_some() {
-            self.start_wins(desk);
+            self.start_wins(cx);
         }
     }
 
-    fn moved(&mut self, from: SubnetId, desk: &mut HostContext<'_>) {
+    fn moved(&mut self, from: SubnetId, cx: &mut HostContext<'_>) {
         let runs_wins = self.wins().is_some();
-        for (on, listens) in [(from, false), (desk.adapter().1, true)] {
-            listen(&self.own, on, listens, desk);
-            self.sniff(on, listens, desk);
-            ports::listen_for_servers(desk, on, listens && runs_wins);
+        for (on, listens) in [(from, false), (cx.adapter().1, true)] {
+            listen(&self.own, on, listens, cx);
+            self.sniff(on, listens, cx);
+            ports::listen_for_servers(cx, on, listens && runs_wins);
         }
-        if matches!(desk.host_state(), HostState::On | HostState::ShuttingDown) {
-            self.learn_address(desk);
+        if matches!(cx.host_state(), HostState::On | HostState::ShuttingDown) {
+            self.learn_address(cx);
         }
     }
 
-    fn notice(&mut self, notice: &HostNotice, desk: &mut HostContext<'_>) {
+    fn notice(&mut self, notice: &HostNotice, cx: &mut HostContext<'_>) {
         match *notice {
             HostNotice::AddressUp { number, interface, has_names } => {
                 // Give each client of a host a different first transaction ID.
                 let ids =
-                    (desk.host().0 as u16).wrapping_mul(0x9E37) ^ (number.wrapping_mul(0x3D4D) | 1);
-                let ids = ids.wrapping_add((desk.time().0 >> 20) as u16);
+                    (cx.host().0 as u16).wrapping_mul(0x9E37) ^ (number.wrapping_mul(0x3D4D) | 1);
+                let ids = ids.wrapping_add((cx.time().0 >> 20) as u16);
                 let own = self.own.netbt().filter(|_| has_names);
-                let netbt = own.map(|own| own.for_address(desk.adapter_of(interface).2, ids));
+                let netbt = own.map(|own| own.for_address(cx.adapter_of(interface).2, ids));
                 self.extra_addresses.push(ExtraAddress {
                     number,
                     interface,
@@ -471,14 +475,14 @@ impl Service for NetbiosNameService {
                 self.handle_netbt(
                     AddressSlot::Extra(self.extra_addresses.len() - 1),
                     NbtInput::Boot,
-                    desk,
+                    cx,
                 );
             }
             HostNotice::AddressDown { number, .. } => {
                 let Some(place) = self.extra_address_index(number) else { return };
                 // Any remaining names are dropped without being released.
                 let gone = self.extra_addresses.remove(place);
-                listen(&gone.host, desk.adapter_of(gone.interface).1, false, desk);
+                listen(&gone.host, cx.adapter_of(gone.interface).1, false, cx);
             }
             HostNotice::Name { number, name, wanted } => {
                 let Some(place) = self.extra_address_index(number) else { return };
@@ -486,20 +490,20 @@ impl Service for NetbiosNameService {
                     true => NbtInput::AddName { name, kind: crate::nbt::NameUse::Unique },
                     false => NbtInput::RemoveName { name },
                 };
-                self.handle_netbt(AddressSlot::Extra(place), input, desk);
+                self.handle_netbt(AddressSlot::Extra(place), input, cx);
             }
-            HostNotice::NameCall(call) => self.handle_call(call, desk),
+            HostNotice::NameCall(call) => self.handle_call(call, cx),
             HostNotice::Network { ref name_servers, node_type, ref scope, netbios_off, .. } => {
                 self.from_lease = Some(Box::new((name_servers.clone(), node_type, scope.clone())));
                 self.switch.by_lease = netbios_off;
-                self.follow_switch(desk);
-                self.apply_settings(desk);
+                self.follow_switch(cx);
+                self.apply_settings(cx);
             }
             HostNotice::Run(ref name, Some(ref place)) if self.has_service_name(name) => {
-                self.run_wins(place.clone(), desk);
+                self.run_wins(place.clone(), cx);
             }
             HostNotice::Halt(ref name, how) if self.has_service_name(name) => {
-                self.halt_wins(how, desk)
+                self.halt_wins(how, cx)
             }
             _ => {}
         }

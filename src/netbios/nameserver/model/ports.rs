@@ -18,23 +18,23 @@ pub fn open_ports(world: &mut World) {
 
 /// Starts or stops a host's subscription to broadcasts about `name` on a subnet.
 pub(super) fn listen(
-    desk: &mut HostContext<'_>,
+    cx: &mut HostContext<'_>,
     on: SubnetId,
     name: &NetbiosName,
     kind: NameUse,
     listens: bool,
 ) {
-    let ear = match kind {
+    let subscription = match kind {
         _ if !listens => Subscription::Unsubscribed,
         NameUse::Group => Subscription::Member,
         NameUse::Unique => Subscription::Exclusive,
     };
-    desk.listen(on, PORT, *name.as_bytes(), ear);
+    cx.listen(on, PORT, *name.as_bytes(), subscription);
 }
 
 /// Starts or stops the subscription of the host's WINS server to announcements.
-pub(super) fn listen_for_servers(desk: &mut HostContext<'_>, on: SubnetId, listens: bool) {
-    desk.listen(
+pub(super) fn listen_for_servers(cx: &mut HostContext<'_>, on: SubnetId, listens: bool) {
+    cx.listen(
         on,
         DISCOVERY_PORT,
         SERVERS,

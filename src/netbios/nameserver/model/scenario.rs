@@ -6,20 +6,20 @@
 use super::{install_names, open_ports};
 use crate::nameserver::NbtInstall;
 use crate::nbt::Identity;
-use crate::nbt::model::explain::{client_lines, domains, more_names};
-use crate::nbt::model::plan::{NbtPlan, NbtPlanExt};
-use crate::nbt::model::promised::NameHoldersExt;
-use crate::nbt::model::reading::{
+use crate::nbt::model::client_config::{
     check_client_edit, needs_netbt, new_client, read_client, read_domain, read_domains,
 };
-use crate::nbt::model::remarks::warn_about_clients;
-use crate::nbt::model::words::{CLIENT, DOMAIN};
-use crate::wins::model::explain::server_lines;
+use crate::nbt::model::explain::{client_lines, domains, more_names};
+use crate::nbt::model::keywords::{CLIENT, DOMAIN};
+use crate::nbt::model::plan::{NbtPlan, NbtPlanExt};
+use crate::nbt::model::possible_holders::NameHoldersExt;
+use crate::nbt::model::warnings::warn_about_clients;
+use crate::wins::model::descriptions::server_lines;
+use crate::wins::model::keywords::SERVER;
 use crate::wins::model::plan::{WinsPlanExt, wins_install};
-use crate::wins::model::reading::{add_wins_server, read_wins_server};
 use crate::wins::model::registry::check_server_edit;
-use crate::wins::model::remarks::warn_about_wins_servers;
-use crate::wins::model::words::SERVER;
+use crate::wins::model::server_config::{add_wins_server, read_wins_server};
+use crate::wins::model::warnings::warn_about_wins_servers;
 use std::sync::Arc;
 use winstorm_registry::services::{netbt, wins};
 use winstorm_scenario::document::{Span, Table, text_node};
@@ -87,7 +87,7 @@ pub static NAMES: Plugin = Plugin {
         (&["interval", "repeat", "repeats", "frequency", "each", "period"], &["pull_interval"]),
     ],
     setup: Some(&NameSetup),
-    checks: &[|build| warn_about_clients(build), |build| warn_about_wins_servers(build)],
+    checks: &[|builder| warn_about_clients(builder), |builder| warn_about_wins_servers(builder)],
     ..Plugin::EMPTY
 };
 
@@ -142,27 +142,27 @@ impl Setup for NameSetup {
         host.is_on("wins") || host.get("wins").is_some_and(|node| node.table().is_some())
     }
 
-    fn read_host(&self, build: &mut PlanBuilder<'_>, host: HostRef, entry: &Table, number: &str) {
+    fn read_host(&self, builder: &mut PlanBuilder<'_>, host: HostRef, entry: &Table, number: &str) {
         let (runs_wins, group) =
-            (self.configures_individually(entry), build.plan.hosts[host.index()].group);
+            (self.configures_individually(entry), builder.plan.hosts[host.index()].group);
         if runs_wins {
-            add_wins_server(build, host, entry);
+            add_wins_server(builder, host, entry);
         }
-        new_client(build, host, entry, number);
-        let is_client = !runs_wins && build.plan.nbt_of(host).is_some();
-        build.plan.groups[group.index()].are_clients |= is_client;
+        new_client(builder, host, entry, number);
+        let is_client = !runs_wins && builder.plan.nbt_of(host).is_some();
+        builder.plan.groups[group.index()].are_clients |= is_client;
     }
 
-    fn read(&self, build: &mut PlanBuilder<'_>, pass: ReadPass) {
+    fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {
         match pass {
-            ReadPass::BeforeHosts => read_domains(build),
+            ReadPass::BeforeHosts => read_domains(builder),
             ReadPass::AfterHosts => {}
             ReadPass::Settings => {
-                for (host, table) in build.first_hosts() {
-                    read_client(build, host, table.inner("nbt"));
-                    let Some(mut wins) = build.plan.own_wins(host).cloned() else { continue };
-                    read_wins_server(build, [host; 2], &mut wins, table.inner("wins"));
-                    build.plan.set_part_of_group(host, wins);
+                for (host, table) in builder.first_hosts() {
+                    read_client(builder, host, table.inner("nbt"));
+                    let Some(mut wins) = builder.plan.own_wins(host).cloned() else { continue };
+                    read_wins_server(builder, [host; 2], &mut wins, table.inner("wins"));
+                    builder.plan.set_part_of_group(host, wins);
                 }
             }
         }
@@ -174,25 +174,25 @@ impl Setup for NameSetup {
 
     fn select(
         &self,
-        build: &mut PlanBuilder<'_>,
+        builder: &mut PlanBuilder<'_>,
         text: &str,
         span: Span,
     ) -> KeywordMatch<Vec<HostRef>> {
         if SERVERS.contains(&text) {
-            let all = build.plan.host_refs();
-            return Some(Some(all.filter(|&host| build.plan.own_wins(host).is_some()).collect()));
+            let all = builder.plan.host_refs();
+            return Some(Some(all.filter(|&host| builder.plan.own_wins(host).is_some()).collect()));
         }
-        let domain = read_domain(build, &text_node(text.strip_prefix("domain ")?.trim(), span));
-        Some(domain.map(|domain| build.plan.members_of(domain).collect()))
+        let domain = read_domain(builder, &text_node(text.strip_prefix("domain ")?.trim(), span));
+        Some(domain.map(|domain| builder.plan.members_of(domain).collect()))
     }
 
     fn may_refer_to(&self, text: &str, sort: EntityKind) -> bool {
         SERVERS.contains(&text) && matches!(sort, EntityKind::Host | EntityKind::HostComposite)
     }
 
-    fn check_workload_hosts(&self, build: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) {
-        if let Some(&mute) = hosts.iter().find(|&&host| !build.plan.can_resolve_names(host)) {
-            needs_netbt(build, mute, span);
+    fn check_workload_hosts(&self, builder: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) {
+        if let Some(&mute) = hosts.iter().find(|&&host| !builder.plan.can_resolve_names(host)) {
+            needs_netbt(builder, mute, span);
         }
     }
 
@@ -210,12 +210,12 @@ impl Setup for NameSetup {
 
     fn check_edit(
         &self,
-        build: &mut PlanBuilder<'_>,
+        builder: &mut PlanBuilder<'_>,
         hosts: &[HostRef],
         written: &RegistryValues<'_>,
     ) {
-        check_client_edit(build, hosts, written);
-        check_server_edit(build, hosts, written);
+        check_client_edit(builder, hosts, written);
+        check_server_edit(builder, hosts, written);
     }
 
     fn placeholder_values(
@@ -260,21 +260,23 @@ impl Setup for NameSetup {
         (!there).then_some(why)
     }
 
-    fn explain(&self, plan: &Plan, said: &mut ExplainSections) {
-        let (words, mut servers) = (&Describer { plan }, Vec::new());
+    fn explain(&self, plan: &Plan, text: &mut ExplainSections) {
+        let (describer, mut servers) = (&Describer { plan }, Vec::new());
         for (host, hosts) in plan.by_group() {
             if let Some(wins) = plan.own_wins(host) {
-                let lines =
-                    [server_lines(words, wins), client_lines(words, host, "its client has")];
+                let lines = [
+                    server_lines(describer, wins),
+                    client_lines(describer, host, "its client has"),
+                ];
                 servers.push(host_row(plan, host, lines.concat()));
             } else {
-                let lines = said.host_lines.entry(hosts[0].group).or_default();
-                lines.extend(client_lines(words, host, ""));
-                lines.extend(more_names(words, host, hosts.len()));
+                let lines = text.host_lines.entry(hosts[0].group).or_default();
+                lines.extend(client_lines(describer, host, ""));
+                lines.extend(more_names(describer, host, hosts.len()));
             }
         }
-        said.before_hosts.extend([("domains", domains(plan)), ("WINS servers", servers)]);
-        said.needs_code_page |= plan.has_non_ascii_names();
+        text.before_hosts.extend([("domains", domains(plan)), ("WINS servers", servers)]);
+        text.needs_code_page |= plan.has_non_ascii_names();
     }
 
     fn install(&self, raw: &mut WorldBuilder<'_>) -> Result<(), NameError> {

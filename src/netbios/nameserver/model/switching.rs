@@ -26,43 +26,43 @@ impl NetbiosNameService {
     }
 
     /// Starts or stops NetBT to match the switch.
-    pub(super) fn follow_switch(&mut self, desk: &mut HostContext<'_>) {
+    pub(super) fn follow_switch(&mut self, cx: &mut HostContext<'_>) {
         match (self.is_switched_off(), self.netbt()) {
-            _ if self.switch.is_stopping || desk.host_state() != HostState::On => {}
+            _ if self.switch.is_stopping || cx.host_state() != HostState::On => {}
             (true, Some(netbt)) => {
                 netbt.owned_names().for_each(|own| {
-                    desk.emit_event(NbtProtocolEvent::Name(own.name, NameState::Released))
+                    cx.emit_event(NbtProtocolEvent::Name(own.name, NameState::Released))
                 });
-                self.cancel_subscriptions(desk);
+                self.cancel_subscriptions(cx);
                 self.switch.is_stopping = true;
-                desk.notify(HostNotice::Netbios(false));
-                self.handle_netbt(AddressSlot::Own, NbtInput::ShutDown, desk);
+                cx.notify(HostNotice::Netbios(false));
+                self.handle_netbt(AddressSlot::Own, NbtInput::ShutDown, cx);
             }
             (false, None) if self.switch.is_stopped => {
-                self.boot(desk);
-                desk.notify(HostNotice::Netbios(true));
+                self.boot(cx);
+                cx.notify(HostNotice::Netbios(true));
             }
             _ => {}
         }
     }
 
     /// Discards the NetBT client once it has released its names on a host that keeps running.
-    pub(super) fn on_netbt_stopped(&mut self, desk: &mut HostContext<'_>) {
+    pub(super) fn on_netbt_stopped(&mut self, cx: &mut HostContext<'_>) {
         (self.own, self.switch.is_stopping, self.switch.is_stopped) =
             (NameHost::default(), false, true);
-        self.follow_switch(desk);
+        self.follow_switch(cx);
     }
 
     /// Cancels all broadcast subscriptions of the host's own NetBT.
-    pub(super) fn cancel_subscriptions(&self, desk: &mut HostContext<'_>) {
-        for (_, on, _) in Vec::from_iter(desk.adapters()) {
-            listen(&self.own, on, false, desk);
-            self.sniff(on, false, desk);
+    pub(super) fn cancel_subscriptions(&self, cx: &mut HostContext<'_>) {
+        for (_, on, _) in Vec::from_iter(cx.adapters()) {
+            listen(&self.own, on, false, cx);
+            self.sniff(on, false, cx);
         }
     }
 
     /// Handles a call from another service, even if NetBT is not running.
-    pub(super) fn handle_call(&mut self, call: NameCall, desk: &mut HostContext<'_>) {
+    pub(super) fn handle_call(&mut self, call: NameCall, cx: &mut HostContext<'_>) {
         match call {
             NameCall::LookUp { request, .. } if self.netbt().is_none() => {
                 let nothing = NameReply::LookedUp {
@@ -70,10 +70,10 @@ impl NetbiosNameService {
                     addresses: Vec::new(),
                     way: LookupOutcome::DnsNotAsked,
                 };
-                desk.notify(HostNotice::NameReply(nothing));
+                cx.notify(HostNotice::NameReply(nothing));
             }
-            NameCall::Settings if self.is_switched_off() => desk.notify(HostNotice::Netbios(false)),
-            _ => self.handle_netbt(AddressSlot::Own, NbtInput::Call(call), desk),
+            NameCall::Settings if self.is_switched_off() => cx.notify(HostNotice::Netbios(false)),
+            _ => self.handle_netbt(AddressSlot::Own, NbtInput::Call(call), cx),
         }
     }
 }

@@ -110,18 +110,18 @@ impl WinsPart {
     }
 
     /// Returns the adapter from which a response to `to` is sent.
-    pub(super) fn reply_adapter(&self, to: SocketAddrV4, desk: &HostContext<'_>) -> Adapter {
+    pub(super) fn reply_adapter(&self, to: SocketAddrV4, cx: &HostContext<'_>) -> Adapter {
         let asked =
             self.reply_adapters.get(&to).filter(|_| !self.profile.answers_from_first_adapter);
-        let asked = asked.and_then(|&asked| desk.adapters().find(|(.., own)| *own == asked));
-        asked.unwrap_or_else(|| desk.adapter())
+        let asked = asked.and_then(|&asked| cx.adapters().find(|(.., own)| *own == asked));
+        asked.unwrap_or_else(|| cx.adapter())
     }
 
     /// Returns the local address from which the service connects to `partner`.
-    pub(super) fn pulls_from(&self, partner: Ipv4Addr, desk: &HostContext<'_>) -> Ipv4Addr {
+    pub(super) fn pulls_from(&self, partner: Ipv4Addr, cx: &HostContext<'_>) -> Ipv4Addr {
         match self.profile.pulls_by_route {
-            true => desk.adapter_toward(partner).2,
-            false => desk.adapter().2,
+            true => cx.adapter_toward(partner).2,
+            false => cx.adapter().2,
         }
     }
 
@@ -143,7 +143,7 @@ impl WinsPart {
         }
     }
 
-    pub(super) fn observed(&mut self, observation: &Observation, desk: &mut HostContext<'_>) {
+    pub(super) fn observed(&mut self, observation: &Observation, cx: &mut HostContext<'_>) {
         let turns = matches!(observation, Observation::State { .. });
         let has_turned = std::mem::replace(&mut self.last_was_state_change, turns);
         let is_last = |name| self.touched.last().is_some_and(|last| last.0 == name);
@@ -159,15 +159,15 @@ impl WinsPart {
                 let is_new = matches!(observation, Observation::State { before: None, .. });
                 self.touched.push((name, is_new));
             }
-            Observation::Logged(event, about) => self.log(event, about, desk),
+            Observation::Logged(event, about) => self.log(event, about, cx),
             _ => {}
         }
     }
 
-    fn log(&self, event: WinsEvent, about: EventSubject, desk: &mut HostContext<'_>) {
+    fn log(&self, event: WinsEvent, about: EventSubject, cx: &mut HostContext<'_>) {
         if let Some(id) = event.number(self.profile.version) {
             let EventSubject { name, peer } = about;
-            desk.emit(HostEventKind::Logged(LogEntry {
+            cx.emit(HostEventKind::Logged(LogEntry {
                 name,
                 peer,
                 ..LogEntry::new(id, event.words())
@@ -176,22 +176,22 @@ impl WinsPart {
     }
 
     /// Returns the drive that holds the database.
-    fn drive<'a>(&'a self, desk: &'a HostContext<'_>) -> Option<Drive<'a>> {
-        desk.drive(self.place.as_ref(), DATABASE_FILE)
+    fn drive<'a>(&'a self, cx: &'a HostContext<'_>) -> Option<Drive<'a>> {
+        cx.drive(self.place.as_ref(), DATABASE_FILE)
     }
 
     /// Submits pending writes to the device. Returns their completion time, or `None` if there were
     /// none.
-    fn submit(&self, desk: &HostContext<'_>) -> Option<SimTime> {
-        self.drive(desk)?.submit(desk.time())
+    fn submit(&self, cx: &HostContext<'_>) -> Option<SimTime> {
+        self.drive(cx)?.submit(cx.time())
     }
 
     /// Returns the service's current configuration: the installed one with any later registry
     /// changes applied.
-    fn config(&self, address: Ipv4Addr, desk: &HostContext<'_>) -> WinsConfig {
+    fn config(&self, address: Ipv4Addr, cx: &HostContext<'_>) -> WinsConfig {
         let mut config = self.install.config.clone();
         config.address = address;
-        if let Some(registry) = desk.registry() {
+        if let Some(registry) = cx.registry() {
             let plain = self.install.plain_profile.clone();
             let installed = std::mem::replace(&mut config.profile, plain);
             wins_keys::apply_registry(&mut config, &WinsSettings::read(registry).settings);
@@ -207,57 +207,57 @@ impl WinsPart {
 /// Database handling.
 impl NetbiosNameService {
     /// Reports the records that the server has just changed, and schedules a commit.
-    pub(super) fn after_wins(&mut self, desk: &mut HostContext<'_>) {
+    pub(super) fn after_wins(&mut self, cx: &mut HostContext<'_>) {
         let Some(part) = &mut self.wins else { return };
         if let Some(difference) = part.prints.take_difference() {
-            desk.emit_event(WinsProtocolEvent::Changed(difference));
+            cx.emit_event(WinsProtocolEvent::Changed(difference));
         }
         for (name, is_new) in part.touched.drain(..) {
-            desk.emit_event(WinsProtocolEvent::Record { name, is_new });
+            cx.emit_event(WinsProtocolEvent::Record { name, is_new });
         }
-        self.commit_soon(desk);
+        self.commit_soon(cx);
     }
 
     /// Commits pending changes now or after the lazy commit interval.
     ///
     /// The commit is immediate in strict mode, and when no version IDs are available, because
     /// nothing can be registered until the reserve is durable.
-    fn commit_soon(&mut self, desk: &mut HostContext<'_>) {
+    fn commit_soon(&mut self, cx: &mut HostContext<'_>) {
         let host = self.wins_name_host();
         let Some(wins) = host.wins().filter(|_| host.is_dirty() && !host.is_committing()) else {
             return;
         };
         let core = wins.core();
         if core.profile.commit == CommitMode::Strict || core.versions_available() == 0 {
-            self.commit(desk);
+            self.commit(cx);
         } else if let Some(part) = &mut self.wins
             && part.commit_at == SimTime::MAX
         {
-            part.commit_at = desk.time() + LAZY_COMMIT_INTERVAL;
+            part.commit_at = cx.time() + LAZY_COMMIT_INTERVAL;
         }
     }
 
-    fn commit(&mut self, desk: &mut HostContext<'_>) {
+    fn commit(&mut self, cx: &mut HostContext<'_>) {
         let Some(part) = &mut self.wins else { return };
         if let Err(error) = part.store.commit() {
-            return self.wins_failed(&error.to_string(), desk);
+            return self.wins_failed(&error.to_string(), cx);
         }
-        part.written_at = part.submit(desk).unwrap_or(desk.time());
+        part.written_at = part.submit(cx).unwrap_or(cx.time());
         self.wins_name_host_mut().commit();
     }
 
-    pub(super) fn wins_deadlines(&mut self, desk: &mut HostContext<'_>) {
-        let now = desk.time();
+    pub(super) fn wins_deadlines(&mut self, cx: &mut HostContext<'_>) {
+        let now = cx.time();
         let Some(part) = &mut self.wins else { return };
         if part.written_at <= now {
             part.written_at = SimTime::MAX;
             part.store.durable();
-            if let Some(drive) = part.drive(desk) {
+            if let Some(drive) = part.drive(cx) {
                 // Drop the history of writes that a fault can no longer affect.
-                drive.settle(desk.time());
+                drive.settle(cx.time());
             }
-            desk.emit_event(WinsProtocolEvent::Committed);
-            self.act(self.wins_slot(), desk, |host, now, fx| host.made_durable(false, now, fx));
+            cx.emit_event(WinsProtocolEvent::Committed);
+            self.act(self.wins_slot(), cx, |host, now, fx| host.made_durable(false, now, fx));
         }
         let Some(part) = &mut self.wins else { return };
         if part.commit_at <= now {
@@ -265,38 +265,38 @@ impl NetbiosNameService {
             let host = self.wins_name_host_mut();
             host.reset_burst_gate();
             if host.is_dirty() && !host.is_committing() {
-                self.commit(desk);
+                self.commit(cx);
             }
         }
         let Some(part) = &mut self.wins else { return };
         if part.start_at <= now {
-            self.start_wins(desk);
+            self.start_wins(cx);
         }
     }
 
     /// Stops the service because its database cannot be written (Q134958). The host stays up.
-    fn wins_failed(&mut self, why: &str, desk: &mut HostContext<'_>) {
+    fn wins_failed(&mut self, why: &str, cx: &mut HostContext<'_>) {
         if let Some(part) = &self.wins {
-            part.log(WinsEvent::DatabaseError, EventSubject::SERVER, desk);
+            part.log(WinsEvent::DatabaseError, EventSubject::SERVER, cx);
         }
-        self.wins_crashed(ServiceStop::Database(why.to_string()), desk);
+        self.wins_crashed(ServiceStop::Database(why.to_string()), cx);
     }
 }
 
 /// Startup and shutdown.
 impl NetbiosNameService {
     /// Starts the service immediately or after its configured delay.
-    pub(super) fn schedule_wins_start(&mut self, desk: &mut HostContext<'_>) {
+    pub(super) fn schedule_wins_start(&mut self, cx: &mut HostContext<'_>) {
         match &mut self.wins {
             Some(part) if !part.install.starts_after.is_zero() => {
-                part.start_at = desk.time() + part.install.starts_after;
+                part.start_at = cx.time() + part.install.starts_after;
             }
-            _ => self.start_wins(desk),
+            _ => self.start_wins(cx),
         }
     }
 
     /// Starts the service, unless it is already running or is clustered and not owned by this node.
-    pub(super) fn start_wins(&mut self, desk: &mut HostContext<'_>) {
+    pub(super) fn start_wins(&mut self, cx: &mut HostContext<'_>) {
         let (seat, runs) = (self.wins_slot(), self.wins().is_some());
         let Some(part) = &mut self.wins else { return };
         part.start_at = SimTime::MAX;
@@ -304,11 +304,11 @@ impl NetbiosNameService {
             return;
         }
         let address = match seat {
-            AddressSlot::Own => desk.adapter().2,
-            AddressSlot::Extra(place) => desk.adapter_of(self.extra_addresses[place].interface).2,
+            AddressSlot::Own => cx.adapter().2,
+            AddressSlot::Extra(place) => cx.adapter_of(self.extra_addresses[place].interface).2,
         };
         part.stopped = None;
-        let Some(file) = part.drive(desk).map(Drive::open) else { return };
+        let Some(file) = part.drive(cx).map(Drive::open) else { return };
         let loaded = match part.store.open(file) {
             Ok(loaded) => loaded,
             Err(error) => {
@@ -318,58 +318,58 @@ impl NetbiosNameService {
         };
         // Queue the writes made while opening (a new file, a repair) before any that the service
         // makes.
-        part.submit(desk);
+        part.submit(cx);
         let is_new = loaded.records.is_empty();
-        let config = part.config(address, desk);
+        let config = part.config(address, cx);
         part.profile = config.profile.clone();
-        let chance = desk.rng_factory().stream(&format!("{}/{}", part.path, desk.boots()));
+        let rng = cx.rng_factory().stream(&format!("{}/{}", part.path, cx.boots()));
         let has_partners = !config.partners.is_empty();
-        let mut wins = WinsServer::new(config, chance);
+        let mut wins = WinsServer::new(config, rng);
         // Sharing only pays off with partners: a record that only one server has is smaller without
         // the pointer.
         if has_partners {
-            wins.share_records(desk.shared::<RecordPool>());
+            wins.share_records(cx.shared::<RecordPool>());
         }
         wins.enable_undo();
         wins.load(loaded);
         let first = if is_new { part.install.first_start.clone() } else { Vec::new() };
         self.wins_name_host_mut().install(wins);
-        desk.accept_streams(REPLICATION_PORT);
-        ports::listen_for_servers(desk, desk.adapter().1, true);
-        desk.emit_event(WinsProtocolEvent::Up);
-        self.handle_wins(WinsInput::Start, desk);
-        first.into_iter().for_each(|action| self.handle_wins(WinsInput::Operator(action), desk));
+        cx.accept_streams(REPLICATION_PORT);
+        ports::listen_for_servers(cx, cx.adapter().1, true);
+        cx.emit_event(WinsProtocolEvent::Up);
+        self.handle_wins(WinsInput::Start, cx);
+        first.into_iter().for_each(|action| self.handle_wins(WinsInput::Operator(action), cx));
     }
 
     /// Stops the service gracefully, writing its uncommitted changes to the disk.
-    pub(super) fn stop_wins(&mut self, desk: &mut HostContext<'_>) {
+    pub(super) fn stop_wins(&mut self, cx: &mut HostContext<'_>) {
         if self.wins().is_none() {
             return;
         }
-        self.handle_wins(WinsInput::Stop, desk);
+        self.handle_wins(WinsInput::Stop, cx);
         let Some(part) = &mut self.wins else { return };
         if let Err(error) = part.store.commit() {
-            return self.wins_failed(&error.to_string(), desk);
+            return self.wins_failed(&error.to_string(), cx);
         }
-        self.discard_wins(desk);
+        self.discard_wins(cx);
         if let Some(part) = &self.wins {
-            part.submit(desk);
-            part.drive(desk).into_iter().for_each(Drive::close);
+            part.submit(cx);
+            part.drive(cx).into_iter().for_each(Drive::close);
         }
     }
 
     /// Handles an unexpected exit of the service. The host stays up.
-    pub(super) fn wins_crashed(&mut self, why: ServiceStop, desk: &mut HostContext<'_>) {
-        self.discard_wins(desk);
+    pub(super) fn wins_crashed(&mut self, why: ServiceStop, cx: &mut HostContext<'_>) {
+        self.discard_wins(cx);
         let Some(part) = &mut self.wins else { return };
         part.stopped = Some(why);
         if part.place.is_some() {
-            desk.notify(HostNotice::NotRunning(WINS.into()));
+            cx.notify(HostNotice::NotRunning(WINS.into()));
         }
     }
 
     /// Discards everything that the service held in memory.
-    pub(super) fn discard_wins(&mut self, desk: &mut HostContext<'_>) {
+    pub(super) fn discard_wins(&mut self, cx: &mut HostContext<'_>) {
         let server = self.wins_name_host_mut().remove_server();
         let Some(part) = &mut self.wins else { return };
         (part.prints, part.touched) = Default::default();
@@ -379,34 +379,34 @@ impl NetbiosNameService {
         part.start_at = SimTime::MAX;
         if let Some(server) = server {
             part.store.close(server.into_names());
-            desk.end_work();
-            ports::listen_for_servers(desk, desk.adapter().1, false);
-            desk.emit_event(WinsProtocolEvent::Down);
+            cx.end_work();
+            ports::listen_for_servers(cx, cx.adapter().1, false);
+            cx.emit_event(WinsProtocolEvent::Down);
         }
     }
 
     /// Starts a cluster's server on this node.
-    pub(super) fn run_wins(&mut self, place: ServicePlacement, desk: &mut HostContext<'_>) {
+    pub(super) fn run_wins(&mut self, place: ServicePlacement, cx: &mut HostContext<'_>) {
         let Some(part) = &mut self.wins else { return };
         part.place = Some(place);
-        self.start_wins(desk);
-        desk.notify(match self.wins().is_some() {
+        self.start_wins(cx);
+        cx.notify(match self.wins().is_some() {
             true => HostNotice::Running(WINS.into()),
             false => HostNotice::NotRunning(WINS.into()),
         });
     }
 
     /// Stops a cluster's server on this node, gracefully or abruptly.
-    pub(super) fn halt_wins(&mut self, how: StopKind, desk: &mut HostContext<'_>) {
+    pub(super) fn halt_wins(&mut self, how: StopKind, cx: &mut HostContext<'_>) {
         if how == StopKind::ShutDown {
-            self.stop_wins(desk);
-            desk.notify(HostNotice::NotRunning(WINS.into()));
+            self.stop_wins(cx);
+            cx.notify(HostNotice::NotRunning(WINS.into()));
         } else if self.wins().is_some() {
             // Close the drive so that no further write reaches the database.
             if let Some(part) = &self.wins {
-                part.drive(desk).into_iter().for_each(Drive::close);
+                part.drive(cx).into_iter().for_each(Drive::close);
             }
-            self.discard_wins(desk);
+            self.discard_wins(cx);
         }
         if let Some(part) = &mut self.wins {
             part.place = None;

@@ -7,7 +7,7 @@
 use super::table::{FileServer, Lmhosts};
 use crate::nbt::cache::CacheEntry;
 use crate::nbt::client::NbtClient;
-use crate::nbt::errands::{LmhostsScan, StatusPurpose};
+use crate::nbt::pending::{LmhostsScan, StatusPurpose};
 use crate::nbt::query::QueryPhase;
 use crate::nbt::types::{AnswerSource, NbtOutput, Resolution};
 use winstorm_base::{Outbox, SimTime};

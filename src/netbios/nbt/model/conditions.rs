@@ -1,15 +1,15 @@
 //! Conditions on names and lookups, as seen by clients.
 
-use super::reading::querying_hosts;
+use super::client_config::querying_hosts;
+use super::keywords::{QUERIED_NAME, QUERYING_HOSTS};
+use super::oracle::NbtOracle;
 use super::targets::{held_name, lookup_target};
-use super::witness::NbtOracle;
-use super::words::{QUERIED_NAME, QUERYING_HOSTS};
 use super::{NbtProtocolEvent, has_all_names};
-use crate::nameserver::model::asked::NetbiosHostExt;
+use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::NameState;
-use crate::wins::model::explain::describe_server;
+use crate::wins::model::descriptions::describe_server;
 use crate::wins::model::plan::WinsPlanExt;
-use crate::wins::model::reading::wins_host;
+use crate::wins::model::server_config::wins_host;
 use winstorm_base::{Odds, SimDuration};
 use winstorm_scenario::document::Table;
 use winstorm_scenario::grammar::Kind::*;
@@ -31,17 +31,18 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("hosts_resolve", Table(&HOSTS_RESOLVE), RESOLVE_DOC),
         "Whoever looks for the machine finds it where it is now.",
-        |build, table| {
-            let target = table.get("name").and_then(|n| lookup_target(build, n));
-            let address = table.get("address").and_then(|n| build.address_of(n)).map(|(a, _)| a);
-            let (hosts, name) = (querying_hosts(build, table), target?.name);
-            let server = build.plan.virtual_server_named(&name);
+        |builder, table| {
+            let target = table.get("name").and_then(|n| lookup_target(builder, n));
+            let address = table.get("address").and_then(|n| builder.address_of(n)).map(|(a, _)| a);
+            let (hosts, name) = (querying_hosts(builder, table), target?.name);
+            let server = builder.plan.virtual_server_named(&name);
             let address =
-                address.or(server.map(|it| build.plan.virtual_servers()[it.index()].address));
+                address.or(server.map(|it| builder.plan.virtual_servers()[it.index()].address));
             let right = address.map(|address| address.to_string());
             let right = right.unwrap_or("the address its holder then has".to_string());
-            let says = format!("{} resolve {name} to {right}", build.describer().hosts(&hosts));
-            Some(lookup_condition(says, hosts, Some(name), move |ended| match address {
+            let description =
+                format!("{} resolve {name} to {right}", builder.describer().hosts(&hosts));
+            Some(lookup_condition(description, hosts, Some(name), move |ended| match address {
                 Some(address) => ended.found.first() == Some(&address),
                 None => ended.lookup.answer == LookupResult::Right,
             }))
@@ -50,17 +51,17 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("lookup_success", Table(&LOOKUP_SUCCESS), "Share of look-ups that succeed."),
         "What users would call \"the network works\": nearly every time somebody looks for something, it is found.",
-        |build, table| {
-            let hosts = querying_hosts(build, table);
+        |builder, table| {
+            let hosts = querying_hosts(builder, table);
             let at_least = table.parse("at_least", values::odds)?;
             let window: Option<SimDuration> = table.parse("window", values::interval);
             if let Some(node) = table.get("window").filter(|_| window.is_some_and(|w| w < SECOND)) {
-                build.report_error(node.span, "a window is a second long at least");
+                builder.report_error(node.span, "a window is a second long at least");
                 return None;
             }
             let each = window.map_or(String::new(), |w| format!(", in each {}", amounts::time(w)));
-            let (share, who) = (amounts::odds(at_least), build.describer().hosts(&hosts));
-            let says = format!("at least {share} of look-ups by {who} succeed{each}");
+            let (share, who) = (amounts::odds(at_least), builder.describer().hosts(&hosts));
+            let description = format!("at least {share} of look-ups by {who} succeed{each}");
             let tally = Tally {
                 hosts,
                 window,
@@ -75,20 +76,21 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
                 is_final: at_least.numerator >= at_least.denominator,
                 none: "no look-up that could succeed ended in that time",
             };
-            Some(Condition::new(says, Vec::new(), ConditionEvaluation::Tally(tally)))
+            Some(Condition::new(description, Vec::new(), ConditionEvaluation::Tally(tally)))
         },
     ),
     table_keyword(
         key("lookup_time", Table(&LOOKUP_TIME), "How long look-ups take, whatever they come to."),
         "How long people stare at an hourglass before a folder opens, or an error appears.",
-        |build, table| {
-            let name = table.optional("name", |node| Some(lookup_target(build, node)?.name))?;
-            let within = build.bounds(table, "the time of a look-up", table.start());
-            let hosts = querying_hosts(build, table);
+        |builder, table| {
+            let name = table.optional("name", |node| Some(lookup_target(builder, node)?.name))?;
+            let within = builder.bounds(table, "the time of a look-up", table.start());
+            let hosts = querying_hosts(builder, table);
             let what = name.map_or("look-ups".into(), |name| format!("look-ups of {name}"));
-            let who = build.describer().hosts(&hosts);
-            let says = format!("{what} by {who} take {}", within.describe(", ", amounts::time));
-            Some(lookup_condition(says, hosts, name, move |ended| {
+            let who = builder.describer().hosts(&hosts);
+            let description =
+                format!("{what} by {who} take {}", within.describe(", ", amounts::time));
+            Some(lookup_condition(description, hosts, name, move |ended| {
                 within.holds(ended.lookup.ended.since(ended.lookup.started))
             }))
         },
@@ -96,26 +98,26 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("stale_answers", Table(&ANSWERS), STALE_DOC),
         "The server still remembers where the machine was last week.",
-        |build, table| {
+        |builder, table| {
             let limited =
                 |answer| (matches!(answer, LookupResult::Stale | LookupResult::Ghost), true);
-            answer_limit(build, table, "are out of date", limited)
+            answer_limit(builder, table, "are out of date", limited)
         },
     ),
     table_keyword(
         key("wrong_answers", Table(&ANSWERS), "Answers with an address never right."),
         "Somebody is sent to a machine that never had this name.",
-        |build, table| {
+        |builder, table| {
             let limited = |answer| (answer == LookupResult::Wrong, true);
-            answer_limit(build, table, "were never right", limited)
+            answer_limit(builder, table, "were never right", limited)
         },
     ),
     keyword(
         key("one_holder", Either(NAME_OR_ALL), "No two live hosts hold a unique name."),
         "\"A duplicate name exists on the network\" appears on nobody's screen.",
-        |build, entry| {
+        |builder, entry| {
             let name = match entry.node.text() {
-                Some(_) => Some(held_name(build, &entry.node)?),
+                Some(_) => Some(held_name(builder, &entry.node)?),
                 None => None,
             };
             let what = name.map_or("a unique name".to_string(), |n| n.to_string());
@@ -134,8 +136,8 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
                     None => Some(!held.any_contested(view.world)),
                 }
             };
-            let says = format!("no two live hosts hold {what}");
-            Some(Condition::level(says, Vec::new(), concerns, now, move |view| {
+            let description = format!("no two live hosts hold {what}");
+            Some(Condition::level(description, Vec::new(), concerns, now, move |view| {
                 let held = &view.seen::<NbtOracle>()?.held;
                 let mut names =
                     held.shared_names().filter(|own| name.is_none_or(|name| name == **own));
@@ -147,12 +149,12 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("current_server", Table(&CURRENT_SERVER), "The server hosts use."),
         "Which of its WINS servers a machine turns to at present; after an outage that may be the second one.",
-        |build, table| {
-            let hosts = querying_hosts(build, table);
-            let server = table.get("server").and_then(|n| wins_host(build, n))?;
+        |builder, table| {
+            let hosts = querying_hosts(builder, table);
+            let server = table.get("server").and_then(|n| wins_host(builder, n))?;
             let (who, which) =
-                (build.describer().hosts(&hosts), describe_server(&build.describer(), server));
-            let wanted = build.plan.server_address(server);
+                (builder.describer().hosts(&hosts), describe_server(&builder.describer(), server));
+            let wanted = builder.plan.server_address(server);
             let used = |host: HostRef, view: &View<'_>| {
                 view.world.host(host.id()).nbt().and_then(|nbt| nbt.current_server())
             };
@@ -187,11 +189,11 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("registered", Table(&REGISTERED), "Share of hosts with all names registered."),
         "How many machines have come up properly after they were switched on.",
-        |build, table| {
-            let hosts = querying_hosts(build, table);
+        |builder, table| {
+            let hosts = querying_hosts(builder, table);
             let at_least = table.parse("at_least", values::odds).unwrap_or(ALL);
-            let (share, who) = (amounts::odds(at_least), build.describer().hosts(&hosts));
-            let says = format!("at least {share} of {who} are on with all names registered");
+            let (share, who) = (amounts::odds(at_least), builder.describer().hosts(&hosts));
+            let description = format!("at least {share} of {who} are on with all names registered");
             let concerns = |what: &HostEventKind| {
                 matches!(what.protocol_event(), Some(NbtProtocolEvent::Name(..)))
                     || matches!(
@@ -201,11 +203,18 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
             };
             let all = hosts.clone();
             let holds = |host, view: &View<'_>| has_all_names(host, view.world);
-            Some(per_host_condition(says, hosts, at_least, concerns, holds, move |host, view| {
-                let there = all.iter().filter(|host| has_all_names(**host, view.world)).count();
-                let first = describe_missing_names(host, view);
-                format!("{there} of {} have all their names, {first}", all.len())
-            }))
+            Some(per_host_condition(
+                description,
+                hosts,
+                at_least,
+                concerns,
+                holds,
+                move |host, view| {
+                    let there = all.iter().filter(|host| has_all_names(**host, view.world)).count();
+                    let first = describe_missing_names(host, view);
+                    format!("{there} of {} have all their names, {first}", all.len())
+                },
+            ))
         },
     ),
     table_keyword(
@@ -282,13 +291,13 @@ static ANSWER: Spec = spec(
 /// Builds a condition that is evaluated on each lookup by `hosts`, restricted to `name` if one is
 /// given.
 fn lookup_condition(
-    says: String,
+    description: String,
     hosts: Vec<HostRef>,
     name: Option<NetbiosName>,
     holds: impl Fn(&CompletedLookup<'_>) -> bool + Send + Sync + 'static,
 ) -> Condition {
     Condition::new(
-        says,
+        description,
         Vec::new(),
         ConditionEvaluation::Lookup(Box::new(move |ended| {
             let asked = name.is_none_or(|name| name == ended.name);
@@ -299,7 +308,7 @@ fn lookup_condition(
 
 /// Builds a condition that requires `holds` to be true for at least a given share of `hosts`.
 fn per_host_condition(
-    says: String,
+    description: String,
     hosts: Vec<HostRef>,
     at_least: Odds,
     concerns: fn(&HostEventKind) -> bool,
@@ -317,23 +326,23 @@ fn per_host_condition(
         holds: Box::new(holds),
         found,
     };
-    Condition::new(says, hosts, ConditionEvaluation::Each(each))
+    Condition::new(description, hosts, ConditionEvaluation::Each(each))
 }
 
 /// Builds a condition that limits the number or share of answers of one kind.
 fn answer_limit(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     table: &Table,
     are: &str,
     counts: fn(LookupResult) -> (bool, bool),
 ) -> Option<Condition> {
-    let hosts = querying_hosts(build, table);
+    let hosts = querying_hosts(builder, table);
     let at_most = match table.count("at_most") {
         Some(n) => Amount::Count(n),
         None => table.parse("at_most", values::amount)?,
     };
-    let (most, who) = (amounts::amount(at_most), build.describer().hosts(&hosts));
-    let says = format!("{most} answers to {who} {are}");
+    let (most, who) = (amounts::amount(at_most), builder.describer().hosts(&hosts));
+    let description = format!("{most} answers to {who} {are}");
     let tally = Tally {
         hosts,
         window: None,
@@ -351,34 +360,40 @@ fn answer_limit(
         },
         none: "no look-up ended in that time",
     };
-    Some(Condition::new(says, Vec::new(), ConditionEvaluation::Tally(tally)))
+    Some(Condition::new(description, Vec::new(), ConditionEvaluation::Tally(tally)))
 }
 
-fn answer(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let name = table.get("name").and_then(|n| lookup_target(build, n));
-    let contains = build.addresses_of(table.items("contains"));
-    let lacks = build.addresses_of(table.items("lacks"));
-    let starts_with = build.addresses_of(table.items("starts_with"));
+fn answer(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let name = table.get("name").and_then(|n| lookup_target(builder, n));
+    let contains = builder.addresses_of(table.items("contains"));
+    let lacks = builder.addresses_of(table.items("lacks"));
+    let starts_with = builder.addresses_of(table.items("starts_with"));
     let count = table.count("count").and_then(|n| usize::try_from(n).ok());
-    let hosts = querying_hosts(build, table);
-    let said = ["contains", "lacks", "starts_with", "count"];
-    if !said.iter().any(|key| table.get(key).is_some()) {
+    let hosts = querying_hosts(builder, table);
+    let text = ["contains", "lacks", "starts_with", "count"];
+    if !text.iter().any(|key| table.get(key).is_some()) {
         let message = "nothing is said about the answer";
-        build.out.refuse(table.start(), message, format!("add one of: {}", said.join(", ")));
+        builder.out.refuse(table.start(), message, format!("add one of: {}", text.join(", ")));
     }
-    let (name, words) = (name?.name, build.describer());
+    let (name, describer) = (name?.name, builder.describer());
     let lists = [("begins with", &starts_with), ("has", &contains), ("lacks", &lacks)];
     let lists = lists.into_iter().filter(|(_, list)| !list.is_empty());
-    let lists = lists.map(|(what, list)| format!("{what} {}", words.addresses(list)));
+    let lists = lists.map(|(what, list)| format!("{what} {}", describer.addresses(list)));
     let counts = count.map(|count| format!("counts {}", amounts::plural(count, "address")));
     let parts: Vec<String> = lists.chain(counts).collect();
-    let says = format!("the answer for {name} to {} {}", words.hosts(&hosts), parts.join(", "));
-    Some(lookup_condition(says, hosts, Some(name), move |CompletedLookup { found, .. }| {
-        contains.iter().all(|a| found.contains(a))
-            && !lacks.iter().any(|a| found.contains(a))
-            && found.starts_with(&starts_with)
-            && count.is_none_or(|n| found.len() == n)
-    }))
+    let description =
+        format!("the answer for {name} to {} {}", describer.hosts(&hosts), parts.join(", "));
+    Some(lookup_condition(
+        description,
+        hosts,
+        Some(name),
+        move |CompletedLookup { found, .. }| {
+            contains.iter().all(|a| found.contains(a))
+                && !lacks.iter().any(|a| found.contains(a))
+                && found.starts_with(&starts_with)
+                && count.is_none_or(|n| found.len() == n)
+        },
+    ))
 }
 
 fn describe_missing_names(host: HostRef, view: &View<'_>) -> String {

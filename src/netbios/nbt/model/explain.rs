@@ -1,13 +1,13 @@
 //! Describes domains, NetBT clients and their names for `winstorm explain`.
 
 use super::plan::{DomainRef, NbtPlan, NbtPlanExt};
-use super::promised::LookupTarget;
+use super::possible_holders::LookupTarget;
 use crate::nbt::{NameUse, Role};
-use crate::wins::model::explain::describe_server;
+use crate::wins::model::descriptions::describe_server;
 use winstorm_scenario::amounts::plural;
 use winstorm_scenario::{Cells, Describer, HostRef, WorldPlan, changes};
 
-pub fn describe_targets(words: &Describer<'_>, targets: &[LookupTarget]) -> String {
+pub fn describe_targets(describer: &Describer<'_>, targets: &[LookupTarget]) -> String {
     let hosts: Vec<HostRef> = targets.iter().filter_map(|t| t.host).collect();
     let bare = targets.iter().filter(|t| t.host.is_none());
     let mut names: Vec<String> =
@@ -16,7 +16,7 @@ pub fn describe_targets(words: &Describer<'_>, targets: &[LookupTarget]) -> Stri
         names.push(format!("{} more names", bare.count() - Describer::LISTED));
     }
     if !hosts.is_empty() {
-        names.insert(0, words.hosts(&hosts));
+        names.insert(0, describer.hosts(&hosts));
     }
     names.join(", ")
 }
@@ -34,23 +34,24 @@ pub fn domains(plan: &WorldPlan) -> Vec<Cells> {
 
 /// Describes the configuration of a host's client, line by line. `whose` prefixes the changed
 /// parameters.
-pub fn client_lines(words: &Describer<'_>, host: HostRef, whose: &str) -> Vec<String> {
-    match words.plan.nbt_of(host) {
+pub fn client_lines(describer: &Describer<'_>, host: HostRef, whose: &str) -> Vec<String> {
+    match describer.plan.nbt_of(host) {
         Some(nbt) => {
-            [client(words, host, nbt)].into_iter().chain(changes(whose, &nbt.changed)).collect()
+            [client(describer, host, nbt)].into_iter().chain(changes(whose, &nbt.changed)).collect()
         }
         None => vec!["without NetBIOS over TCP/IP".to_string()],
     }
 }
 
-fn client(words: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
+fn client(describer: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
     let mut text = format!("{:?}-node", nbt.node_type);
-    if !nbt.config().keeps_node_type && words.plan.hosts[host.index()].address.is_unspecified() {
+    if !nbt.config().keeps_node_type && describer.plan.hosts[host.index()].address.is_unspecified()
+    {
         text.push_str(" unless its lease says otherwise");
     }
     let all = nbt.server_addresses.iter().zip(&nbt.server_hosts);
     let servers = Vec::from_iter(
-        all.map(|(at, host)| host.map_or(at.to_string(), |h| describe_server(&words, h))),
+        all.map(|(at, host)| host.map_or(at.to_string(), |h| describe_server(&describer, h))),
     );
     if !servers.is_empty() {
         text.push_str(&format!(", asks {}", servers.join(", then ")));
@@ -64,7 +65,7 @@ fn client(words: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
     };
     text.push_str(&format!(", {role}"));
     if let Some(domain) = nbt.domain {
-        text.push_str(&format!(" in {}", words.plan.domains()[domain.index()].name));
+        text.push_str(&format!(" in {}", describer.plan.domains()[domain.index()].name));
     }
     if let Some(scope) = nbt.scope.as_ref().filter(|scope| !scope.is_none()) {
         text.push_str(&format!(", scope {}", scope.text()));
@@ -83,8 +84,8 @@ fn client(words: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
 }
 
 /// Describes the additional names of the first host of an entry, or returns `None` if it has none.
-pub fn more_names(words: &Describer<'_>, host: HostRef, count: usize) -> Option<String> {
-    let more = words.plan.identity(host).ok()?;
+pub fn more_names(describer: &Describer<'_>, host: HostRef, count: usize) -> Option<String> {
+    let more = describer.plan.identity(host).ok()?;
     let mut names = Vec::from_iter(more.user.map(|user| format!("user {user}")));
     for (name, kind) in &more.extra {
         names.push(format!("{}{name}", if *kind == NameUse::Group { "group " } else { "" }));
@@ -92,6 +93,6 @@ pub fn more_names(words: &Describer<'_>, host: HostRef, count: usize) -> Option<
     if names.is_empty() {
         return None;
     }
-    let whose = if count > 1 { format!(" on {}", words.host(host)) } else { String::new() };
+    let whose = if count > 1 { format!(" on {}", describer.host(host)) } else { String::new() };
     Some(format!("registers {}{whose}", names.join(", ")))
 }

@@ -1,7 +1,7 @@
 //! Tracks which hosts hold each unique name, so that names with several live holders can be found
 //! without scanning every host.
 
-use crate::nameserver::model::asked::NetbiosHostExt;
+use crate::nameserver::model::operations::NetbiosHostExt;
 use std::collections::BTreeMap;
 use winstorm_base::NameInterner;
 use winstorm_scenario::HostRef;

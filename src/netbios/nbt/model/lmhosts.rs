@@ -17,9 +17,9 @@ use winstorm_scenario::document::{Item, Span, text_node};
 const ERRORS_SHOWN: usize = 10;
 
 /// Loads the table given by `node`, which is either a file path or a list of lines.
-pub(super) fn client_lmhosts(build: &mut PlanBuilder<'_>, node: &Item) -> Option<Arc<Lmhosts>> {
+pub(super) fn client_lmhosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Arc<Lmhosts>> {
     let main = match node.text() {
-        Some(path) => LmhostsFile { name: path.to_string(), text: build.read_file(node, "")? },
+        Some(path) => LmhostsFile { name: path.to_string(), text: builder.read_file(node, "")? },
         None => {
             let lines = Vec::from_iter(node.items().iter().filter_map(Item::text));
             LmhostsFile { name: String::new(), text: lines.join("\n").into_bytes() }
@@ -27,26 +27,26 @@ pub(super) fn client_lmhosts(build: &mut PlanBuilder<'_>, node: &Item) -> Option
     };
     let mut texts = BTreeMap::from([(main.name.clone(), decode_text(&main.text).into_owned())]);
     let (table, flaws) = Lmhosts::load(&main, |path| {
-        let file = included_file(build, path, node.span)?;
+        let file = included_file(builder, path, node.span)?;
         texts.insert(file.name.clone(), decode_text(&file.text).into_owned());
         Ok(file)
     });
     for flaw in flaws.into_iter().take(ERRORS_SHOWN) {
         let text = texts[&flaw.file].lines().nth(flaw.line as usize - 1).unwrap_or("");
-        build.out.add(at_line(node, &flaw.file, (flaw.line, text), flaw.message));
+        builder.out.add(at_line(node, &flaw.file, (flaw.line, text), flaw.message));
     }
     for (file, text) in &texts {
         let lines = (1..).zip(text.lines());
         let doubts = lines.filter_map(|line| Some((line, lint_line(line.1.trim(), true)?)));
         for (line, what) in doubts.take(ERRORS_SHOWN) {
-            build.out.warn(at_line(node, file, line, what));
+            builder.out.warn(at_line(node, file, line, what));
         }
     }
     Some(Arc::new(table))
 }
 
 fn included_file(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     path: &str,
     span: Span,
 ) -> Result<LmhostsFile, String> {
@@ -57,8 +57,8 @@ fn included_file(
     let missing =
         || format!("there is no `{}` in the folder of the scenario", places.join("` or `"));
     let mut spellings = places.iter().flat_map(|place| [place.clone(), place.to_lowercase()]);
-    let name = spellings.find(|place| build.has_file(place)).ok_or_else(missing)?;
-    let text = build.read_file(&text_node(&name, span), "").ok_or_else(missing)?;
+    let name = spellings.find(|place| builder.has_file(place)).ok_or_else(missing)?;
+    let text = builder.read_file(&text_node(&name, span), "").ok_or_else(missing)?;
     Ok(LmhostsFile { name, text })
 }
 

@@ -1,14 +1,14 @@
 //! Name lookups as a workload, as a single step and as probes.
 
 use super::explain::describe_targets;
+use super::keywords::QUERIED_NAME;
 use super::plan::NbtPlanExt;
-use super::promised::{LookedUpNames, LookupTarget};
+use super::possible_holders::{LookedUpNames, LookupTarget};
 use super::resolver::{LookupRequest, ResolverHook};
 use super::steps::netbios_unavailable;
 use super::targets::{lookup_target, lookup_targets};
-use super::words::QUERIED_NAME;
 use super::{NbtProtocolEvent, has_all_names};
-use crate::nameserver::model::asked::NetbiosWorldExt;
+use crate::nameserver::model::operations::NetbiosWorldExt;
 use crate::nbt::NbtInput;
 use std::collections::BTreeSet;
 use winstorm_base::{RngStream, keyword_of};
@@ -36,14 +36,15 @@ pub static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
 pub const LOOKUP: Keyword<Step> = table_keyword(
     key("lookup", Table(&ONE_LOOKUP), "Hosts look a name up."),
     "Somebody types `net use` or `ping FILES`, once.",
-    |build, table| {
-        let hosts = build.host_set(table.get("host")?);
-        let target = table.get("name").and_then(|n| lookup_target(build, n))?;
+    |builder, table| {
+        let hosts = builder.host_set(table.get("host")?);
+        let target = table.get("name").and_then(|n| lookup_target(builder, n))?;
         let look = if hosts.len() == 1 { "looks" } else { "look" };
-        let says = format!("{} {look} {} up", build.describer().hosts(&hosts), target.name);
-        let by = program(build, table, &hosts, &[target]);
+        let description =
+            format!("{} {look} {} up", builder.describer().hosts(&hosts), target.name);
+        let by = program(builder, table, &hosts, &[target]);
         let has_resolver =
-            |host: &HostRef| build.plan.part_of_group::<ResolverHook>(*host).is_some();
+            |host: &HostRef| builder.plan.part_of_group::<ResolverHook>(*host).is_some();
         let with_resolver = BTreeSet::from_iter(hosts.iter().copied().filter(has_resolver));
         let why_not = move |host, world: &World| {
             if with_resolver.contains(&host) {
@@ -52,8 +53,8 @@ pub const LOOKUP: Keyword<Step> = table_keyword(
                 netbios_unavailable(host, world)
             }
         };
-        let step = Step::at_each(&hosts, says, why_not, move |h, stage| {
-            look_up(stage, h, target, by, true)
+        let step = Step::at_each(&hosts, description, why_not, move |h, context| {
+            look_up(context, h, target, by, true)
         });
         Some(step.with_fact(PerformsLookups).with_fact(LookedUpNames(vec![target])))
     },
@@ -64,18 +65,19 @@ pub static PROBES: &[Keyword<Probe>] = &[
     keyword(
         key("success", Hosts, "Share of successful look-ups by these hosts."),
         "How many of those who look for something find it: what people complain about when it falls.",
-        |build, entry| {
-            let hosts = build.host_set(&entry.node);
-            let says = format!("successful look-ups by {}", build.describer().hosts(&hosts));
-            Some(Probe::new(says, "%", ProbeSource::Successes(hosts)))
+        |builder, entry| {
+            let hosts = builder.host_set(&entry.node);
+            let description =
+                format!("successful look-ups by {}", builder.describer().hosts(&hosts));
+            Some(Probe::new(description, "%", ProbeSource::Successes(hosts)))
         },
     ),
     keyword(
         key("registered", Hosts, "Share of these hosts with all names registered."),
         "How many machines can be found under all their names, such as after a morning's boot storm.",
-        |build, entry| {
-            let hosts = build.host_set(&entry.node);
-            let who = build.describer().hosts(&hosts);
+        |builder, entry| {
+            let hosts = builder.host_set(&entry.node);
+            let who = builder.describer().hosts(&hosts);
             let look = ProbeSource::World(Box::new(move |_, world| {
                 let ready = hosts.iter().filter(|host| has_all_names(**host, world)).count();
                 vec![ready as f64 * 100.0 / hosts.len() as f64]
@@ -86,20 +88,22 @@ pub static PROBES: &[Keyword<Probe>] = &[
     table_keyword(
         key("lookup", Table(&ONE_LOOKUP), "The time one look-up takes."),
         "A monitoring tool asks for the same name again and again, and writes down how long it waits.",
-        |build, table| {
+        |builder, table| {
             let node = table.get("host")?;
-            let hosts = build.host_set(node);
+            let hosts = builder.host_set(node);
             if hosts.len() > 1 {
-                build.report_error(node.span, "one host probes, not several");
+                builder.report_error(node.span, "one host probes, not several");
             }
-            let target = table.get("name").and_then(|n| lookup_target(build, n));
+            let target = table.get("name").and_then(|n| lookup_target(builder, n));
             let (host, target) = (*hosts.first()?, target?);
-            let says = format!("time until {} knows {}", build.describer().host(host), target.name);
-            let by = program(build, table, &hosts, &[target]);
-            let ask = Box::new(move |stage: &mut ActionContext<'_>| {
-                look_up(stage, host, target, by, false)
+            let description =
+                format!("time until {} knows {}", builder.describer().host(host), target.name);
+            let by = program(builder, table, &hosts, &[target]);
+            let ask = Box::new(move |context: &mut ActionContext<'_>| {
+                look_up(context, host, target, by, false)
             });
-            let mut probe = Probe::new(says, "s", ProbeSource::Lookup(host, target.name, ask));
+            let mut probe =
+                Probe::new(description, "s", ProbeSource::Lookup(host, target.name, ask));
             probe.facts.add(PerformsLookups);
             probe.facts.add(LookedUpNames(vec![target]));
             Some(probe)
@@ -141,7 +145,7 @@ const BY: Key = key(
 /// Reads the `by` key, which names the kind of program that performs the lookup, and checks it
 /// against the hosts and targets.
 fn program(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     table: &Table,
     hosts: &[HostRef],
     targets: &[LookupTarget],
@@ -155,13 +159,13 @@ fn program(
         CallerKind::Locator => (&[Suffix::DOMAIN_CONTROLLERS], "1C"),
     };
     if let Some(other) = targets.iter().find(|target| !suffixes.contains(&target.name.suffix())) {
-        build.report_error(
+        builder.report_error(
             table.span("by"),
             format!("`{}` is for names with {which}, not for {}", keyword_of(by), other.name),
         );
     }
-    if hosts.iter().all(|&host| build.plan.part_of_group::<ResolverHook>(host).is_none()) {
-        build.warn_no_effect(table, "by", "none of these hosts has `dns`");
+    if hosts.iter().all(|&host| builder.plan.part_of_group::<ResolverHook>(host).is_none()) {
+        builder.warn_no_effect(table, "by", "none of these hosts has `dns`");
     }
     Some(by)
 }
@@ -180,54 +184,54 @@ fn is_own_domain(plan: &WorldPlan, world: &World, host: HostRef, target: LookupT
     }
 }
 
-fn lookups(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
-    let pace = WorkPace::read(build, table);
-    let hosts = build.clients_in(table);
+fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
+    let pace = WorkPace::read(builder, table);
+    let hosts = builder.clients_in(table);
     let mut targets: Vec<LookupTarget> = Vec::new();
     for node in table.items("names") {
         if let Some(text) = node.text() {
-            targets.extend(lookup_targets(build, text, node.span));
+            targets.extend(lookup_targets(builder, text, node.span));
         }
     }
     if let Some(node) = table.get("names").filter(|n| n.items().is_empty()) {
-        build.report_error(node.span, "the look-ups have nothing to look up");
+        builder.report_error(node.span, "the look-ups have nothing to look up");
     }
     targets.dedup();
     let use_cache = table.switch("cache").unwrap_or(true);
-    let by = program(build, table, hosts.as_ref()?, &targets);
+    let by = program(builder, table, hosts.as_ref()?, &targets);
     let by_key = by.map_or(String::new(), |by| format!(", by = {:?}", keyword_of(by)));
     let in_turn = table.is_on("in_turn");
     if in_turn && table.text("law") != Some("fixed") {
-        build.out.refuse(
+        builder.out.refuse(
             table.span("in_turn"),
             "names take turns at a fixed pace only",
             "add `law = \"fixed\"`",
         );
     }
     let turns = if in_turn { " in turn" } else { "" };
-    let (hosts, pace, words) = (hosts?, pace?, build.describer());
-    let says = format!(
+    let (hosts, pace, describer) = (hosts?, pace?, builder.describer());
+    let description = format!(
         "{} look up {}{turns}{by_key}, {}{}",
-        words.hosts(&hosts),
-        describe_targets(&words, &targets),
+        describer.hosts(&hosts),
+        describe_targets(&describer, &targets),
         pace.describe(),
         if use_cache { "" } else { ", past the name cache" }
     );
     let first = move |stream: &mut RngStream| pace.first(stream);
     let all = targets.clone();
-    let mut own = vec![Vec::new(); build.plan.hosts.len()];
+    let mut own = vec![Vec::new(); builder.plan.hosts.len()];
     for (place, host) in targets.iter().enumerate().filter_map(|(i, t)| Some((i, t.host?))) {
         own[host.index()].push(place);
     }
-    let work = move |host: HostRef, stage: &mut ActionContext<'_>, stream: &mut RngStream| {
-        if stage.now() >= pace.until {
+    let work = move |host: HostRef, context: &mut ActionContext<'_>, stream: &mut RngStream| {
+        if context.now() >= pace.until {
             return NextWork::default();
         }
         // Choose among the other hosts' names, because a host already knows its own.
         let own = &own[host.index()];
         let others = (targets.len() - own.len()) as u64;
         let turn = in_turn.then(|| {
-            (pace.elapsed_intervals(stage.now())? + u64::from(host.0)).checked_rem(others)
+            (pace.elapsed_intervals(context.now())? + u64::from(host.0)).checked_rem(others)
         });
         let mut chosen = turn.flatten().unwrap_or_else(|| stream.below(others)) as usize;
         for &place in own {
@@ -235,9 +239,9 @@ fn lookups(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
         }
         let after = Some(pace.gap(stream));
         if let Some(&target) = targets.get(chosen) {
-            look_up(stage, host, target, by, use_cache);
-            let plan = stage.plan;
-            stage.record_equivalent_entry("step", stage.now(), host, |host| {
+            look_up(context, host, target, by, use_cache);
+            let plan = context.plan;
+            context.record_equivalent_entry("step", context.now(), host, |host| {
                 let name =
                     target.host.map_or(target.name.to_string(), |it| plan.name_of(it).into());
                 format!("lookup = {{ host = {host:?}, name = {name:?}{by_key} }}")
@@ -246,7 +250,7 @@ fn lookups(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
         NextWork { returns_at: None, after }
     };
     Some(
-        Workload::new(says, hosts, first, Some(Box::new(work)))
+        Workload::new(description, hosts, first, Some(Box::new(work)))
             .with_fact(PerformsLookups)
             .with_fact(NamesWanted(all.iter().map(|target| target.name).collect()))
             .with_fact(LookedUpNames(all)),
@@ -256,31 +260,31 @@ fn lookups(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
 /// Makes `client` look up `target`. If `use_cache` is `false`, the client's caches are cleared
 /// first.
 pub fn look_up(
-    stage: &mut ActionContext<'_>,
+    context: &mut ActionContext<'_>,
     client: HostRef,
     target: LookupTarget,
     by: Option<CallerKind>,
     use_cache: bool,
 ) {
-    if stage.world.host(client.id()).state() != HostState::On {
+    if context.world.host(client.id()).state() != HostState::On {
         return;
     }
-    let request = stage.next_request();
-    stage.world.events.emit(
-        stage.now(),
+    let request = context.next_request();
+    context.world.events.emit(
+        context.now(),
         client.id(),
         NbtProtocolEvent::LookupStarted(request, target),
     );
-    stage.track_request(request);
+    context.track_request(request);
     if !use_cache {
-        stage.world.send_netbt_input(client.id(), NbtInput::Purge, stage.sched);
+        context.world.send_netbt_input(client.id(), NbtInput::Purge, context.sched);
     }
     // A host without an address cannot use its resolver.
-    if let Some(hook) = stage.plan.part_of_group::<ResolverHook>(client)
-        && !stage.world.host(client.id()).address().is_unspecified()
+    if let Some(hook) = context.plan.part_of_group::<ResolverHook>(client)
+        && !context.world.host(client.id()).address().is_unspecified()
     {
         let by = by.filter(|&by| {
-            by != CallerKind::Locator || is_own_domain(stage.plan, stage.world, client, target)
+            by != CallerKind::Locator || is_own_domain(context.plan, context.world, client, target)
         });
         let by = by.unwrap_or(match target.name.suffix() {
             Suffix::SERVER => CallerKind::Smb,
@@ -288,9 +292,9 @@ pub fn look_up(
             _ => CallerKind::Netbios,
         });
         let lookup = LookupRequest { request, name: target.name, program: by, use_cache };
-        (hook.resolve)(client.id(), lookup, stage.world, stage.sched);
+        (hook.resolve)(client.id(), lookup, context.world, context.sched);
         return;
     }
     let input = NbtInput::Resolve { request, name: target.name };
-    stage.world.send_netbt_input(client.id(), input, stage.sched);
+    context.world.send_netbt_input(client.id(), input, context.sched);
 }

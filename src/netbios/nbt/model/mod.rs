@@ -1,36 +1,36 @@
 //! Binds NetBT to the simulator and the scenario language. The client state machine does not depend
 //! on this module.
 
+pub mod client_config;
 mod conditions;
 mod controllers;
+mod events;
 pub mod explain;
+mod formatter;
+mod ground_truth;
 mod holders;
+mod invariants;
+pub mod keywords;
 mod lmhosts;
 mod lookups;
-pub mod measures;
-mod narrator;
-mod news;
+pub mod metrics;
+mod oracle;
 mod packets;
 pub mod plan;
-pub mod promised;
-pub mod reading;
-pub mod remarks;
+pub mod possible_holders;
 pub mod resolver;
-mod rules;
 mod state;
 mod steps;
 pub mod targets;
-mod truth;
-mod witness;
-pub mod words;
+pub mod warnings;
 
-use crate::nameserver::model::asked::NetbiosHostExt;
+use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::NameState;
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{HostRef, Instrumentation, Plugin};
 use winstorm_sim::World;
 
-pub use news::{EVENTS, NbtProtocolEvent};
+pub use events::{EVENTS, NbtProtocolEvent};
 pub use steps::netbios_unavailable;
 
 /// The NetBT plugin.
@@ -40,17 +40,17 @@ pub static NBT: Plugin = Plugin {
     probes: lookups::PROBES,
     conditions: conditions::CONDITIONS,
     instrumentation: Instrumentation {
-        oracle: witness::oracle,
-        collector: measures::collector,
-        metrics: &[(Heading::Clients, measures::MEASURES)],
+        oracle: oracle::oracle,
+        collector: metrics::collector,
+        metrics: &[(Heading::Clients, metrics::METRICS)],
         ranks: &[("client.", Rank::First(80))],
         charts: &[],
         events: || EVENTS.to_vec(),
         builtin_invariants: None,
-        formatter: narrator::formatter,
+        formatter: formatter::formatter,
         packet: packets::packet,
         state: state::state,
-        invariant_sets: rules::INVARIANT_SETS,
+        invariant_sets: invariants::INVARIANT_SETS,
         lane: state::lane,
     },
     ..Plugin::EMPTY

@@ -21,7 +21,7 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
     let ttl = record.map_or(0, |record| record.ttl);
     let rr_type = packet.question.as_ref().map(|it| it.rr_type).or(record.map(|it| it.rr_type));
     let is_response = packet.flags.is_response();
-    let (label, says) = match (is_response, packet.opcode(), packet.flags.rcode()) {
+    let (label, description) = match (is_response, packet.opcode(), packet.flags.rcode()) {
         (false, ..) if rr_type == Some(TYPE_NBSTAT) => {
             ("status request", "a request for its name table".into())
         }
@@ -57,6 +57,6 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
     Some(PacketDescription {
         about,
         transaction: Some(transaction),
-        ..PacketDescription::new(label, says)
+        ..PacketDescription::new(label, description)
     })
 }

@@ -2,7 +2,7 @@
 //! lane on the report page.
 
 use super::NbtProtocolEvent;
-use crate::nameserver::model::asked::NetbiosHostExt;
+use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::{NameState, NameUse, Registrar};
 use winstorm_scenario::HostView;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
@@ -12,13 +12,13 @@ const NAMES: StateTableHeader = ("names held", &["name", "kind", "state"]);
 const SERVERS: StateTableHeader = ("name servers in use", &["server"]);
 const CACHE: StateTableHeader = ("names cached", &["name", "address", "expires"]);
 
-pub(super) fn state(glance: &HostView<'_>, out: &mut StateTables) {
-    let Some(nbt) = glance.host().nbt() else { return };
+pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
+    let Some(nbt) = view.host().nbt() else { return };
     for own in nbt.owned_names() {
         let state = match own.state {
             NameState::Registering => "being registered".into(),
             NameState::Registered { by: Registrar::Wins(server) } => {
-                format!("registered with {}", glance.describe_address(server))
+                format!("registered with {}", view.describe_address(server))
             }
             NameState::Registered { by: Registrar::Broadcast } => "registered by broadcast".into(),
             NameState::Conflict => "in conflict".into(),
@@ -31,29 +31,26 @@ pub(super) fn state(glance: &HostView<'_>, out: &mut StateTables) {
     }
     nbt.current_server()
         .into_iter()
-        .for_each(|server| out.row(SERVERS, &[&glance.describe_address(server)]));
-    for (name, address, expires) in nbt.cached().filter(|cached| cached.2 > glance.at) {
-        out.row(CACHE, &[&name, &address, &glance.describe_time(expires)]);
+        .for_each(|server| out.row(SERVERS, &[&view.describe_address(server)]));
+    for (name, address, expires) in nbt.cached().filter(|cached| cached.2 > view.at) {
+        out.row(CACHE, &[&name, &address, &view.describe_time(expires)]);
     }
 }
 
-pub(super) fn lane(what: &HostEventKind<'_>, glance: &HostView<'_>, out: &mut dyn LaneMarker) {
+pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {
     match what.protocol_event() {
         Some(&NbtProtocolEvent::ServerSwitched { to, .. }) => {
             let is_away =
-                glance.host().nbt().is_some_and(|nbt| nbt.server_list().first() != Some(&to));
+                view.host().nbt().is_some_and(|nbt| nbt.server_list().first() != Some(&to));
             out.set_host_state(
                 "server",
                 is_away.then(|| {
-                    (
-                        LaneTone::FailedOver,
-                        format!("failed over to {}", glance.describe_address(to)),
-                    )
+                    (LaneTone::FailedOver, format!("failed over to {}", view.describe_address(to)))
                 }),
             );
         }
         Some(NbtProtocolEvent::Name(..)) => {
-            let mut names = glance.host().nbt().into_iter().flat_map(|nbt| nbt.owned_names());
+            let mut names = view.host().nbt().into_iter().flat_map(|nbt| nbt.owned_names());
             let lost = names.find(|own| own.state == NameState::Conflict);
             out.set_host_state(
                 "names",

@@ -1,14 +1,14 @@
 //! Scenario steps in which services, users and other software act on NetBIOS names.
 
+use super::client_config::{needs_netbt, netbt_hosts, scope_of_name};
 use super::controllers::{DEMOTE, PROMOTE};
+use super::keywords::NAME_SCOPE;
 use super::lookups::LOOKUP;
 use super::plan::NbtPlanExt;
-use super::promised::{NameAssignment, NameWithdrawal};
-use super::reading::{needs_netbt, netbt_hosts, scope_of_name};
-use super::words::NAME_SCOPE;
-use crate::nameserver::model::asked::{NetbiosHostExt, NetbiosWorldExt};
+use super::possible_holders::{NameAssignment, NameWithdrawal};
+use crate::nameserver::model::operations::{NetbiosHostExt, NetbiosWorldExt};
 use crate::nbt::{NameUse, NbtInput};
-use crate::wins::model::explain::name_of_address;
+use crate::wins::model::descriptions::name_of_address;
 use crate::wins::model::plan::WinsPlanExt;
 use winstorm_scenario::document::Table;
 use winstorm_scenario::grammar::Kind::*;
@@ -29,38 +29,40 @@ pub static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("malformed_packet", Table(&MALFORMED), "Sends what is no packet to port 137."),
         "A scanner, a broken driver or a curious student sends rubbish to the name service port.",
-        |build, table| {
-            let host = table.get("host").and_then(|n| build.host(n));
-            let to = table.get("to").and_then(|n| build.address_of(n));
+        |builder, table| {
+            let host = table.get("host").and_then(|n| builder.host(n));
+            let to = table.get("to").and_then(|n| builder.address_of(n));
             let (host, (to, _)) = (host?, to?);
-            let says = format!("{} sends {to} what is no packet", build.describer().host(host));
-            Some(Step::at_each(&[host], says, unavailable_reason, move |host, stage| {
-                stage.world.send_datagram(host.id(), to, PORT, TRUNCATED_PACKET, stage.sched);
+            let description =
+                format!("{} sends {to} what is no packet", builder.describer().host(host));
+            Some(Step::at_each(&[host], description, unavailable_reason, move |host, context| {
+                context.world.send_datagram(host.id(), to, PORT, TRUNCATED_PACKET, context.sched);
             }))
         },
     ),
     table_keyword(
         key("register", Table(&REGISTER), "A service registers a name."),
         "A program is started that wants to be found under a name of its own, such as a database or a fax service.",
-        |build, table| {
-            let host = client(build, table)?;
+        |builder, table| {
+            let host = client(builder, table)?;
             let name: NetbiosName = table.text("name")?.parse().ok()?;
             let group = table.is_on("group");
             let what = if group { "group " } else { "" };
-            let says = format!("{} registers {what}{name}", build.describer().host(host));
+            let description = format!("{} registers {what}{name}", builder.describer().host(host));
             let kind = if group { NameUse::Group } else { NameUse::Unique };
-            let step = Step::at_each(&[host], says, netbios_unavailable, move |host, stage| {
-                let input = NbtInput::AddName { name, kind };
-                stage.world.send_netbt_input(host.id(), input, stage.sched);
-            });
+            let step =
+                Step::at_each(&[host], description, netbios_unavailable, move |host, context| {
+                    let input = NbtInput::AddName { name, kind };
+                    context.world.send_netbt_input(host.id(), input, context.sched);
+                });
             Some(step.with_fact(NameAssignment(name, group, Ok(host))))
         },
     ),
     table_keyword(
         key("release", Table(&RELEASE), "A service gives a name up."),
         "The program ends, and its name is free for others.",
-        |build, table| {
-            let host = client(build, table)?;
+        |builder, table| {
+            let host = client(builder, table)?;
             let name: NetbiosName = table.text("name")?.parse().ok()?;
             let owns = move |world: &World| {
                 let nbt = world.host(host.id()).nbt();
@@ -70,16 +72,20 @@ pub static STEPS: &[Keyword<Step>] = &[
                 netbios_unavailable(host, world)
                     .or((!owns(world)).then_some("does not have the name"))
             };
-            let says = format!("{} gives {name} up", build.describer().host(host));
-            let step = Step::at_each(&[host], says, why, move |host, stage| {
-                stage.world.send_netbt_input(host.id(), NbtInput::RemoveName { name }, stage.sched);
+            let description = format!("{} gives {name} up", builder.describer().host(host));
+            let step = Step::at_each(&[host], description, why, move |host, context| {
+                context.world.send_netbt_input(
+                    host.id(),
+                    NbtInput::RemoveName { name },
+                    context.sched,
+                );
             });
             let step = step.with_removal_check(move |world| !owns(world));
-            build.warn_no_effect_if(move |build| {
-                let who = build.plan.name_of(host);
+            builder.warn_no_effect_if(move |builder| {
+                let who = builder.plan.name_of(host);
                 let message = format!("this step does nothing: `{who}` never holds {name}");
                 let hint = "add a step that registers the name there, or release another";
-                (!may_hold(&build.plan, host, &name)).then_some((message, hint))
+                (!may_hold(&builder.plan, host, &name)).then_some((message, hint))
             });
             Some(step)
         },
@@ -93,41 +99,46 @@ pub static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("release_refresh", Hosts, "nbtstat -RR: all names are released and registered again."),
         "An administrator has repaired the WINS server and types `nbtstat -RR` at a machine that is missing there.",
-        |build, entry| {
-            let hosts = netbt_hosts(build, &entry.node);
-            let who = build.describer().hosts(&hosts);
-            let says = format!("{who} release and register all their names");
+        |builder, entry| {
+            let hosts = netbt_hosts(builder, &entry.node);
+            let who = builder.describer().hosts(&hosts);
+            let description = format!("{who} release and register all their names");
             let why = |host: HostRef, world: &World| {
                 let profile = world.host(host.id()).nbt().map(|nbt| &nbt.config().profile);
                 let is_too_old = profile.is_some_and(|profile| profile.release_refresh.is_none());
                 netbios_unavailable(host, world).or(is_too_old.then_some("has no nbtstat -RR"))
             };
-            Some(Step::at_each(&hosts, says, why, |host, stage| {
-                stage.world.send_netbt_input(host.id(), NbtInput::ReleaseRefresh, stage.sched);
+            Some(Step::at_each(&hosts, description, why, |host, context| {
+                context.world.send_netbt_input(host.id(), NbtInput::ReleaseRefresh, context.sched);
             }))
         },
     ),
     table_keyword(
         key("log_on", Table(&LOG_ON), "A user logs on."),
         "Somebody sits down and types name and password: messages for the user now go to this machine.",
-        |build, table| {
-            let host = client(build, table)?;
+        |builder, table| {
+            let host = client(builder, table)?;
             let user = NetbiosName::new(table.text("user")?, Suffix::MESSENGER).ok()?;
-            let says = format!("{user} logs on at {}", build.describer().host(host));
-            let step = Step::at_each(&[host], says, netbios_unavailable, move |host, stage| {
-                stage.world.send_netbt_input(host.id(), NbtInput::LogOn { user }, stage.sched);
-            });
+            let description = format!("{user} logs on at {}", builder.describer().host(host));
+            let step =
+                Step::at_each(&[host], description, netbios_unavailable, move |host, context| {
+                    context.world.send_netbt_input(
+                        host.id(),
+                        NbtInput::LogOn { user },
+                        context.sched,
+                    );
+                });
             Some(step.with_fact(NameAssignment(user, false, Ok(host))))
         },
     ),
     keyword(
         key("log_off", Hosts, "Whoever is logged on there logs off."),
         "The user goes home, and the name that messages went to is free for another machine.",
-        |build, entry| {
-            let hosts = netbt_hosts(build, &entry.node);
-            let says = format!("users log off at {}", build.describer().hosts(&hosts));
-            Some(Step::at_each(&hosts, says, netbios_unavailable, |host, stage| {
-                stage.world.send_netbt_input(host.id(), NbtInput::LogOff, stage.sched);
+        |builder, entry| {
+            let hosts = netbt_hosts(builder, &entry.node);
+            let description = format!("users log off at {}", builder.describer().hosts(&hosts));
+            Some(Step::at_each(&hosts, description, netbios_unavailable, |host, context| {
+                context.world.send_netbt_input(host.id(), NbtInput::LogOff, context.sched);
             }))
         },
     ),
@@ -138,12 +149,12 @@ pub static STEPS: &[Keyword<Step>] = &[
             "nbtstat -R: the name cache is emptied, and #PRE lines are loaded.",
         ),
         "A machine remembers an old address, or started while the server with its LMHOSTS file was away.",
-        |build, entry| {
-            let hosts = netbt_hosts(build, &entry.node);
-            let says =
-                format!("the name cache is loaded anew at {}", build.describer().hosts(&hosts));
-            Some(Step::at_each(&hosts, says, netbios_unavailable, |host, stage| {
-                stage.world.send_netbt_input(host.id(), NbtInput::Reload, stage.sched);
+        |builder, entry| {
+            let hosts = netbt_hosts(builder, &entry.node);
+            let description =
+                format!("the name cache is loaded anew at {}", builder.describer().hosts(&hosts));
+            Some(Step::at_each(&hosts, description, netbios_unavailable, |host, context| {
+                context.world.send_netbt_input(host.id(), NbtInput::Reload, context.sched);
             }))
         },
     ),
@@ -156,17 +167,19 @@ pub static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("netbios_off", Hosts, "NetBIOS over TCP/IP is switched off by hand."),
         "Somebody chooses \"Disable NetBIOS over TCP/IP\", or a hardening script does.",
-        |build, entry| {
-            let hosts = netbt_hosts(build, &entry.node);
-            if let Some(&server) = hosts.iter().find(|&&host| build.plan.server_on(host).is_some())
+        |builder, entry| {
+            let hosts = netbt_hosts(builder, &entry.node);
+            if let Some(&server) =
+                hosts.iter().find(|&&host| builder.plan.server_on(host).is_some())
             {
                 let message =
-                    format!("`{}` has WINS, which needs NetBIOS", build.plan.name_of(server));
-                build.report_error(entry.node.span, message);
+                    format!("`{}` has WINS, which needs NetBIOS", builder.plan.name_of(server));
+                builder.report_error(entry.node.span, message);
             }
-            let says = format!("NetBIOS is switched off at {}", build.describer().hosts(&hosts));
-            Some(Step::at_each(&hosts, says, unavailable_reason, |host, stage| {
-                stage.world.switch_netbios_off(host.id(), stage.sched);
+            let description =
+                format!("NetBIOS is switched off at {}", builder.describer().hosts(&hosts));
+            Some(Step::at_each(&hosts, description, unavailable_reason, |host, context| {
+                context.world.switch_netbios_off(host.id(), context.sched);
             }))
         },
     ),
@@ -224,22 +237,22 @@ static SET_SERVERS: Spec = spec(
     ],
 );
 
-fn set_servers(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let hosts = netbt_hosts(build, table.get("hosts")?);
-    let servers: std::sync::Arc<[_]> = build.addresses_of(table.get("servers")?.items()).into();
+fn set_servers(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let hosts = netbt_hosts(builder, table.get("hosts")?);
+    let servers: std::sync::Arc<[_]> = builder.addresses_of(table.get("servers")?.items()).into();
     let which =
-        if servers.is_empty() { "none".into() } else { build.describer().addresses(&servers) };
-    let says = format!("WINS servers of {}: {which}", build.describer().hosts(&hosts));
-    Some(Step::at_each(&hosts, says, unavailable_reason, move |host, stage| {
-        stage.world.set_wins_servers(host.id(), &servers, stage.sched);
+        if servers.is_empty() { "none".into() } else { builder.describer().addresses(&servers) };
+    let description = format!("WINS servers of {}: {which}", builder.describer().hosts(&hosts));
+    Some(Step::at_each(&hosts, description, unavailable_reason, move |host, context| {
+        context.world.set_wins_servers(host.id(), &servers, context.sched);
     }))
 }
 
 /// Resolves the host of a step, and reports an error if it has no NetBT client.
-fn client(build: &mut PlanBuilder<'_>, table: &Table) -> Option<HostRef> {
+fn client(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostRef> {
     let node = table.get("host")?;
-    let host = build.host(node)?;
-    needs_netbt(build, host, node.span);
+    let host = builder.host(node)?;
+    needs_netbt(builder, host, node.span);
     Some(host)
 }
 
@@ -260,26 +273,29 @@ fn may_hold(plan: &Plan, host: HostRef, name: &NetbiosName) -> bool {
 }
 
 /// Builds a step that sends a single registration or release packet.
-fn claim(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let host = table.get("host").and_then(|n| build.host(n));
-    let server = table.get("server").and_then(|n| build.address_of(n));
+fn claim(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let host = table.get("host").and_then(|n| builder.host(n));
+    let server = table.get("server").and_then(|n| builder.address_of(n));
     let address = match table.get("address") {
-        Some(node) => build.address_of(node).map(|(address, _)| address),
-        None => host.map(|host| build.plan.hosts[host.index()].address),
+        Some(node) => builder.address_of(node).map(|(address, _)| address),
+        None => host.map(|host| builder.plan.hosts[host.index()].address),
     };
     let (host, (server, _), address) = (host?, server?, address?);
     let name: NetbiosName = table.text("name")?.parse().ok()?;
     let kind = table.text("kind").unwrap_or("unique").to_string();
     let (is_group, release) = (kind == "group", table.is_on("release"));
-    let (scope, in_scope) = scope_of_name(build, table);
-    let words = build.describer();
-    let (who, to, whose) =
-        (words.host(host), name_of_address(&words, server), name_of_address(&words, address));
+    let (scope, in_scope) = scope_of_name(builder, table);
+    let describer = builder.describer();
+    let (who, to, whose) = (
+        describer.host(host),
+        name_of_address(&describer, server),
+        name_of_address(&describer, address),
+    );
     let what = if release { "gives up" } else { "claims" };
-    let says = format!("{who} {what} {name}{in_scope} ({kind}) at {to} for {whose}");
-    let step = Step::at_each(&[host], says, unavailable_reason, move |host, stage| {
+    let description = format!("{who} {what} {name}{in_scope} ({kind}) at {to} for {whose}");
+    let step = Step::at_each(&[host], description, unavailable_reason, move |host, context| {
         let claim = Claim {
-            id: stage.step_number() as u16,
+            id: context.step_number() as u16,
             name: &name,
             scope: &scope,
             nb_flags: NbFlags::new(is_group, NodeType::P),
@@ -293,7 +309,7 @@ fn claim(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
             "multihomed" => compose::multihomed_registration(&claim, &mut bytes),
             _ => compose::registration(&claim, &mut bytes),
         }
-        stage.world.send_datagram(host.id(), server, PORT, &bytes, stage.sched);
+        context.world.send_datagram(host.id(), server, PORT, &bytes, context.sched);
     });
     Some(match release {
         true => step.with_fact(NameWithdrawal(name)),

@@ -1,6 +1,6 @@
 //! Resolves the NetBIOS names that a scenario refers to, and warns about names that are never held.
 
-use super::promised::{Holders, LookupTarget, NameHoldersExt};
+use super::possible_holders::{Holders, LookupTarget, NameHoldersExt};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
@@ -19,10 +19,10 @@ struct NameReference {
 
 /// Resolves `text` to lookup targets. The text is either a NetBIOS name such as `CORP#1C`, or
 /// selects hosts and then stands for their server names.
-pub fn lookup_targets(build: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<LookupTarget> {
-    let targets = targets_of(build, text, span);
+pub fn lookup_targets(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<LookupTarget> {
+    let targets = targets_of(builder, text, span);
     for target in targets.iter().filter(|target| target.resource.is_none()) {
-        build.plan.parts.of_mut().push(NameReference {
+        builder.plan.parts.of_mut().push(NameReference {
             name: target.name,
             span,
             is_looked_up: true,
@@ -32,51 +32,51 @@ pub fn lookup_targets(build: &mut PlanBuilder<'_>, text: &str, span: Span) -> Ve
 }
 
 /// Resolves `node` to a single name whose holders are checked but which is not looked up.
-pub fn held_name(build: &mut PlanBuilder<'_>, node: &Item) -> Option<NetbiosName> {
-    let targets = targets_of(build, node.text()?, node.span);
-    let target = only_one(build, targets, node.span)?;
+pub fn held_name(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<NetbiosName> {
+    let targets = targets_of(builder, node.text()?, node.span);
+    let target = only_one(builder, targets, node.span)?;
     if target.resource.is_none() {
         let wanted = NameReference { name: target.name, span: node.span, is_looked_up: false };
-        build.plan.parts.of_mut().push(wanted);
+        builder.plan.parts.of_mut().push(wanted);
     }
     Some(target.name)
 }
 
 /// Warns about names that are never held. Such a name is usually a typo and makes every expectation
 /// about it vacuous.
-pub fn warn_unheld_names(build: &mut PlanBuilder<'_>) {
+pub fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
     let (mut asked, mut counted) = (BTreeMap::new(), BTreeMap::new());
     for NameReference { name, span, is_looked_up: is_asked } in
-        std::mem::take(build.plan.parts.of_mut())
+        std::mem::take(builder.plan.parts.of_mut())
     {
         let places = if is_asked { &mut asked } else { &mut counted };
         places.entry(name).or_insert(span);
     }
-    let holders = build.plan.holders(&counted.keys().copied().collect());
+    let holders = builder.plan.holders(&counted.keys().copied().collect());
     for (name, _) in holders.into_iter().filter(|(_, who)| who.is_never_held()) {
-        let near = nearest_held_name(&name, &build.plan.held_names());
+        let near = nearest_held_name(&name, &builder.plan.held_names());
         let message = format!("nobody in this scenario ever holds `{}`", scenario_syntax(&name));
-        let remark = Diagnostic::new(counted[&name], message).suggest(near.as_deref());
-        build.out.warn(remark.note("how many hold it cannot be judged"));
+        let warning = Diagnostic::new(counted[&name], message).suggest(near.as_deref());
+        builder.out.warn(warning.note("how many hold it cannot be judged"));
     }
     let names: BTreeSet<NetbiosName> = asked.keys().copied().collect();
-    let holders = build.plan.holders(&names);
-    warn_groups_without_hosts(build, &holders, &asked);
+    let holders = builder.plan.holders(&names);
+    warn_groups_without_hosts(builder, &holders, &asked);
     let nobodys = holders.into_iter().filter(|(_, who)| who.is_never_held());
     let in_order = BTreeSet::from_iter(nobodys.map(|(name, _)| (asked[&name], name)));
-    let held = if in_order.is_empty() { BTreeSet::new() } else { build.plan.held_names() };
+    let held = if in_order.is_empty() { BTreeSet::new() } else { builder.plan.held_names() };
     // Adjacent names in a list that have no near match share one warning.
     let mut lists: Vec<(Span, Vec<NetbiosName>)> = Vec::new();
     for (span, name) in in_order {
         if let Some(near) = nearest_held_name(&name, &held) {
             let message =
                 format!("nobody in this scenario ever holds `{}`", scenario_syntax(&name));
-            let remark = Diagnostic::new(span, message).suggest(Some(&near));
-            build.out.warn(remark.note("every look-up of it fails"));
+            let warning = Diagnostic::new(span, message).suggest(Some(&near));
+            builder.out.warn(warning.note("every look-up of it fails"));
             continue;
         }
         match lists.last_mut() {
-            Some((list, names)) if build.out.are_neighbours(*list, span) => {
+            Some((list, names)) if builder.out.are_neighbours(*list, span) => {
                 list.end = span.end;
                 names.push(name);
             }
@@ -101,28 +101,27 @@ pub fn warn_unheld_names(build: &mut PlanBuilder<'_>) {
             [] => continue,
         };
         let message = format!("nobody in this scenario ever holds {what}");
-        let remark = Diagnostic::new(span, message).note(format!("every look-up of {it} fails"));
-        build.out.warn(match first.suffix() {
-            Suffix::DOMAIN_CONTROLLERS => {
-                remark.hint("a host with `nbt.role = \"pdc\"` or `\"bdc\"` holds it for its domain")
-            }
+        let warning = Diagnostic::new(span, message).note(format!("every look-up of {it} fails"));
+        builder.out.warn(match first.suffix() {
+            Suffix::DOMAIN_CONTROLLERS => warning
+                .hint("a host with `nbt.role = \"pdc\"` or `\"bdc\"` holds it for its domain"),
             Suffix::DOMAIN_MASTER => {
-                remark.hint("a host with `nbt.role = \"pdc\"` holds it for its domain")
+                warning.hint("a host with `nbt.role = \"pdc\"` holds it for its domain")
             }
-            _ => remark,
+            _ => warning,
         });
     }
 }
 
 /// Warns about groups whose only members are manually added addresses that belong to no host.
 fn warn_groups_without_hosts(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     holders: &BTreeMap<NetbiosName, Holders>,
     asked: &BTreeMap<NetbiosName, Span>,
 ) {
     for (name, who) in holders {
         let lives =
-            |address: &Ipv4Addr| build.plan.hosts.iter().any(|host| host.has_address(*address));
+            |address: &Ipv4Addr| builder.plan.hosts.iter().any(|host| host.has_address(*address));
         let given = !who.is_never_held() && who.hosts.is_empty();
         if who.requires_live_holder(name)
             && given
@@ -130,41 +129,43 @@ fn warn_groups_without_hosts(
         {
             let message =
                 format!("no host of this scenario is a member of `{}`", scenario_syntax(name));
-            let mistake = Diagnostic::new(asked[name], message);
-            build.out.warn(mistake.note("it has members by hand, and every look-up of it fails"));
+            let diagnostic = Diagnostic::new(asked[name], message);
+            builder
+                .out
+                .warn(diagnostic.note("it has members by hand, and every look-up of it fails"));
         }
     }
 }
 
-fn targets_of(build: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<LookupTarget> {
+fn targets_of(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<LookupTarget> {
     // Text with a suffix is a NetBIOS name, not a host.
     if text.contains(['#', '<']) {
         return match text.parse::<NetbiosName>() {
-            Ok(name) => vec![target_of(build, name)],
+            Ok(name) => vec![target_of(builder, name)],
             Err(error) => {
-                build.report_error(span, error.to_string());
+                builder.report_error(span, error.to_string());
                 Vec::new()
             }
         };
     }
     if let Ok(name) = NetbiosName::new(text, Suffix::SERVER)
-        && let resource @ Some(_) = build.plan.virtual_server_named(&name)
+        && let resource @ Some(_) = builder.plan.virtual_server_named(&name)
     {
         return vec![LookupTarget { name, host: None, resource }];
     }
-    if !build.means_hosts(text) {
-        let near = nearest(text, build.hosts_by_name.keys().map(String::as_str));
-        let mistake = Diagnostic::new(span, format!("no host is called `{text}`")).suggest(near);
+    if !builder.means_hosts(text) {
+        let near = nearest(text, builder.hosts_by_name.keys().map(String::as_str));
+        let diagnostic = Diagnostic::new(span, format!("no host is called `{text}`")).suggest(near);
         let note = format!(
             "for a name that is no host's, write its suffix too: \"{}#20\"",
             text.to_uppercase()
         );
-        build.out.add(mistake.note(note));
+        builder.out.add(diagnostic.note(note));
         return Vec::new();
     }
-    let hosts = build.select(text, span).unwrap_or_default();
+    let hosts = builder.select(text, span).unwrap_or_default();
     let name = |h: HostRef| {
-        let computer = &build.plan.hosts[h.index()].computer;
+        let computer = &builder.plan.hosts[h.index()].computer;
         NetbiosName::new(computer, Suffix::SERVER).ok()
     };
     hosts
@@ -174,27 +175,27 @@ fn targets_of(build: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<Lookup
 }
 
 /// Resolves `node` to exactly one lookup target.
-pub fn lookup_target(build: &mut PlanBuilder<'_>, node: &Item) -> Option<LookupTarget> {
-    let targets = lookup_targets(build, node.text()?, node.span);
-    only_one(build, targets, node.span)
+pub fn lookup_target(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<LookupTarget> {
+    let targets = lookup_targets(builder, node.text()?, node.span);
+    only_one(builder, targets, node.span)
 }
 
 fn only_one(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     targets: Vec<LookupTarget>,
     span: Span,
 ) -> Option<LookupTarget> {
     if targets.len() > 1 {
-        build.report_error(span, "one name is wanted here, not several");
+        builder.report_error(span, "one name is wanted here, not several");
     }
     targets.into_iter().next()
 }
 
-fn target_of(build: &PlanBuilder<'_>, name: NetbiosName) -> LookupTarget {
+fn target_of(builder: &PlanBuilder<'_>, name: NetbiosName) -> LookupTarget {
     let unique = !name.suffix().is_domain_suffix();
-    let host = build.hosts_by_computer.get(&name.text()).copied().filter(|_| unique);
+    let host = builder.hosts_by_computer.get(&name.text()).copied().filter(|_| unique);
     let resource =
-        if unique && host.is_none() { build.plan.virtual_server_named(&name) } else { None };
+        if unique && host.is_none() { builder.plan.virtual_server_named(&name) } else { None };
     LookupTarget { name, host, resource }
 }
 

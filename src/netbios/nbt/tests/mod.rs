@@ -4,11 +4,11 @@
 mod calls;
 mod defence;
 mod failover;
+mod idle;
 mod lmhosts;
 mod proxy;
 mod registration;
 mod resolution;
-mod rest;
 
 use super::*;
 use std::net::{Ipv4Addr, SocketAddrV4};

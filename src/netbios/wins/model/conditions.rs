@@ -1,15 +1,15 @@
 //! Scenario conditions about WINS servers and their databases.
 
 use super::RecordChanged;
-use super::explain::{describe_servers, name_of_address};
-use super::measures::WinsCollector;
-use super::news::{RecordView, WinsProtocolEvent};
-use super::now::{record_count, wins_at};
+use super::current::{record_count, wins_at};
+use super::descriptions::{describe_servers, name_of_address};
+use super::events::{RecordView, WinsProtocolEvent};
+use super::metrics::WinsCollector;
 use super::plan::WinsPlanExt;
-use super::reading::{wins_host, wins_hosts};
-use crate::nbt::model::reading::scope_of_name;
+use super::server_config::{wins_host, wins_hosts};
+use crate::nbt::model::client_config::scope_of_name;
+use crate::nbt::model::keywords::{NAME_SCOPE, QUERIED_NAME, in_scope};
 use crate::nbt::model::targets::lookup_target;
-use crate::nbt::model::words::{NAME_SCOPE, QUERIED_NAME, in_scope};
 use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState, StaticType};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -32,25 +32,25 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key("databases_agree", Either(SERVERS), "Active records of servers are the same."),
         "Whoever is asked gives the same answer: replication has brought every change to every server.",
-        |build, entry| {
+        |builder, entry| {
             let servers = match entry.node.value {
-                Toml::Switch(_) => build.plan.wins_servers().collect(),
-                _ => wins_hosts(build, &entry.node),
+                Toml::Switch(_) => builder.plan.wins_servers().collect(),
+                _ => wins_hosts(builder, &entry.node),
             };
             if servers.len() < 2 {
-                let mistake =
+                let diagnostic =
                     Diagnostic::new(entry.node.span, "it takes two WINS servers to agree");
-                build.out.add(mistake.based_on(Basis::Scenario));
+                builder.out.add(diagnostic.based_on(Basis::Scenario));
             }
-            let who = describe_servers(&build.describer(), &servers);
-            let says = format!("the databases of {who} have the same active records");
-            let place = |server: &HostRef| build.plan.wins_servers().position(|s| s == *server);
+            let who = describe_servers(&builder.describer(), &servers);
+            let description = format!("the databases of {who} have the same active records");
+            let place = |server: &HostRef| builder.plan.wins_servers().position(|s| s == *server);
             let places: Vec<usize> = servers.iter().filter_map(place).collect();
             let now = move |view: &View<'_>| {
                 Some(view.seen::<WinsCollector>()?.convergence.agree(&places))
             };
-            let about = hosts_of(&servers, &build.plan);
-            let condition = Condition::level(says, about, affects_records, now, |_| None);
+            let about = hosts_of(&servers, &builder.plan);
+            let condition = Condition::level(description, about, affects_records, now, |_| None);
             Some(Condition {
                 final_state: Some(Box::new(move |view| {
                     let differs = difference(&servers, view);
@@ -68,41 +68,41 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("server_lacks", Table(&SERVER_LACKS), "Servers would not answer for the name."),
         "The name is gone, or was never there: a query is answered with \"no such name\".",
-        |build, table| {
-            let servers = table.get("server").map(|n| wins_hosts(build, n));
-            let name = table.get("name").and_then(|n| lookup_target(build, n))?.name;
+        |builder, table| {
+            let servers = table.get("server").map(|n| wins_hosts(builder, n));
+            let name = table.get("name").and_then(|n| lookup_target(builder, n))?.name;
             let servers = servers?;
-            let (scope, in_scope) = scope_of_name(build, table);
-            let says = format!(
+            let (scope, in_scope) = scope_of_name(builder, table);
+            let description = format!(
                 "{} would not answer for {name}{in_scope}",
-                describe_servers(&build.describer(), &servers)
+                describe_servers(&builder.describer(), &servers)
             );
             let lacks =
                 |own: Option<&NameRecord>| own.is_none_or(|r| r.state != RecordState::Active);
-            Some(record_condition(build, says, servers, (name, scope, false), lacks))
+            Some(record_condition(builder, description, servers, (name, scope, false), lacks))
         },
     ),
     table_keyword(
         key("record_count", Table(&RECORD_COUNT), "How many records servers have."),
         "The number at the bottom of WINS Manager's window.",
-        |build, table| {
-            let servers = table.get("server").map(|n| wins_hosts(build, n));
-            let owner = table.optional("owner", |node| Some(build.address_of(node)?.0));
-            let within = build.count_range(table, ["at_least", "at_most"], true);
+        |builder, table| {
+            let servers = table.get("server").map(|n| wins_hosts(builder, n));
+            let owner = table.optional("owner", |node| Some(builder.address_of(node)?.0));
+            let within = builder.count_range(table, ["at_least", "at_most"], true);
             let (servers, owner, state) = (servers?, owner?, table.value("state"));
             let have = if servers.len() == 1 { "has" } else { "have" };
             let adjective = table.text("state").map_or(String::new(), |s| format!(" {s}"));
             let whose = owner.map_or(String::new(), |o| {
-                format!(" of {}", name_of_address(&build.describer(), o))
+                format!(" of {}", name_of_address(&builder.describer(), o))
             });
             let (who, range) =
-                (describe_servers(&build.describer(), &servers), amounts::count_range(&within));
-            let says = format!("{who} {have} {range}{adjective} records{whose}");
+                (describe_servers(&builder.describer(), &servers), amounts::count_range(&within));
+            let description = format!("{who} {have} {range}{adjective} records{whose}");
             let count = move |server, view: &View<'_>| {
                 record_count(server, (owner, state), view.plan, view.world)
             };
             let what = if owner.is_none() && state.is_none() { "record" } else { "such record" };
-            Some(count_condition(build, says, servers, within, count, move |server, n| {
+            Some(count_condition(builder, description, servers, within, count, move |server, n| {
                 format!("{server} has {}", pluralize(n, what))
             }))
         },
@@ -110,18 +110,18 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("owner_known", Table(&OWNER_KNOWN), "The version up to which servers know an owner."),
         "How far a server is behind another: the \"Highest ID\" in its list of owners.",
-        |build, table| {
-            let servers = table.get("server").map(|n| wins_hosts(build, n));
-            let owner = table.get("owner").and_then(|n| build.address_of(n)).map(|(a, _)| a);
-            let within = build.count_range(table, ["at_least", "at_most"], true);
+        |builder, table| {
+            let servers = table.get("server").map(|n| wins_hosts(builder, n));
+            let owner = table.get("owner").and_then(|n| builder.address_of(n)).map(|(a, _)| a);
+            let within = builder.count_range(table, ["at_least", "at_most"], true);
             let (servers, owner) = (servers?, owner?);
             let know = if servers.len() == 1 { "knows" } else { "know" };
             let (who, whom) = (
-                describe_servers(&build.describer(), &servers),
-                name_of_address(&build.describer(), owner),
+                describe_servers(&builder.describer(), &servers),
+                name_of_address(&builder.describer(), owner),
             );
             let range = amounts::count_range(&within);
-            let says = format!("{who} {know} {whom} up to version {range}");
+            let description = format!("{who} {know} {whom} up to version {range}");
             let known = move |server, view: &View<'_>| {
                 let core = wins_at(server, view.plan, view.world).map(|wins| wins.core());
                 core.map_or(0, |core| match core.own.address() == owner {
@@ -129,7 +129,7 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
                     false => core.names.maximum(Owner(owner)).0,
                 })
             };
-            Some(count_condition(build, says, servers, within, known, |server, n| {
+            Some(count_condition(builder, description, servers, within, known, |server, n| {
                 format!("{server} knows it up to version {n}")
             }))
         },
@@ -179,7 +179,7 @@ static OWNER_KNOWN: Spec = spec(
 
 fn affects_records(what: &HostEventKind) -> bool {
     // The owner-version map changes with records, and at the end of a pull that brought none.
-    what.protocol_event().is_some_and(|news| match news {
+    what.protocol_event().is_some_and(|event| match event {
         WinsProtocolEvent::Record { .. } | WinsProtocolEvent::Up | WinsProtocolEvent::Down => true,
         WinsProtocolEvent::Observed(seen) => matches!(seen, Observation::CaughtUp { .. }),
         // Every change is also reported later as a `Record` event.
@@ -190,7 +190,7 @@ fn affects_records(what: &HostEventKind) -> bool {
 fn affects_name(name: NetbiosName) -> impl Fn(&HostEventKind) -> bool + Send + Sync + 'static {
     move |what| match what.protocol_event() {
         Some(WinsProtocolEvent::Record { name: changed, .. }) => *changed == name,
-        news => matches!(news, Some(WinsProtocolEvent::Up | WinsProtocolEvent::Down)),
+        event => matches!(event, Some(WinsProtocolEvent::Up | WinsProtocolEvent::Down)),
     }
 }
 
@@ -208,8 +208,8 @@ fn hosts_of(servers: &[HostRef], plan: &Plan) -> Vec<HostRef> {
 /// `put` is `true` if the condition expects the record to exist, and `false` if it expects it to be
 /// gone.
 fn record_condition(
-    build: &PlanBuilder<'_>,
-    says: String,
+    builder: &PlanBuilder<'_>,
+    description: String,
     servers: Vec<HostRef>,
     (name, scope, put): (NetbiosName, ScopeId, bool),
     fits: impl Fn(Option<&NameRecord>) -> bool + Clone + Send + Sync + 'static,
@@ -227,8 +227,8 @@ fn record_condition(
             view.world,
         ))
     };
-    let about = hosts_of(&servers, &build.plan);
-    Condition::level(says, about, affects_name(name), now, found).echoes(move |step| {
+    let about = hosts_of(&servers, &builder.plan);
+    Condition::level(description, about, affects_name(name), now, found).echoes(move |step| {
         step.facts
             .of::<RecordChanged>()
             .any(|c| c.put == put && servers == [c.server] && c.name == name)
@@ -239,56 +239,56 @@ fn record_condition(
 ///
 /// The condition is undecided while any of the servers is not running.
 fn count_condition(
-    build: &PlanBuilder<'_>,
-    says: String,
+    builder: &PlanBuilder<'_>,
+    description: String,
     servers: Vec<HostRef>,
     within: CountRange,
     count: impl Fn(HostRef, &View<'_>) -> u64 + Clone + Send + Sync + 'static,
     found: impl Fn(String, u64) -> String + Send + Sync + 'static,
 ) -> Condition {
-    let (about, all, same) = (hosts_of(&servers, &build.plan), servers.clone(), count.clone());
+    let (about, all, same) = (hosts_of(&servers, &builder.plan), servers.clone(), count.clone());
     let now = move |view: &View<'_>| {
         let runs = |server: &HostRef| wins_at(*server, view.plan, view.world).is_some();
         all.iter().all(runs).then(|| all.iter().all(|server| within.holds(count(*server, view))))
     };
-    Condition::level(says, about, affects_records, now, move |view| {
+    Condition::level(description, about, affects_records, now, move |view| {
         let server = first_mismatch(&servers, |server| within.holds(same(server, view)))?;
         Some(found(view.plan.server_name(server), same(server, view)))
     })
 }
 
-fn server_knows(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let servers = table.get("server").map(|n| wins_hosts(build, n));
-    let target = table.get("name").and_then(|n| lookup_target(build, n));
-    let addresses = table.get("addresses").map(|n| build.addresses_of(n.items()));
-    let owner = table.get("owner").and_then(|n| wins_host(build, n));
-    let version = build.count_range(table, ["version_min", "version_max"], false);
+fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let servers = table.get("server").map(|n| wins_hosts(builder, n));
+    let target = table.get("name").and_then(|n| lookup_target(builder, n));
+    let addresses = table.get("addresses").map(|n| builder.addresses_of(n.items()));
+    let owner = table.get("owner").and_then(|n| wins_host(builder, n));
+    let version = builder.count_range(table, ["version_min", "version_max"], false);
     let (servers, name) = (servers?, target?.name);
     // A domain name is an internet group in the database.
     let kind = table.get("kind").map(|_| table.value("kind").unwrap_or(NameKind::InternetGroup));
     let is_static = table.switch("static");
-    let (scope, in_scope) = scope_of_name(build, table);
-    let words = build.describer();
+    let (scope, in_scope) = scope_of_name(builder, table);
+    let describer = builder.describer();
     let mut parts = vec![table.text("state").unwrap_or("active")];
     parts.extend(is_static.map(|on| if on { "static" } else { "dynamic" }));
     parts.extend(table.text("kind"));
     let have = if servers.len() == 1 { "has" } else { "have" };
-    let who = describe_servers(&words, &servers);
-    let mut says = format!("{who} {have} {name}{in_scope} as {} record", parts.join(" "));
+    let who = describe_servers(&describer, &servers);
+    let mut description = format!("{who} {have} {name}{in_scope} as {} record", parts.join(" "));
     if let Some(list) = &addresses {
-        says.push_str(&format!(" with exactly {}", words.addresses(list)));
+        description.push_str(&format!(" with exactly {}", describer.addresses(list)));
     }
     if let Some(owner) = owner {
-        says.push_str(&format!(", owned by {}", words.host(owner)));
+        description.push_str(&format!(", owned by {}", describer.host(owner)));
     }
     if !version.is_open() {
-        says.push_str(&format!(", version {}", amounts::count_range(&version)));
+        description.push_str(&format!(", version {}", amounts::count_range(&version)));
     }
     let sorted = |mut addresses: Vec<Ipv4Addr>| {
         addresses.sort();
         addresses
     };
-    let (addresses, owner) = (addresses.map(sorted), owner.map(|o| build.plan.server_address(o)));
+    let (addresses, owner) = (addresses.map(sorted), owner.map(|o| builder.plan.server_address(o)));
     let state = table.value("state").unwrap_or(RecordState::Active);
     // Unspecified attributes match anything, and addresses may be in any order.
     let fits = move |record: &NameRecord| {
@@ -299,7 +299,7 @@ fn server_knows(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition>
             && kind.is_none_or(|kind| record.kind == kind)
             && is_static.is_none_or(|is_static| record.is_static() == is_static)
     };
-    Some(record_condition(build, says, servers, (name, scope, true), move |record| {
+    Some(record_condition(builder, description, servers, (name, scope, true), move |record| {
         record.is_some_and(&fits)
     }))
 }

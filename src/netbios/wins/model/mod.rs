@@ -2,28 +2,28 @@
 //! depend on this module.
 
 mod conditions;
-pub mod explain;
-pub mod measures;
-mod narrator;
-mod news;
-pub mod now;
+pub mod current;
+pub mod descriptions;
+mod events;
+mod formatter;
+mod invariants;
+pub mod keywords;
+pub mod metrics;
+mod oracle;
 mod packets;
 pub mod plan;
 mod probes;
-pub mod reading;
 pub mod registry;
-pub mod remarks;
-mod rules;
+pub mod server_config;
 mod state;
 mod steps;
-mod witness;
-pub mod words;
+pub mod warnings;
 
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Instrumentation, Plugin};
 
-pub use measures::NameKnown;
-pub use news::{FingerprintTracker, WinsProtocolEvent};
+pub use events::{FingerprintTracker, WinsProtocolEvent};
+pub use metrics::NameKnown;
 use steps::RecordChanged;
 
 /// The WINS plugin.
@@ -32,17 +32,17 @@ pub static WINS: Plugin = Plugin {
     probes: probes::PROBES,
     conditions: conditions::CONDITIONS,
     instrumentation: Instrumentation {
-        oracle: witness::oracle,
-        collector: measures::collector,
-        metrics: &[(Heading::Servers, measures::MEASURES)],
+        oracle: oracle::oracle,
+        collector: metrics::collector,
+        metrics: &[(Heading::Servers, metrics::METRICS)],
         ranks: &[("wins.", Rank::Detail(10)), ("server.", Rank::Detail(30))],
         charts: &[("queue", "Queue length", "requests waiting")],
-        events: news::events,
+        events: events::events,
         builtin_invariants: None,
-        formatter: narrator::formatter,
+        formatter: formatter::formatter,
         packet: packets::packet,
         state: state::state,
-        invariant_sets: rules::INVARIANT_SETS,
+        invariant_sets: invariants::INVARIANT_SETS,
         lane: state::lane,
     },
     ..Plugin::EMPTY

@@ -70,14 +70,14 @@ pub(super) fn packet(
         ),
         ReplicationBody::RecordsResponse(records) => {
             let about: Vec<String> = records.iter().map(|record| record.name.to_string()).collect();
-            let says = format!(
+            let description = format!(
                 "{}: {}",
                 pluralize(records.len() as u64, "record"),
                 abbreviate_list(&about)
             );
             PacketDescription {
                 about,
-                ..PacketDescription::new("pulled records", says.trim_end_matches([':', ' ']))
+                ..PacketDescription::new("pulled records", description.trim_end_matches([':', ' ']))
             }
         }
         ReplicationBody::Notification(it) => {

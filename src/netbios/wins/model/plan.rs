@@ -1,7 +1,7 @@
 //! The WINS part of a plan: the servers, their configuration and their static mappings.
 
 use crate::nameserver::WinsInstall;
-use crate::nbt::model::promised::NameAssignment;
+use crate::nbt::model::possible_holders::NameAssignment;
 use crate::wins::{
     OperatorAction, PULL_INTERVAL, Partner, PullPartner, PushPartner, StaticMapping, StaticType,
     WinsConfig, WinsProfile, WinsVersion, parse_lmhosts,

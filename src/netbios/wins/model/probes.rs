@@ -1,8 +1,8 @@
 //! Scenario probes of WINS servers.
 
-use super::now::{current_host, queue_length, record_count, wins_at};
+use super::current::{current_host, queue_length, record_count, wins_at};
 use super::plan::WinsPlanExt;
-use super::reading::wins_hosts;
+use super::server_config::wins_hosts;
 use crate::wins::RecordState;
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::key;
@@ -13,10 +13,10 @@ pub static PROBES: &[Keyword<Probe>] = &[
     keyword(
         key("records", Hosts, "Active records in these servers' databases."),
         "The number that WINS Manager shows: how many names a server knows.",
-        |build, entry| {
-            let servers = wins_hosts(build, &entry.node);
-            let says = format!("active records of {}", build.describer().hosts(&servers));
-            let lines = servers.iter().map(|server| build.plan.server_name(*server)).collect();
+        |builder, entry| {
+            let servers = wins_hosts(builder, &entry.node);
+            let description = format!("active records of {}", builder.describer().hosts(&servers));
+            let lines = servers.iter().map(|server| builder.plan.server_name(*server)).collect();
             let look = ProbeSource::World(Box::new(move |plan, world| {
                 let active = (None, Some(RecordState::Active));
                 // The chart line has a gap while the server is not running.
@@ -26,21 +26,21 @@ pub static PROBES: &[Keyword<Probe>] = &[
                 };
                 servers.iter().copied().map(count).collect()
             }));
-            Some(Probe { lines, ..Probe::new(says, "names", look) })
+            Some(Probe { lines, ..Probe::new(description, "names", look) })
         },
     ),
     keyword(
         key("queue", Hosts, "Work waiting at these hosts."),
         "How many requests a server has not got to yet: what makes people wait in a boot storm.",
-        |build, entry| {
-            let hosts = build.host_set(&entry.node);
-            let says = format!("work waiting at {}", build.describer().hosts(&hosts));
-            let lines = hosts.iter().map(|host| build.plan.server_name(*host)).collect();
+        |builder, entry| {
+            let hosts = builder.host_set(&entry.node);
+            let description = format!("work waiting at {}", builder.describer().hosts(&hosts));
+            let lines = hosts.iter().map(|host| builder.plan.server_name(*host)).collect();
             let look = ProbeSource::World(Box::new(move |plan, world| {
                 let wait = |host: &_| queue_length(world.host(current_host(*host, plan, world)));
                 hosts.iter().map(wait).collect()
             }));
-            Some(Probe { lines, ..Probe::new(says, "requests waiting", look) })
+            Some(Probe { lines, ..Probe::new(description, "requests waiting", look) })
         },
     ),
 ];

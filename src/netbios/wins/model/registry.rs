@@ -65,65 +65,65 @@ const IGNORED_PARAMETERS: [(&str, &str); 6] = [
 /// Configures the WINS server `own` from the registry files of `host`. For a clustered server,
 /// `host` is the node that runs it.
 pub(super) fn wins_from_registry(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     own: HostRef,
     host: HostRef,
     plan: &mut WinsPlan,
     table: &Table,
 ) {
-    let said = build.service_values(host, wins::SERVICE);
-    let registry = &said.registry;
+    let text = builder.service_values(host, wins::SERVICE);
+    let registry = &text.registry;
     let root = service_key(wins::SERVICE);
     if !registry.exists(&root) {
         return;
     }
     let reading = WinsSettings::read(registry);
-    build.warn_unusable_values(RegistryOrigin::Host(host), &reading.diagnostics);
-    warn_ignored_wins_values(build, &said);
+    builder.warn_unusable_values(RegistryOrigin::Host(host), &reading.diagnostics);
+    warn_ignored_wins_values(builder, &text);
     if !reading.settings.datafiles.is_empty() {
         let message = "the files of `Datafiles` are not at hand: none is imported".to_string();
-        let remark = build.registry_diagnostic(
+        let warning = builder.registry_diagnostic(
             RegistryOrigin::Host(host),
             &known_key(DATAFILES),
             "",
             message,
         );
-        build.out.warn(remark.hint("name them under `lmhosts`"));
+        builder.out.warn(warning.hint("name them under `lmhosts`"));
     }
-    let address = build.plan.server_address(own);
+    let address = builder.plan.server_address(own);
     let mut config = WinsConfig { address, profile: plan.profile.clone(), partners: Vec::new() };
     apply_registry(&mut config, &reading.settings);
     for (key, at, name) in WINS_KEYS {
         let Some(value) = registry.get(&known_key(at), name) else { continue };
         if let Some(entry) = table.entries.iter().find(|entry| entry.key == key) {
             let message = format!("`{key}` goes before `{name}` of the host's registry");
-            build.out.warn(Diagnostic::new(entry.key_span, message));
+            builder.out.warn(Diagnostic::new(entry.key_span, message));
         } else if let Some(number) = value.as_dword() {
             plan.changed
                 .push(ParameterOverride { key: name.to_string(), value: number.to_string() });
         }
     }
     plan.profile = config.profile;
-    registry_partners(build, [own, host], plan, &config.partners);
+    registry_partners(builder, [own, host], plan, &config.partners);
 }
 
 /// Warns about registry values that the simulated WINS server ignores.
-fn warn_ignored_wins_values(build: &mut PlanBuilder<'_>, said: &RegistryValues<'_>) {
-    let (origin, registry, parameters) = (said.origin, &said.registry, known_key(wins::PARAMETERS));
-    build.warn_unread_values(said, &wins::READS);
+fn warn_ignored_wins_values(builder: &mut PlanBuilder<'_>, text: &RegistryValues<'_>) {
+    let (origin, registry, parameters) = (text.origin, &text.registry, known_key(wins::PARAMETERS));
+    builder.warn_unread_values(text, &wins::READS);
     for (name, why) in IGNORED_PARAMETERS {
         let value = registry.get(&parameters, name);
         let usual = name == WinsParameters::PORT && value == Some(&Value::Dword(42));
         if value.is_some() && !usual {
             let message = format!("`{name}` is not modelled: it is kept, and nothing follows it");
-            let remark = build.registry_diagnostic(origin, &parameters, name, message).hint(why);
-            build.out.warn(remark);
+            let warning = builder.registry_diagnostic(origin, &parameters, name, message).hint(why);
+            builder.out.warn(warning);
         }
     }
 }
 
 fn registry_partners(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     [own, host]: [HostRef; 2],
     plan: &mut WinsPlan,
     partners: &[Partner],
@@ -133,11 +133,11 @@ fn registry_partners(
         let below = |way| known_key(&format!("{}\\{way}\\{name}", wins::PARTNERS));
         let (pull_key, push_key) = (below(wins::PULL), below(wins::PUSH));
         let key = if partner.pull.is_some() { &pull_key } else { &push_key };
-        let Some(other) = build.plan.server_at(partner.address).filter(|&other| other != own)
+        let Some(other) = builder.plan.server_at(partner.address).filter(|&other| other != own)
         else {
             let message = format!("no other WINS server of the scenario has the address {name}");
-            let remark = build.registry_diagnostic(RegistryOrigin::Host(host), key, "", message);
-            build.out.warn(remark.hint("replication with this partner will fail"));
+            let warning = builder.registry_diagnostic(RegistryOrigin::Host(host), key, "", message);
+            builder.out.warn(warning.hint("replication with this partner will fail"));
             continue;
         };
         if let Some(count) = partner.push.as_ref().and_then(|push| push.update_count)
@@ -145,13 +145,13 @@ fn registry_partners(
         {
             let least = plan.profile.update_count_min;
             let message = format!("`UpdateCount` is {count}, the least is {least}");
-            let mistake = build.registry_diagnostic(
+            let diagnostic = builder.registry_diagnostic(
                 RegistryOrigin::Host(host),
                 &push_key,
                 "UpdateCount",
                 message,
             );
-            build.out.add(mistake.hint("Q135922, Q147356"));
+            builder.out.add(diagnostic.hint("Q135922, Q147356"));
         }
         if plan.pull_from.iter().all(|old| old.host != other) {
             plan.pull_from
@@ -167,41 +167,41 @@ fn registry_partners(
 /// Locates the profile validation error `text` at the registry value that caused it, if there is
 /// one.
 pub(super) fn registry_limit(
-    build: &PlanBuilder<'_>,
-    said: &RegistryValues<'_>,
+    builder: &PlanBuilder<'_>,
+    description: &RegistryValues<'_>,
     text: &str,
 ) -> Option<Diagnostic> {
     let field = text.split(' ').next()?;
     let (_, key, name) = WINS_KEYS.into_iter().find(|(key, ..)| *key == field)?;
     let key = known_key(key);
     // A step can also push a value out of range without writing it, by changing another one.
-    if let RegistryOrigin::Host(_) = said.origin {
-        said.registry.get(&key, name)?;
+    if let RegistryOrigin::Host(_) = description.origin {
+        description.registry.get(&key, name)?;
     }
     let message = text.replacen(field, &format!("`{name}`"), 1);
-    Some(build.registry_diagnostic(said.origin, &key, name, message))
+    Some(builder.registry_diagnostic(description.origin, &key, name, message))
 }
 
 /// Validates the WINS values that a step writes to the registries of `hosts`.
 pub fn check_server_edit(
-    build: &mut PlanBuilder<'_>,
+    builder: &mut PlanBuilder<'_>,
     hosts: &[HostRef],
-    said: &RegistryValues<'_>,
+    text: &RegistryValues<'_>,
 ) {
-    let (origin, written) = (said.origin, &said.registry);
-    let server = hosts.iter().find_map(|&host| build.plan.wins_of(build.plan.server_on(host)?));
+    let (origin, written) = (text.origin, &text.registry);
+    let server = hosts.iter().find_map(|&host| builder.plan.wins_of(builder.plan.server_on(host)?));
     if let Some(profile) = server.map(|server| server.profile.clone()) {
         let reading = WinsSettings::read(written);
-        build.warn_unusable_values(origin, &reading.diagnostics);
-        warn_ignored_wins_values(build, said);
+        builder.warn_unusable_values(origin, &reading.diagnostics);
+        warn_ignored_wins_values(builder, text);
         let known = profile.validate().err().unwrap_or_default();
         let address = Ipv4Addr::UNSPECIFIED;
         let mut config = WinsConfig { address, profile, partners: Vec::new() };
         apply_registry(&mut config, &reading.settings);
         let errors = config.profile.validate().err().unwrap_or_default();
         for error in errors.iter().filter(|error| !known.contains(error)) {
-            let Some(remark) = registry_limit(build, said, &error.to_string()) else { continue };
-            build.out.warn(remark.hint(KEEPS_OLD_VALUE));
+            let Some(warning) = registry_limit(builder, text, &error.to_string()) else { continue };
+            builder.out.warn(warning.hint(KEEPS_OLD_VALUE));
         }
     }
 }

@@ -1,8 +1,8 @@
 //! The state tables for a WINS server's database, and the server's lane on the timeline.
 
-use super::news::WinsProtocolEvent;
+use super::events::WinsProtocolEvent;
 use super::plan::WinsPlanExt;
-use crate::nameserver::model::asked::NetbiosHostExt;
+use crate::nameserver::model::operations::NetbiosHostExt;
 use winstorm_base::keyword_of;
 use winstorm_scenario::HostView;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
@@ -12,15 +12,15 @@ const SERVERS: StateTableHeader = ("WINS servers", &["service", "records"]);
 const RECORDS: StateTableHeader =
     ("WINS records", &["name", "kind", "state", "owner", "version", "expires", "addresses"]);
 
-pub(super) fn state(glance: &HostView<'_>, out: &mut StateTables) {
-    if glance.plan.wins_servers().any(|server| server == glance.me) {
-        let records = glance.host().wins().map(|wins| wins.core().names.len().to_string());
+pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
+    if view.plan.wins_servers().any(|server| server == view.me) {
+        let records = view.host().wins().map(|wins| wins.core().names.len().to_string());
         out.row(
             SERVERS,
             &[&if records.is_some() { "runs" } else { "stopped" }, &records.unwrap_or_default()],
         );
     }
-    for record in glance.host().wins().iter().flat_map(|wins| wins.core().names.iter()) {
+    for record in view.host().wins().iter().flat_map(|wins| wins.core().names.iter()) {
         let scope = String::from_utf8_lossy(record.scope.as_bytes());
         let name = format!("{}{}{scope}", record.name, if scope.is_empty() { "" } else { "." });
         let kind = format!(
@@ -31,7 +31,7 @@ pub(super) fn state(glance: &HostView<'_>, out: &mut StateTables) {
         let addresses =
             Vec::from_iter(record.addresses().map(|address| address.to_string())).join(" ");
         let (owner, expires) =
-            (glance.describe_address(record.owner.0), glance.describe_wall_time(record.stamp));
+            (view.describe_address(record.owner.0), view.describe_wall_time(record.stamp));
         out.row(
             RECORDS,
             &[

@@ -1,16 +1,16 @@
 //! Scenario steps for administrator actions on WINS servers.
 
-use super::explain::{
+use super::current::current_host;
+use super::descriptions::{
     describe_mapping, describe_pull, describe_push, describe_server, name_of_address,
 };
-use super::now::current_host;
+use super::keywords::{PULLS, PUSHES, STATIC};
 use super::plan::{NewPartners, WinsPlanExt, partners_of};
-use super::reading::{read_lmhosts, read_partners, static_mapping, wins_host, wins_services};
-use super::words::{PULLS, PUSHES, STATIC};
-use crate::nameserver::model::asked::{NetbiosHostExt, NetbiosWorldExt};
-use crate::nbt::model::promised::{NameAssignment, NameWithdrawal};
-use crate::nbt::model::reading::scope_of_name;
-use crate::nbt::model::words::NAME_SCOPE;
+use super::server_config::{read_lmhosts, read_partners, static_mapping, wins_host, wins_services};
+use crate::nameserver::model::operations::{NetbiosHostExt, NetbiosWorldExt};
+use crate::nbt::model::client_config::scope_of_name;
+use crate::nbt::model::keywords::NAME_SCOPE;
+use crate::nbt::model::possible_holders::{NameAssignment, NameWithdrawal};
 use crate::wins::{
     MEMBERS_MAX, NameKind, OperatorAction, Owner, Partner, PutRecord, RecordState, VersionId,
 };
@@ -31,29 +31,29 @@ pub static STEPS: &[Keyword<Step>] = &[
         key("add_static", Table(&ADD_STATIC), "Types a static mapping in."),
         "An administrator opens WINS Manager and types in a machine that does not register by itself, such as a \
          printer.",
-        |build, entry| {
+        |builder, entry| {
             let table = entry.node.table()?;
-            let server = server_of(build, table);
-            let mapping = static_mapping(build, table, entry.node.span);
+            let server = server_of(builder, table);
+            let mapping = static_mapping(builder, table, entry.node.span);
             let (server, mapping) = (server?, mapping?);
             let what =
-                format!("static {} typed in", describe_mapping(&build.describer(), &mapping));
-            let names = build.plan.mapped_names(server, &mapping);
-            let step = at_server(build, server, what, OperatorAction::AddStatic(mapping));
+                format!("static {} typed in", describe_mapping(&builder.describer(), &mapping));
+            let names = builder.plan.mapped_names(server, &mapping);
+            let step = at_server(builder, server, what, OperatorAction::AddStatic(mapping));
             Some(names.into_iter().fold(step, Step::with_fact))
         },
     ),
     table_keyword(
         key("import_lmhosts", Table(&IMPORT), "Imports an LMHOSTS file."),
         "The old table of names and addresses is read into the server, instead of typing it in line by line.",
-        |build, table| {
-            let server = server_of(build, table);
-            let file = table.get("file").and_then(|n| read_lmhosts(build, n));
+        |builder, table| {
+            let server = server_of(builder, table);
+            let file = table.get("file").and_then(|n| read_lmhosts(builder, n));
             let (server, file) = (server?, file?);
-            let names = build.plan.names_in(server, &file);
+            let names = builder.plan.names_in(server, &file);
             let what = format!("{} imported", file.path);
             let action = OperatorAction::ImportLmhosts { text: file.text };
-            Some(names.into_iter().fold(at_server(build, server, what, action), Step::with_fact))
+            Some(names.into_iter().fold(at_server(builder, server, what, action), Step::with_fact))
         },
     ),
     table_keyword(
@@ -64,44 +64,44 @@ pub static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("set_partners", Table(&SET_PARTNERS), "Replaces a server's partners."),
         "A site is closed or a new one opened, and the servers are told with whom to replicate from now on.",
-        |build, table| {
-            let server = server_of(build, table)?;
-            let (pull_from, push_to) = read_partners(build, server, table);
-            let words = build.describer();
+        |builder, table| {
+            let server = server_of(builder, table)?;
+            let (pull_from, push_to) = read_partners(builder, server, table);
+            let describer = builder.describer();
             let pulls = pull_from
                 .iter()
-                .map(|p| describe_pull(&p.settings, &describe_server(&words, p.host)));
+                .map(|p| describe_pull(&p.settings, &describe_server(&describer, p.host)));
             let pushes = push_to
                 .iter()
-                .map(|p| describe_push(&p.settings, &describe_server(&words, p.host)));
+                .map(|p| describe_push(&p.settings, &describe_server(&describer, p.host)));
             let all: Vec<String> = pulls.chain(pushes).collect();
             let all = if all.is_empty() { "has no partners".into() } else { all.join("; ") };
-            let says = format!("{} from now on: {all}", describe_server(&words, server));
-            let partners = partners_of(&build.plan, &pull_from, &push_to);
-            let step = operation(server, says, OperatorAction::SetPartners(partners));
+            let description = format!("{} from now on: {all}", describe_server(&describer, server));
+            let partners = partners_of(&builder.plan, &pull_from, &push_to);
+            let step = operation(server, description, OperatorAction::SetPartners(partners));
             Some(step.with_fact(NewPartners(server)))
         },
     ),
     table_keyword(
         key("scavenge", Table(&SCAVENGE), "Starts a scavenging pass."),
         "Spring cleaning on demand: the server goes through its database and lets go of what nobody has refreshed.",
-        |build, table| {
-            let server = server_of(build, table)?;
+        |builder, table| {
+            let server = server_of(builder, table)?;
             let force = table.is_on("force");
             let whatever = if force { ", whatever its uptime" } else { "" };
-            let says =
-                format!("{} scavenges{whatever}", describe_server(&build.describer(), server));
-            Some(operation(server, says, OperatorAction::Scavenge { force }))
+            let description =
+                format!("{} scavenges{whatever}", describe_server(&builder.describer(), server));
+            Some(operation(server, description, OperatorAction::Scavenge { force }))
         },
     ),
     table_keyword(
         key("delete_record", Table(&RECORD), DELETE_DOC),
         "An administrator deletes a wrong entry, and wonders why it is back tomorrow: the other servers still had it.",
-        |build, table| {
-            let (server, name) = record_of(build, table)?;
-            let (scope, in_scope) = scope_of_name(build, table);
+        |builder, table| {
+            let (server, name) = record_of(builder, table)?;
+            let (scope, in_scope) = scope_of_name(builder, table);
             let action = OperatorAction::DeleteRecord { name, scope };
-            let step = at_server(build, server, format!("{name}{in_scope} deleted"), action);
+            let step = at_server(builder, server, format!("{name}{in_scope} deleted"), action);
             Some(step.with_fact(NameWithdrawal(name)).with_fact(RecordChanged {
                 server,
                 name,
@@ -112,12 +112,12 @@ pub static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("tombstone_record", Table(&RECORD), "Makes a record a tombstone, for every partner."),
         "The right way to get rid of a wrong entry: every server learns that it is gone.",
-        |build, table| {
-            let (server, name) = record_of(build, table)?;
-            let (scope, in_scope) = scope_of_name(build, table);
+        |builder, table| {
+            let (server, name) = record_of(builder, table)?;
+            let (scope, in_scope) = scope_of_name(builder, table);
             let action = OperatorAction::TombstoneRecord { name, scope };
             let step =
-                at_server(build, server, format!("{name}{in_scope} made a tombstone"), action);
+                at_server(builder, server, format!("{name}{in_scope} made a tombstone"), action);
             Some(step.with_fact(NameWithdrawal(name)).with_fact(RecordChanged {
                 server,
                 name,
@@ -128,12 +128,12 @@ pub static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("delete_owner", Table(&OWNER), OWNER_DOC),
         "A WINS server was taken out of service years ago, and its records are still everywhere.",
-        |build, table| {
-            let server = server_of(build, table);
-            let (owner, _) = build.address_of(table.get("owner")?)?;
+        |builder, table| {
+            let server = server_of(builder, table);
+            let (owner, _) = builder.address_of(table.get("owner")?)?;
             let what =
-                format!("all records of {} deleted", name_of_address(&build.describer(), owner));
-            Some(at_server(build, server?, what, OperatorAction::DeleteOwner { owner }))
+                format!("all records of {} deleted", name_of_address(&builder.describer(), owner));
+            Some(at_server(builder, server?, what, OperatorAction::DeleteOwner { owner }))
         },
     ),
     table_keyword(
@@ -144,25 +144,25 @@ pub static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("check_consistency", Table(&CHECK), "Starts a consistency check (Q154410)."),
         "An administrator no longer trusts a copy, and has the server compare all of it with those who own it.",
-        |build, table| {
-            let server = server_of(build, table)?;
-            let who = describe_server(&build.describer(), server);
-            let says = format!("{who} checks its replicas with their owners");
-            Some(operation(server, says, OperatorAction::CheckConsistency))
+        |builder, table| {
+            let server = server_of(builder, table)?;
+            let who = describe_server(&builder.describer(), server);
+            let description = format!("{who} checks its replicas with their owners");
+            Some(operation(server, description, OperatorAction::CheckConsistency))
         },
     ),
     keyword(
         key("stop_wins", Hosts, "Stops the WINS service; the host stays on."),
         "Somebody types `net stop wins`, to repair or to back up the database.",
-        |build, entry| {
-            let hosts = wins_services(build, &entry.node);
-            let says = format!("WINS stopped on {}", build.describer().hosts(&hosts));
+        |builder, entry| {
+            let hosts = wins_services(builder, &entry.node);
+            let description = format!("WINS stopped on {}", builder.describer().hosts(&hosts));
             let why_not = |host, world: &World| {
                 unavailable_reason(host, world)
                     .or((!runs_wins(host, world)).then_some("does not run WINS"))
             };
-            let step = Step::at_each(&hosts, says, why_not, |host, stage| {
-                stage.world.stop_service(host.id(), stage.sched);
+            let step = Step::at_each(&hosts, description, why_not, |host, context| {
+                context.world.stop_service(host.id(), context.sched);
             });
             Some(step.with_removal_check(move |w| !hosts.iter().any(|host| runs_wins(*host, w))))
         },
@@ -170,15 +170,15 @@ pub static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("start_wins", Hosts, "Starts the WINS service."),
         "Somebody types `net start wins`.",
-        |build, entry| {
-            let hosts = wins_services(build, &entry.node);
-            let says = format!("WINS started on {}", build.describer().hosts(&hosts));
+        |builder, entry| {
+            let hosts = wins_services(builder, &entry.node);
+            let description = format!("WINS started on {}", builder.describer().hosts(&hosts));
             let why_not = |host, world: &World| {
                 unavailable_reason(host, world)
                     .or(runs_wins(host, world).then_some("runs WINS already"))
             };
-            Some(Step::at_each(&hosts, says, why_not, |host, stage| {
-                stage.world.start_service(host.id(), stage.sched);
+            Some(Step::at_each(&hosts, description, why_not, |host, context| {
+                context.world.start_service(host.id(), context.sched);
             }))
         },
     ),
@@ -259,35 +259,35 @@ fn runs_wins(host: HostRef, world: &World) -> bool {
     world.host(host.id()).wins().is_some()
 }
 
-fn server_of(build: &mut PlanBuilder<'_>, table: &Table) -> Option<HostRef> {
-    wins_host(build, table.get("server")?)
+fn server_of(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostRef> {
+    wins_host(builder, table.get("server")?)
 }
 
-fn record_of(build: &mut PlanBuilder<'_>, table: &Table) -> Option<(HostRef, NetbiosName)> {
-    let server = server_of(build, table);
+fn record_of(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<(HostRef, NetbiosName)> {
+    let server = server_of(builder, table);
     Some((server?, table.text("name")?.parse().ok()?))
 }
 
 /// Creates a step that performs `action` on whichever host runs `server` at that time.
-fn operation(server: HostRef, says: String, action: OperatorAction) -> Step {
-    Step::new(says, move |stage| {
-        let host = current_host(server, stage.plan, stage.world);
-        if let Some(why) = no_effect_reason(host, &action, stage.world) {
-            stage.note(why);
+fn operation(server: HostRef, description: String, action: OperatorAction) -> Step {
+    Step::new(description, move |context| {
+        let host = current_host(server, context.plan, context.world);
+        if let Some(why) = no_effect_reason(host, &action, context.world) {
+            context.note(why);
         }
-        stage.world.operate(host, action.clone(), stage.sched);
+        context.world.operate(host, action.clone(), context.sched);
     })
 }
 
 /// Creates an `operation` step whose description starts with the server's name, as in
 /// `wins-a: DESK#20 deleted`.
 fn at_server(
-    build: &PlanBuilder<'_>,
+    builder: &PlanBuilder<'_>,
     server: HostRef,
     what: String,
     action: OperatorAction,
 ) -> Step {
-    operation(server, format!("{}: {what}", describe_server(&build.describer(), server)), action)
+    operation(server, format!("{}: {what}", describe_server(&builder.describer(), server)), action)
 }
 
 /// Returns the reason why `action` will have no effect on the server, if that is known in advance.
@@ -327,28 +327,28 @@ fn no_effect_reason(server: HostId, action: &OperatorAction, world: &World) -> O
     why.map(|why| format!("nothing comes of it: {why}"))
 }
 
-fn replicate(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let server = server_of(build, table);
+fn replicate(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let server = server_of(builder, table);
     let partner_node = table.get("partner");
-    let partner = partner_node.and_then(|n| wins_host(build, n));
+    let partner = partner_node.and_then(|n| wins_host(builder, n));
     if let (Some(node), Some(_)) = (partner_node, server.filter(|s| partner == Some(*s))) {
-        build.report_error(node.span, "a server does not replicate with itself");
+        builder.report_error(node.span, "a server does not replicate with itself");
     }
     let push = table.text("direction") == Some("push");
     let propagate = table.is_on("propagate");
     if propagate && !push {
         let message = "a pull is not propagated";
-        build.out.refuse(table.span("propagate"), message, "add direction = \"push\"");
+        builder.out.refuse(table.span("propagate"), message, "add direction = \"push\"");
     }
-    let (server, words) = (server?, build.describer());
+    let (server, describer) = (server?, builder.describer());
     let what = if push { "now notifies" } else { "pulls now from" };
-    let whom = partner.map_or("all partners".into(), |p| describe_server(&words, p));
+    let whom = partner.map_or("all partners".into(), |p| describe_server(&describer, p));
     let on = if propagate { ", who tell their own partners" } else { "" };
-    let says = format!("{} {what} {whom}{on}", describe_server(&words, server));
-    let partner = partner.map(|server| build.plan.server_address(server));
+    let description = format!("{} {what} {whom}{on}", describe_server(&describer, server));
+    let partner = partner.map(|server| builder.plan.server_address(server));
     Some(operation(
         server,
-        says,
+        description,
         match push {
             true => OperatorAction::PushNow { partner, propagate },
             false => OperatorAction::PullNow { partner },
@@ -356,24 +356,24 @@ fn replicate(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     ))
 }
 
-fn put_record(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let server = server_of(build, table);
-    let own = server.map(|server| build.plan.hosts[server.index()].address);
-    let mut address = |key| table.optional(key, |node| Some(build.address_of(node)?.0));
+fn put_record(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let server = server_of(builder, table);
+    let own = server.map(|server| builder.plan.hosts[server.index()].address);
+    let mut address = |key| table.optional(key, |node| Some(builder.address_of(node)?.0));
     let (owner, member_owner) = (address("owner"), address("member_owner"));
-    let addresses = build.addresses_of(table.items("addresses"));
+    let addresses = builder.addresses_of(table.items("addresses"));
     let kind_word = table.text("kind").unwrap_or("unique");
     let kind = table.value("kind").unwrap_or(NameKind::Unique);
     let foreign = owner.flatten().is_some_and(|owner| Some(owner) != own);
     if foreign && table.get("version").is_none() {
-        build.report_error(table.span("owner"), "a record of another owner needs its `version`");
+        builder.report_error(table.span("owner"), "a record of another owner needs its `version`");
     }
     let held = matches!(kind, NameKind::Unique | NameKind::Group);
     if addresses.len() > MEMBERS_MAX || held && addresses.len() != 1 {
         let span = table.span_or("addresses", table.span("name"));
         let message = format!("{} addresses for such a record", addresses.len());
         let most = if held { "it has one".into() } else { format!("{MEMBERS_MAX} at most") };
-        build.out.refuse(span, message, most);
+        builder.out.refuse(span, message, most);
     }
     let (server, owner, member_owner) = (server?, owner?, member_owner?);
     let name: NetbiosName = table.text("name")?.parse().ok()?;
@@ -381,26 +381,27 @@ fn put_record(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let (state, is_static) =
         (table.value("state").unwrap_or(RecordState::Active), table.is_on("static"));
     let version = table.count("version");
-    let words = build.describer();
+    let describer = builder.describer();
     let adjective = if is_static { " static" } else { "" };
-    let mut says = format!("put in: {name} as {state_word}{adjective} {kind_word} record");
+    let mut description = format!("put in: {name} as {state_word}{adjective} {kind_word} record");
     if !addresses.is_empty() {
-        says.push_str(&format!(" with {}", words.addresses(&addresses)));
+        description.push_str(&format!(" with {}", describer.addresses(&addresses)));
     }
-    let at = member_owner.map(|owner| format!(" registered at {}", name_of_address(&words, owner)));
-    let by = owner.map(|owner| format!(", owned by {}", name_of_address(&words, owner)));
+    let at =
+        member_owner.map(|owner| format!(" registered at {}", name_of_address(&describer, owner)));
+    let by = owner.map(|owner| format!(", owned by {}", name_of_address(&describer, owner)));
     let version_text = version.map(|version| format!(", version {version}"));
-    says.extend([at, by, version_text].into_iter().flatten());
+    description.extend([at, by, version_text].into_iter().flatten());
     let several = !matches!(kind, NameKind::Unique | NameKind::Multihomed);
     let given = addresses.iter().filter(|_| state == RecordState::Active);
     let given: Vec<NameAssignment> =
         given.map(|address| NameAssignment(name, several, Err(*address))).collect();
     let version = version.map(VersionId);
-    let (scope, in_scope) = scope_of_name(build, table);
-    says.push_str(&in_scope);
+    let (scope, in_scope) = scope_of_name(builder, table);
+    description.push_str(&in_scope);
     let record =
         PutRecord { name, scope, kind, state, is_static, owner, version, addresses, member_owner };
-    let step = at_server(build, server, says, OperatorAction::PutRecord(record));
+    let step = at_server(builder, server, description, OperatorAction::PutRecord(record));
     Some(
         given
             .into_iter()

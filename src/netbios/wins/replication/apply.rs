@@ -7,10 +7,10 @@
 use super::conflict::{ChallengeVerdict, ConflictRules, ReplicaDecision, after_challenge, decide};
 use super::merge::{Merge, MergedOwner, merge};
 use crate::wins::core::{ChallengeOutcome, Core, Ctx, ReleaseDemand, ReplicaChallenge};
+use crate::wins::injected_bugs::WinsInjectedBug;
 use crate::wins::io::{EventSubject, Observation, WinsEvent};
 use crate::wins::members::{MEMBERS_MAX, Members};
 use crate::wins::partners::{ReplicationScope, owner_wanted};
-use crate::wins::planted::WinsInjectedBug;
 use crate::wins::profile::WinsProfile;
 use crate::wins::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
 use crate::wire::replication::{ReplicaAddresses, ReplicaMember, ReplicaRecord, ReplicaState};

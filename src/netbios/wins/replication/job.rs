@@ -120,7 +120,7 @@ impl Job {
     pub(super) fn drop_partner(&mut self, partner: Ipv4Addr) {
         self.waiting = None;
         self.to_ask.retain(|&asked| asked != partner);
-        self.responded.retain(|&heard| heard != partner);
+        self.responded.retain(|&received| received != partner);
         self.offers.retain(|_, offer| offer.1 != partner || self.plan.is_some());
         if let Some(plan) = &mut self.plan {
             plan.retain(|fetch| fetch.from != partner);

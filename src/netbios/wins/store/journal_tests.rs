@@ -59,12 +59,12 @@ fn delete(store: &mut WinsStore, n: u32) {
 fn a_killed_server_loses_nothing_that_was_committed() {
     let mut pair = StoreFiles::default();
     let mut store = pair.open().unwrap();
-    let mut chance = RngFactory::new(1).stream("commits");
+    let mut rng = RngFactory::new(1).stream("commits");
     let mut model = std::collections::BTreeMap::new();
     for commit in 0..120 {
-        for _ in 0..chance.between(1, 30) {
-            let n = chance.below(200) as u32;
-            match chance.below(5) {
+        for _ in 0..rng.between(1, 30) {
+            let n = rng.below(200) as u32;
+            match rng.below(5) {
                 0 => {
                     delete(&mut store, n);
                     model.remove(&n);
@@ -77,7 +77,7 @@ fn a_killed_server_loses_nothing_that_was_committed() {
         }
         reserve(&mut store, 1000 + commit);
         store.commit().unwrap();
-        match chance.below(6) {
+        match rng.below(6) {
             0 => store.checkpoint_now().unwrap(),
             1 => {
                 // Killed in the middle of a checkpoint: before it, or between its two halves.
@@ -85,7 +85,7 @@ fn a_killed_server_loses_nothing_that_was_committed() {
                 put(&mut store, &record(500, commit));
                 model.insert(500, record(500, commit));
                 store.commit().unwrap();
-                if chance.below(2) == 0 {
+                if rng.below(2) == 0 {
                     checkpoint.run().unwrap();
                 }
                 let image = pair.image();

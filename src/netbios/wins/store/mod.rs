@@ -35,8 +35,8 @@
 mod backup;
 mod changes;
 mod error;
-mod guard;
 mod journal;
+mod overlay;
 mod pages;
 mod salvage;
 mod tables;
@@ -47,8 +47,8 @@ pub use self::salvage::{SalvageReport, StoreIdentity, identify, restore, salvage
 
 use self::changes::{ChangeBuffer, Changes};
 use self::error::{damaged, from_io, from_redb};
-use self::guard::Overlay;
 use self::journal::{JournalContents, StoreJournal};
+use self::overlay::Overlay;
 use self::tables::Meta;
 use super::io::{StoreOp, WinsOutput};
 use super::record::VersionId;

@@ -16,8 +16,8 @@
 use super::backup::BackupWriter;
 use super::changes::Changes;
 use super::error::{StoreError, from_io, from_redb};
-use super::guard::Overlay;
 use super::journal::JournalContents;
+use super::overlay::Overlay;
 use super::pages::{KeyRange, Pages, Root, Visitor, Widths};
 use super::tables::{CHECK_KEY, FORMAT_KEY, META, Meta, RECORDS, unseal};
 use super::{FORMAT, SERVED_CACHE_BYTES, StoreOptions, VERSION_JUMP, open_tables, pages, tables};

@@ -31,7 +31,7 @@ fn populated_store(close: bool) -> PopulatedStore {
     let pair = StoreFiles::default();
     let mut store = pair.open().unwrap();
     let mut stored = BTreeSet::new();
-    let mut chance = RngFactory::new(7).stream("use");
+    let mut rng = RngFactory::new(7).stream("use");
     let mut add = |store: &mut WinsStore, record: NameRecord| {
         stored.insert(bytes(&record));
         put(store, &record);
@@ -41,7 +41,7 @@ fn populated_store(close: bool) -> PopulatedStore {
         store.commit().unwrap();
         store.checkpoint_now().unwrap();
         for _ in 0..60 {
-            add(&mut store, record(chance.below(u64::from(RECORDS)) as u32, round));
+            add(&mut store, record(rng.below(u64::from(RECORDS)) as u32, round));
         }
     }
     store.commit().unwrap();
@@ -82,7 +82,7 @@ enum Damage {
     Truncate,
 }
 
-fn damage_page(image: &mut Vec<u8>, page: usize, damage: Damage, chance: &mut RngStream) {
+fn damage_page(image: &mut Vec<u8>, page: usize, damage: Damage, rng: &mut RngStream) {
     let range = page * PAGE..((page + 1) * PAGE).min(image.len());
     match damage {
         Damage::Flip => {
@@ -90,13 +90,13 @@ fn damage_page(image: &mut Vec<u8>, page: usize, damage: Damage, chance: &mut Rn
             let used: Vec<usize> = range.clone().filter(|&at| image[at] != 0).collect();
             let at = match used.len() {
                 0 => range.start,
-                count => used[chance.below(count as u64) as usize],
+                count => used[rng.below(count as u64) as usize],
             };
-            image[at] ^= 1 << chance.below(8);
+            image[at] ^= 1 << rng.below(8);
         }
         Damage::Zero => image[range].fill(0),
-        Damage::Random => image[range].fill_with(|| chance.below(256) as u8),
-        Damage::Truncate => image.truncate(range.start + chance.below(PAGE as u64) as usize),
+        Damage::Random => image[range].fill_with(|| rng.below(256) as u8),
+        Damage::Truncate => image.truncate(range.start + rng.below(PAGE as u64) as usize),
     }
 }
 
@@ -145,7 +145,7 @@ fn every_page_damaged_in_every_way() {
         let used = populated_store(close);
         let places = pages_by_record(&used);
         let image = used.pair.file.bytes();
-        let mut chance = RngFactory::new(3).stream("damage");
+        let mut rng = RngFactory::new(3).stream("damage");
         let mut journaled = Changes::default();
         for (_, mut changes) in JournalContents::read(&used.pair.journal).unwrap().salvage(0).0 {
             journaled.append(&mut changes);
@@ -161,7 +161,7 @@ fn every_page_damaged_in_every_way() {
                     continue;
                 }
                 let mut harmed = image.clone();
-                damage_page(&mut harmed, page, damage, &mut chance);
+                damage_page(&mut harmed, page, damage, &mut rng);
                 let hit = |at: usize| at == page || (damage == Damage::Truncate && at > page);
                 let lost = used.content.iter().map(bytes).filter(|record| {
                     let (key, body) = record.split_at(NameRecord::key_len(record).unwrap());
@@ -212,8 +212,8 @@ fn replicas_are_asked_for_again_after_a_salvage() {
         profile: crate::wins::WinsProfile::default(),
         partners: Vec::new(),
     };
-    let chance = RngFactory::new(1).stream("wins");
-    let mut server = crate::wins::WinsServer::new(config, chance);
+    let rng = RngFactory::new(1).stream("wins");
+    let mut server = crate::wins::WinsServer::new(config, rng);
     server.load(loaded);
     assert_eq!(server.core().names.maximum(record(0, 0).owner), VersionId::ZERO);
 }

@@ -135,17 +135,17 @@ fn flipped_bytes_are_an_error_or_harmless_but_never_a_panic() {
     let whole = store.load().unwrap();
     drop(store);
     let image = memory.0.lock().unwrap().clone();
-    let mut chance = winstorm_base::RngFactory::new(1).stream("flips");
+    let mut rng = winstorm_base::RngFactory::new(1).stream("flips");
     let written: Vec<usize> = (0..image.len()).filter(|&at| image[at] != 0).collect();
     let mut refused = 0;
     for round in 0..150 {
         let mut bytes = image.clone();
         // Flip half of the bytes in the header, where they do the most damage.
         let at = match round % 2 {
-            0 => chance.below(400) as usize,
-            _ => written[chance.below(written.len() as u64) as usize],
+            0 => rng.below(400) as usize,
+            _ => written[rng.below(written.len() as u64) as usize],
         };
-        bytes[at] ^= 1 << chance.below(8);
+        bytes[at] ^= 1 << rng.below(8);
         match WinsStore::open(Memory(Arc::new(Mutex::new(bytes)))) {
             Ok(store) => match store.load() {
                 Ok(loaded) => assert!(loaded.records.len() <= whole.records.len()),

@@ -6,16 +6,16 @@
 
 mod challenges;
 mod documented_bugs;
+mod housekeeping;
 mod operators;
 mod peers;
-mod played_partners;
 mod queries;
 mod registrations;
 mod releases;
 mod replication_rules;
 mod scavenging;
+mod scripted_partners;
 mod service;
-mod service_life;
 mod static_mappings;
 mod suffixes;
 
@@ -81,7 +81,7 @@ pub(super) struct Bench {
     /// The number of connections that peers have opened.
     accepted: u32,
     /// The connections that the server opened, with the handles it assigned to them.
-    opened: Vec<played_partners::Conn>,
+    opened: Vec<scripted_partners::Conn>,
     closed: Vec<StreamId>,
     tickets: u64,
     /// Whether writes become durable immediately.

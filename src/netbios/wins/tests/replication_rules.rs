@@ -1,7 +1,7 @@
 //! Rule-by-rule tests of a WINS server as its partners see it: triggers, pulls, associations,
 //! verification and discovery.
 
-use super::played_partners::*;
+use super::scripted_partners::*;
 use super::{Bench, OWN, host, name, nt40};
 use crate::wins::replication::{BACKOFF_INTERVALS, DISCOVERED_PARTNERS_MAX, NAME_LEN_MAX};
 use crate::wins::{
@@ -469,11 +469,11 @@ fn forwarded_notifications(
 // rule: trigger/propagate, trigger/loop-stops
 #[test]
 fn propagation_continues_only_with_new_records_and_names_its_initiator() {
-    let news = [unique("A#20", 2, 2)];
-    assert_eq!(forwarded_notifications(nt40(), &news), [(A, vec![A])]);
+    let event = [unique("A#20", 2, 2)];
+    assert_eq!(forwarded_notifications(nt40(), &event), [(A, vec![A])]);
     assert_eq!(forwarded_notifications(nt40(), &[]), [], "nothing was pulled");
     // Q129816: version 3.5 loses the initiator, so a notification can circulate forever.
-    let circulating = forwarded_notifications(profile(WinsVersion::Nt35, 0), &news);
+    let circulating = forwarded_notifications(profile(WinsVersion::Nt35, 0), &event);
     assert_eq!(circulating, [(OWN, vec![OWN, A])]);
 }
 

@@ -137,11 +137,11 @@ fn an_adapter_terminates_the_bus_only_while_it_has_power() {
         bus.add_disk(SharedDiskSpec::new(Q)).expect("a new signature");
         let _ = bus.reserve(B, Q, t(0));
         bus.start_renewing(B, Q, t(0)).expect("it holds it");
-        let mut chance = rng(1);
-        bus.stop(A, StopKind::Crash, t(1000), &mut chance);
+        let mut random = rng(1);
+        bus.stop(A, StopKind::Crash, t(1000), &mut random);
         assert_eq!(bus.test(B, Q, t(1000)).result, Ok(()), "a crashed node has power");
         bus.boot(A, t(1500));
-        bus.stop(A, StopKind::ShutDown, t(2000), &mut chance);
+        bus.stop(A, StopKind::ShutDown, t(2000), &mut random);
         let alone = if terminates { Err(ScsiError::BusDown) } else { Ok(()) };
         assert_eq!(bus.test(B, Q, t(2000)).result, alone, "Q169414");
         // The surviving node also stops (event 1006), because its renewal fails.

@@ -1,0 +1,223 @@
+//! The context through which all browser logic reads its state and emits outputs.
+
+use super::state::{BrowserTimer, Candidacy, Computer, Endpoint, PendingRequest};
+use crate::datagram::{DatagramInput, DatagramOutput, DatagramRoute};
+use crate::io::{BrowserEvent, BrowserObservation, BrowserOutput, BrowserRole, ListKind};
+use crate::list::{BrowseList, ListChanges};
+use crate::profile::{BrowserProfile, DomainRole};
+use crate::topics::MASTER_ANNOUNCEMENTS;
+use crate::wire::browse::{BrowseFrame, FrameKind, peek_frame};
+use crate::wire::mailslot::{MailslotStyle, MailslotWrite};
+use winstorm_base::{DurationRange, Machine, Now, Outbox, RngStream, SimDuration, SimTime};
+use winstorm_wire::name_calls::NameCall;
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// The bit that marks the IDs of the browser's NetBT requests. Other services on the host also
+/// receive the replies.
+const OWN_REQUEST: u32 = 1 << 31;
+
+/// A browser and its host, borrowed while one input is handled.
+pub struct BrowserContext<'a> {
+    pub own: &'a mut Endpoint,
+    pub host: &'a mut Computer,
+    pub profile: &'a BrowserProfile,
+    pub now: Now,
+    /// The time that timers are set from and compared with: the current time or, for nmbd, the
+    /// clock of its main loop.
+    pub clock: SimTime,
+    pub out: &'a mut Outbox<BrowserOutput>,
+}
+
+impl Computer {
+    /// Returns the topics that a browser can subscribe to, in the bit order of
+    /// [`Endpoint::listens`].
+    pub fn topics(&self) -> [NetbiosName; 7] {
+        let of = |suffix| self.domain.with_suffix(suffix);
+        [
+            self.name,
+            self.domain,
+            of(Suffix::BROWSER_ELECTIONS),
+            of(MASTER_ANNOUNCEMENTS),
+            of(Suffix::LOCAL_MASTER),
+            NetbiosName::MSBROWSE,
+            of(Suffix::DOMAIN_MASTER),
+        ]
+    }
+}
+
+impl BrowserContext<'_> {
+    pub fn is_master(&self) -> bool {
+        self.own.role == BrowserRole::Master
+    }
+
+    pub fn is_browser(&self) -> bool {
+        self.own.role != BrowserRole::NonBrowser
+    }
+
+    pub fn is_primary(&self) -> bool {
+        self.host.role == DomainRole::PrimaryController
+    }
+
+    pub fn is_preferred(&self) -> bool {
+        self.profile.preferred_master.unwrap_or(self.is_primary())
+    }
+
+    pub fn group(&self, suffix: Suffix) -> NetbiosName {
+        self.host.domain.with_suffix(suffix)
+    }
+
+    pub fn set(&mut self, timer: BrowserTimer, after: SimDuration) {
+        self.own.timers[timer as usize] = Some(self.clock + after);
+    }
+
+    pub fn cancel(&mut self, timer: BrowserTimer) {
+        self.own.timers[timer as usize] = None;
+    }
+
+    pub fn is_set(&self, timer: BrowserTimer) -> bool {
+        self.own.timers[timer as usize].is_some()
+    }
+
+    pub fn draw<T>(&mut self, draw: impl FnOnce(&mut RngStream) -> T) -> T {
+        self.host.rng.0.draw(&mut self.host.rng.1, draw)
+    }
+
+    pub fn random_duration(&mut self, DurationRange { low, high }: DurationRange) -> SimDuration {
+        if low >= high { low } else { self.draw(|rng| rng.duration(low, high)) }
+    }
+
+    pub fn observe(&mut self, what: BrowserObservation) {
+        self.out.push(BrowserOutput::Observed(self.own.adapter, what));
+    }
+
+    pub fn log(&mut self, event: BrowserEvent, about: Option<NetbiosName>) {
+        if self.profile.nt_family {
+            self.observe(BrowserObservation::Event(event, about));
+        }
+    }
+
+    pub fn servers(&self) -> &BrowseList {
+        &self.own.lists[ListKind::Servers as usize]
+    }
+
+    /// Applies `how` to a list and reports the added and removed names. For nmbd the report waits
+    /// until `browse.dat` is written.
+    pub fn modify_list(
+        &mut self,
+        kind: ListKind,
+        how: impl FnOnce(&mut BrowseList) -> ListChanges,
+    ) {
+        let changes = how(&mut self.own.lists[kind as usize]);
+        match &mut self.own.nmbd {
+            Some(nmbd) => nmbd.is_file_old = true,
+            None => self.report_changes(kind, changes),
+        }
+    }
+
+    pub fn report_changes(&mut self, kind: ListKind, changes: ListChanges) {
+        if !changes.is_empty() {
+            self.observe(BrowserObservation::Listed(kind, changes));
+        }
+    }
+
+    pub fn call(&mut self, call: NameCall) {
+        self.out.push(BrowserOutput::Call(call));
+    }
+
+    /// Records a pending request and returns the ID that its reply will carry.
+    pub fn begin_request(&mut self, pending: PendingRequest) -> u32 {
+        self.host.requests = self.host.requests % (OWN_REQUEST - 1) + 1;
+        let request = OWN_REQUEST | self.host.requests;
+        self.own.pending.push((request, pending));
+        request
+    }
+
+    pub fn take_request(&mut self, request: u32) -> Option<PendingRequest> {
+        let place = self.own.pending.iter().position(|pending| pending.0 == request)?;
+        Some(self.own.pending.remove(place).1)
+    }
+
+    pub fn resolve(&mut self, name: NetbiosName, pending: PendingRequest) {
+        let request = self.begin_request(pending);
+        self.call(NameCall::Resolve { request, name, adapter: self.own.adapter });
+    }
+
+    pub fn broadcast(&mut self, to: NetbiosName, frame: BrowseFrame<'_>) {
+        if let Some(nmbd) = &mut self.own.nmbd {
+            nmbd.has_broadcast = true;
+        }
+        self.send(to, DatagramRoute::Subnet, frame);
+    }
+
+    pub fn send(&mut self, to: NetbiosName, route: DatagramRoute, frame: BrowseFrame<'_>) {
+        use FrameKind::*;
+        let (style, suffix) = match frame.kind() {
+            _ if !self.profile.nt_family => (MailslotStyle::Plain, Suffix::WORKSTATION),
+            HostAnnouncement | LocalMasterAnnouncement | LanManAnnouncement => {
+                (MailslotStyle::NtServer, Suffix::SERVER)
+            }
+            _ => (MailslotStyle::NtBrowser, Suffix::WORKSTATION),
+        };
+        let mut data = Vec::with_capacity(64);
+        frame.encode(&mut data);
+        let write = MailslotWrite::new(style, frame.kind().mailslot(), &data);
+        self.drive_datagram_service(DatagramInput::Send {
+            from: self.host.name.with_suffix(suffix),
+            to,
+            route,
+            write,
+        });
+    }
+
+    /// Passes `input` to the datagram service and carries out its sends and lookups.
+    ///
+    /// Returns the service's outputs, from which the caller takes the delivered messages.
+    pub fn drive_datagram_service(&mut self, input: DatagramInput<'_>) -> Outbox<DatagramOutput> {
+        let (adapter, mut done) = (self.own.adapter, Outbox::default());
+        self.own.datagrams.handle(input, self.now, &mut done);
+        for &item in &done.items {
+            let (to, packet) = match item {
+                DatagramOutput::Send { to, bytes } => (Some(to), done.bytes(bytes)),
+                DatagramOutput::Broadcast { bytes } => (None, done.bytes(bytes)),
+                DatagramOutput::Resolve { name } => {
+                    self.resolve(name, PendingRequest::Datagram);
+                    continue;
+                }
+                // Frames are not acknowledged. Code that expects a response has its own timer.
+                DatagramOutput::Delivered(_)
+                | DatagramOutput::NotSent { .. }
+                | DatagramOutput::Discarded(_) => continue,
+            };
+            let bytes = self.out.write(|buf| buf.extend_from_slice(packet));
+            self.out.push(BrowserOutput::Send { adapter, to, bytes });
+            if let Some((_, frame)) = peek_frame(packet) {
+                self.observe(BrowserObservation::Sent(frame.kind(), packet.len()));
+            }
+        }
+        done
+    }
+
+    /// Emits a `Listen` output for each topic whose subscription has changed.
+    pub fn update_subscriptions(&mut self) {
+        let election = &self.own.election;
+        let votes = self.is_browser() && election.candidacy != Candidacy::Resting;
+        let minds_master =
+            self.own.role >= BrowserRole::Backup || election.searches > 0 || self.profile.nmbd;
+        let wanted = [
+            true,
+            true,
+            votes,
+            minds_master,
+            self.is_master(),
+            self.is_master(),
+            self.is_primary(),
+        ];
+        for (bit, (topic, wanted)) in self.host.topics().into_iter().zip(wanted).enumerate() {
+            let on = wanted && self.own.is_started;
+            if on != (self.own.listens >> bit & 1 == 1) {
+                self.own.listens ^= 1 << bit;
+                self.out.push(BrowserOutput::Listen { adapter: self.own.adapter, topic, on });
+            }
+        }
+    }
+}

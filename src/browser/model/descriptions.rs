@@ -1,0 +1,55 @@
+//! Text descriptions of browser roles, elections, frames and events.
+
+use super::events::{BrowserStatus, Electorate};
+use crate::{BrowseFailure, BrowserEvent, BrowserRole};
+use winstorm_scenario::{WorldPlan, amounts};
+use winstorm_sim::LogEntry;
+use winstorm_wire::NetbiosName;
+
+/// Describes an electorate, for example `CORP on east`.
+pub(super) fn describe_electorate(plan: &WorldPlan, it: &Electorate) -> String {
+    let scope = String::from_utf8_lossy(it.scope.as_bytes());
+    let dot = if scope.is_empty() { "" } else { "." };
+    format!("{}{dot}{scope} on {}", it.group.text(), plan.subnets[it.subnet.index()].name)
+}
+
+pub(super) fn describe_role(post: &BrowserStatus) -> &'static str {
+    match post.role {
+        BrowserRole::Master if post.is_domain_master => "master and domain master browser",
+        BrowserRole::Master => "master browser",
+        BrowserRole::Backup => "backup browser",
+        BrowserRole::Potential => "a potential browser",
+        BrowserRole::NonBrowser => "no browser",
+    }
+}
+
+/// Describes a status change for the timeline. Returns `None` unless a master or backup role
+/// begins, changes or ends.
+pub(super) fn describe_status_change(
+    plan: &WorldPlan,
+    old: Option<&BrowserStatus>,
+    new: Option<&BrowserStatus>,
+) -> Option<String> {
+    let [old, new] = [old, new].map(|post| post.filter(|post| post.keeps_list()));
+    let of = describe_electorate(plan, &new.or(old)?.electorate);
+    match (old.map(describe_role), new.map(describe_role)) {
+        (Some(old), Some(new)) => (old != new).then(|| format!("is {new} of {of}, and was {old}")),
+        (Some(old), None) => Some(format!("is {old} of {of} no more")),
+        (None, new) => Some(format!("is {} of {of}", new?)),
+    }
+}
+
+pub(super) fn describe_browse_outcome(outcome: &Result<Vec<NetbiosName>, BrowseFailure>) -> String {
+    match outcome {
+        Ok(servers) => format!("sees {}", amounts::plural(servers.len(), "server")),
+        Err(why) => format!("gets no list: {why}"),
+    }
+}
+
+pub(super) fn log_entry(event: BrowserEvent) -> LogEntry {
+    LogEntry::new(event as u16, event.message())
+}
+
+pub(super) fn events() -> Vec<LogEntry> {
+    BrowserEvent::ALL.iter().copied().map(log_entry).collect()
+}

@@ -1,0 +1,78 @@
+//! The invariant that every election terminates (MS-BRWS 3.3.5.8).
+//!
+//! A long election alone is not a violation: on a lossy subnet, or while hosts keep starting,
+//! weaker candidates rejoin repeatedly. The invariant is violated when an election has had no
+//! winner for minutes and two candidates then each rank themselves above the other.
+
+use super::violation::{BrowserInvariant, BrowserViolation};
+use crate::ElectionStep;
+use crate::model::descriptions::describe_electorate;
+use crate::model::events::Electorate;
+use crate::model::plan::BrowserPlanExt;
+use std::collections::BTreeMap;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::{HostRef, Plan};
+use winstorm_wire::NetbiosName;
+
+/// The duration after which an election is overdue: twice the time a candidate takes to give up
+/// (thirty frames, three seconds apart).
+const OVERDUE_AFTER: SimDuration = SimDuration::from_mins(3);
+/// The silence after which a candidate has either won or withdrawn: five times the longest delay.
+const ROUND_GAP: SimDuration = SimDuration::from_secs(15);
+/// The time within which a new round counts as the same election after all candidates have given
+/// up. Chosen because backups without a master call again within a minute.
+const RESUMED_WITHIN: SimDuration = SimDuration::from_mins(2);
+/// The maximum number of rival pairs recorded per election.
+const PAIRS_MAX: usize = 4096;
+
+#[derive(Default)]
+pub(super) struct OpenElections(BTreeMap<Electorate, OpenElection>);
+
+#[derive(Default)]
+struct OpenElection {
+    began: SimTime,
+    /// The last time that a candidate ranked itself above a rival.
+    latest: Option<SimTime>,
+    /// The hosts that ranked themselves above a rival in this round, keyed by their own name and
+    /// the rival's. Recorded only once the election is overdue.
+    outranks: BTreeMap<[NetbiosName; 2], HostRef>,
+    is_reported: bool,
+}
+
+impl OpenElections {
+    pub(super) fn on_election_step(
+        &mut self,
+        at: SimTime,
+        (host, there): (HostRef, &Electorate),
+        turn: ElectionStep,
+        plan: &Plan,
+    ) -> Option<BrowserViolation> {
+        if turn == ElectionStep::Won {
+            self.0.remove(there);
+        }
+        let ElectionStep::Outranks(rival, _) = turn else { return None };
+        let open = self.0.entry(there.clone()).or_default();
+        let silence = open.latest.map_or(RESUMED_WITHIN, |latest| at.since(latest));
+        if silence >= RESUMED_WITHIN {
+            *open = OpenElection { began: at, ..OpenElection::default() };
+        } else if silence >= ROUND_GAP {
+            open.outranks.clear();
+        }
+        open.latest = Some(at);
+        if open.is_reported || at < open.began + OVERDUE_AFTER {
+            return None;
+        }
+        let own = plan.listed_as(host);
+        if open.outranks.len() < PAIRS_MAX {
+            open.outranks.insert([own, rival], host);
+        }
+        let other = plan.name_of(*open.outranks.get(&[rival, own])?);
+        open.is_reported = true;
+        let action = format!(
+            "still stands against {other} after {OVERDUE_AFTER} of the election of {}: each takes itself \
+             for the better",
+            describe_electorate(plan, there)
+        );
+        Some(BrowserViolation::new(BrowserInvariant::ElectionsEnd, at, host, action))
+    }
+}

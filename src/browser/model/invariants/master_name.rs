@@ -1,0 +1,81 @@
+//! The invariant that a master releases the `<1D>` name when it steps down (MS-BRWS 3.3.5.8).
+//!
+//! A winner may be refused the name by a master that missed the election (Q143153). The refusal is
+//! a violation only if it comes from a host that had stepped down before the winner registered.
+
+use super::violation::{BrowserInvariant, BrowserViolation};
+use crate::model::events::{BrowserId, BrowserStatus};
+use crate::model::plan::BrowserPlanExt;
+use crate::{BrowserRole, ElectionStep};
+use std::collections::BTreeMap;
+use winstorm_base::SimTime;
+use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::World;
+use winstorm_sim::net::InterfaceId;
+use winstorm_wire::Suffix;
+
+/// All browsers that have won an election since they started.
+#[derive(Default)]
+pub(super) struct PastWinners(BTreeMap<BrowserId, Tenure>);
+
+#[derive(Copy, Clone)]
+enum Tenure {
+    /// The browser won at this time and is registering the name.
+    Won(SimTime),
+    Master,
+    SteppedDown(SimTime, InterfaceId),
+}
+
+impl PastWinners {
+    pub(super) fn on_status(&mut self, at: SimTime, id: BrowserId, post: Option<&BrowserStatus>) {
+        match (post.filter(|post| post.role != BrowserRole::NonBrowser), self.0.get_mut(&id)) {
+            // nmbd releases no names when it stops (measured).
+            (None, _) => _ = self.0.remove(&id),
+            (Some(post), Some(tenure)) if post.is_master() => *tenure = Tenure::Master,
+            (Some(post), Some(tenure @ Tenure::Master)) => {
+                *tenure = Tenure::SteppedDown(at, post.interface)
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn on_election_step(
+        &mut self,
+        at: SimTime,
+        id: BrowserId,
+        turn: ElectionStep,
+        plan: &Plan,
+        world: &World,
+    ) -> Option<BrowserViolation> {
+        match (turn, self.0.get(&id)) {
+            (ElectionStep::Won, Some(Tenure::Master)) => {}
+            (ElectionStep::Won, _) => _ = self.0.insert(id, Tenure::Won(at)),
+            (ElectionStep::Refused(by), Some(&Tenure::Won(won))) => {
+                let (loser, since) = self.stepped_down(world.net.interface_at(by)?)?;
+                let action = format!(
+                    "refuses {} to {}, the winner of the election, though it is no master since {since}",
+                    plan.workgroup_of(loser).with_suffix(Suffix::LOCAL_MASTER),
+                    plan.name_of(HostRef(id.0.0)),
+                );
+                let violation =
+                    BrowserViolation::new(BrowserInvariant::NameGoesWithRole, at, loser, action);
+                return (since < won).then_some(violation);
+            }
+            _ => {}
+        }
+        None
+    }
+
+    /// Returns the host that stepped down on `interface`, and when. Returns `None` if another of
+    /// its adapters may hold the name.
+    fn stepped_down(&self, interface: InterfaceId) -> Option<(HostRef, SimTime)> {
+        let (host, since) = self.0.iter().find_map(|(id, tenure)| match *tenure {
+            Tenure::SteppedDown(since, on) if on == interface => Some((id.0, since)),
+            _ => None,
+        })?;
+        let mut adapters = self.0.range((host, 0)..=(host, u8::MAX));
+        adapters
+            .all(|it| matches!(it.1, Tenure::SteppedDown(..)))
+            .then_some((HostRef(host.0), since))
+    }
+}

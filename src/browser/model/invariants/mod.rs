@@ -1,0 +1,161 @@
+//! The invariants that apply to every run with browsers, and the oracle that checks them.
+
+mod ageing;
+mod elections;
+mod master_name;
+mod one_master;
+mod violation;
+
+pub(super) use one_master::SeveralMasters;
+pub(super) use violation::NAMES;
+
+use super::descriptions::{describe_browse_outcome, describe_role};
+use super::events::{
+    BrowseRequestEvent, BrowserEventKind, BrowserId, BrowserInvariantViolated, BrowserProtocolEvent,
+};
+use super::frames::SentFrames;
+use super::service::browser_status;
+use crate::ListKind;
+use crate::model::plan::BrowserPlanExt;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use violation::{BrowserInvariant, BrowserViolation};
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::ExpectationResult;
+use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
+use winstorm_sim::{HostEvent, HostEventKind, World};
+
+pub(super) const TITLE: &str = "browsers keep their rules";
+
+pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
+    plan.browsers().next()?;
+    Some(Box::new(BrowserOracle {
+        plan: plan.clone(),
+        sent: SentFrames::new(plan),
+        ..BrowserOracle::default()
+    }))
+}
+
+#[derive(Default)]
+pub(super) struct BrowserOracle {
+    pub sent: SentFrames,
+    plan: Arc<Plan>,
+    masters: one_master::RivalMasters,
+    elections: elections::OpenElections,
+    winners: master_name::PastWinners,
+    ages: ageing::ListAges,
+    /// Violations that have not been reported yet.
+    found: Vec<BrowserViolation>,
+    /// The first violation of each invariant that the scenario does not expect.
+    broken: BTreeMap<BrowserInvariant, ExpectationResult>,
+}
+
+impl Oracle for BrowserOracle {
+    fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
+        let &HostEvent { at, host, kind: what } = host_event;
+        self.evaluate(at, world);
+        if let Some(BrowserProtocolEvent(adapter, event)) = what.protocol_event() {
+            self.on_browser_event(at, (host, *adapter), event, world);
+        } else if let HostEventKind::Paused(true) = what {
+            self.masters.paused(host);
+            self.ages.forget(host);
+        } else if let Some(BrowseRequestEvent::Finished(request, outcome)) = what.protocol_event() {
+            let who = self.plan.name_of(HostRef(host.0));
+            out.request_completed(*request, &|| {
+                Some(format!("{who} {}", describe_browse_outcome(outcome)))
+            });
+        }
+        self.report_violations(out);
+    }
+
+    fn end(
+        &mut self,
+        at: SimTime,
+        world: &World,
+        out: &mut dyn OracleSink,
+    ) -> Vec<ExpectationResult> {
+        self.evaluate(at, world);
+        self.report_violations(out);
+        std::mem::take(&mut self.broken).into_values().collect()
+    }
+
+    fn cause(&self, host_event: &HostEvent<'_>, host: &str) -> Option<String> {
+        if let Some(BrowseRequestEvent::Finished(..)) = host_event.kind.protocol_event() {
+            return Some(format!("{host} has browsed"));
+        }
+        match &host_event.kind.protocol_event::<BrowserProtocolEvent>()?.1 {
+            BrowserEventKind::Status(Some(post)) => {
+                Some(format!("{host} is {}", describe_role(post)))
+            }
+            BrowserEventKind::Status(None) => Some(format!("{host} is gone")),
+            BrowserEventKind::Listed(..) => Some(format!("the list of {host} changes")),
+            BrowserEventKind::Election(..)
+            | BrowserEventKind::Received(..)
+            | BrowserEventKind::NoDomainMaster
+            | BrowserEventKind::Sent(..)
+            | BrowserEventKind::Announced(..)
+            | BrowserEventKind::Contest(..)
+            | BrowserEventKind::Fetched(..) => None,
+        }
+    }
+}
+
+impl BrowserOracle {
+    fn on_browser_event(
+        &mut self,
+        at: SimTime,
+        id: BrowserId,
+        event: &BrowserEventKind,
+        world: &World,
+    ) {
+        let (host, plan) = (HostRef(id.0.0), &*self.plan);
+        self.masters.on_browser_event(at, id, event, plan, world);
+        match *event {
+            BrowserEventKind::Sent(kind, _) => self.sent.add(host, kind, at),
+            BrowserEventKind::Status(ref post) => {
+                self.winners.on_status(at, id, post.as_ref());
+                self.ages.forget(id.0);
+            }
+            BrowserEventKind::Contest(_, turn) => {
+                self.found.extend(self.winners.on_election_step(at, id, turn, plan, world));
+                if let Some(post) = browser_status(id, world) {
+                    self.found.extend(self.elections.on_election_step(
+                        at,
+                        (host, &post.electorate),
+                        turn,
+                        plan,
+                    ));
+                }
+            }
+            BrowserEventKind::Announced(name, period) => self.ages.announced(at, id, name, period),
+            BrowserEventKind::Listed(ListKind::Servers, ref changes) => {
+                let gone = changes.iter().filter(|(_, is_new)| !is_new);
+                self.found.extend(gone.filter_map(|it| self.ages.dropped(at, id, it.0, world)));
+            }
+            _ => {}
+        }
+    }
+
+    /// Checks the invariants that can be violated by the passage of time alone.
+    fn evaluate(&mut self, now: SimTime, world: &World) {
+        self.masters.evaluate(now, &self.plan, &mut self.found);
+        self.ages.evaluate(now, world, &mut self.found);
+    }
+
+    fn report_violations(&mut self, out: &mut dyn OracleSink) {
+        self.found.sort_by_key(|breach| breach.at);
+        for BrowserViolation { rule, at, host, description: action, is_expected: is_staged } in
+            self.found.drain(..)
+        {
+            if !is_staged {
+                let ((name, title), what) =
+                    (rule.name_and_title(), format!("{} {action}", self.plan.name_of(host)));
+                self.broken
+                    .entry(rule)
+                    .or_insert(ExpectationResult::violated(title, name, at, what));
+            }
+            out.emit(host, HostEventKind::from_protocol_event(&BrowserInvariantViolated));
+            out.note(host, action);
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! The invariant that a subnet has at most one master browser.
+//!
+//! Two masters are legitimate while neither can know of the other: during a partition, and
+//! afterwards until the next announcement. Two masters have *met* once such an announcement reaches
+//! one that must step down, which is any master except a domain master. Two domain masters have met
+//! once each has received an election frame from the other.
+//!
+//! The invariant is violated if both are still master after the subnet has then had no election
+//! frame for a minute (MS-BRWS 3.3.5.2, Q143153). Having no master is measured but is not a
+//! violation, because real subnets have none for minutes at a time.
+
+use super::violation::{BrowserInvariant, BrowserViolation};
+use crate::model::descriptions::describe_electorate;
+use crate::model::events::{BrowserEventKind, BrowserId, BrowserStatus};
+use crate::model::plan::{BrowserPlanExt, ElectorateFilter};
+use crate::wire::browse::FrameKind;
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::{ExpectKind, HostRef, Plan};
+use winstorm_sim::net::InterfaceId;
+use winstorm_sim::{HostId, World};
+
+/// The time without election frames after which an election counts as settled. The slowest winner,
+/// nmbd, holds its names eight seconds after its last frame.
+const SETTLED_AFTER: SimDuration = SimDuration::from_mins(1);
+
+/// Records that a condition expects several masters in these electorates, so that the violation is
+/// intended.
+pub(in crate::model) struct SeveralMasters(pub ElectorateFilter);
+
+#[derive(Default)]
+pub(super) struct RivalMasters {
+    masters: BTreeMap<BrowserId, BrowserStatus>,
+    /// Pairs of masters that have met, with the deadline by which one must step down.
+    met: BTreeMap<[BrowserId; 2], SimTime>,
+    /// Pairs of domain masters in which the first has received an election frame from the second.
+    canvassed: BTreeSet<[BrowserId; 2]>,
+    /// Pairs that were already reported, so that each counts once.
+    stayed: BTreeSet<[BrowserId; 2]>,
+}
+
+impl RivalMasters {
+    pub(super) fn paused(&mut self, host: HostId) {
+        self.met.retain(|pair, _| pair.iter().all(|master| master.0 != host));
+    }
+
+    pub(super) fn on_browser_event(
+        &mut self,
+        at: SimTime,
+        id: BrowserId,
+        event: &BrowserEventKind,
+        plan: &Plan,
+        world: &World,
+    ) {
+        match event {
+            BrowserEventKind::Status(Some(post)) if post.is_master() => {
+                _ = self.masters.insert(id, post.clone())
+            }
+            BrowserEventKind::Status(_) => {
+                self.masters.remove(&id);
+                self.met.retain(|pair, _| !pair.contains(&id));
+                self.canvassed.retain(|pair| !pair.contains(&id));
+                self.stayed.retain(|pair| !pair.contains(&id));
+            }
+            &BrowserEventKind::Received(kind, from) => {
+                self.on_rival_frame(at, id, kind, world.net.interface_at(from), plan)
+            }
+            BrowserEventKind::Sent(FrameKind::RequestElection, _) => {
+                let on = world.adapters(id.0).nth(id.1.into()).map(|adapter| adapter.1);
+                for (pair, until) in &mut self.met {
+                    if Some(self.masters[&pair[0]].electorate.subnet) == on {
+                        *until = at + SETTLED_AFTER;
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Handles a rival's frame that reached a master.
+    fn on_rival_frame(
+        &mut self,
+        at: SimTime,
+        id: BrowserId,
+        kind: FrameKind,
+        from: Option<InterfaceId>,
+        plan: &Plan,
+    ) {
+        let Some(own) = self.masters.get(&id) else { return };
+        let is_rival = |post: &BrowserStatus| {
+            Some(post.interface) == from && post.electorate == own.electorate
+        };
+        let Some((&other, rival)) = self.masters.iter().find(|(_, post)| is_rival(post)) else {
+            return;
+        };
+        let have_met = match kind {
+            FrameKind::RequestElection if own.is_domain_master && rival.is_domain_master => {
+                self.canvassed.insert([id, other]);
+                self.canvassed.contains(&[other, id])
+            }
+            _ => kind == FrameKind::LocalMasterAnnouncement && !own.is_domain_master,
+        };
+        let pair = [id.min(other), id.max(other)];
+        let [name, other_name] = pair.map(|id| plan.listed_as(HostRef(id.0.0)));
+        // A browser treats frames that carry its own name as an echo.
+        if have_met && name != other_name && !self.stayed.contains(&pair) {
+            self.met.entry(pair).or_insert(at + SETTLED_AFTER);
+        }
+    }
+
+    pub(super) fn evaluate(
+        &mut self,
+        now: SimTime,
+        plan: &Plan,
+        found: &mut Vec<BrowserViolation>,
+    ) {
+        if self.met.is_empty() {
+            return;
+        }
+        for (pair, at) in self.met.extract_if(.., |_, until| *until <= now) {
+            self.stayed.insert(pair);
+            let (hosts, there) =
+                (pair.map(|id| HostRef(id.0.0)), &self.masters[&pair[0]].electorate);
+            let wanted = plan.expects.iter().filter(|it| !matches!(it.kind, ExpectKind::Never(_)));
+            let mut staged = wanted.flat_map(|expect| expect.condition.facts.of());
+            let is_staged = staged.any(|SeveralMasters(place)| place.matches(there));
+            let action = format!(
+                "and {} are both master of {}, though one has announced itself to the other and no election \
+                 is going on",
+                plan.name_of(hosts[1]),
+                describe_electorate(plan, there)
+            );
+            found.push(BrowserViolation {
+                rule: BrowserInvariant::OneMaster,
+                at,
+                host: hosts[0],
+                description: action,
+                is_expected: is_staged,
+            });
+        }
+    }
+}

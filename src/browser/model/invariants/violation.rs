@@ -1,0 +1,59 @@
+//! The names of the browser invariants, and the record of a violation.
+
+use winstorm_base::SimTime;
+use winstorm_scenario::HostRef;
+
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum BrowserInvariant {
+    OneMaster,
+    ElectionsEnd,
+    NameGoesWithRole,
+    SilentServersGo,
+    AnnouncedServersStay,
+}
+
+/// The short names of the invariants, in the order of the `BrowserInvariant` variants.
+pub const NAMES: [&str; 5] = [
+    "one-master",
+    "elections-end",
+    "name-goes-with-role",
+    "silent-servers-go",
+    "announced-servers-stay",
+];
+
+impl BrowserInvariant {
+    /// Returns the invariant's short name and its title in a verdict.
+    pub(super) fn name_and_title(self) -> (&'static str, &'static str) {
+        use BrowserInvariant::*;
+        let title = match self {
+            OneMaster => "one master browser a subnet",
+            ElectionsEnd => "a browser election comes to an end",
+            NameGoesWithRole => "only a master browser keeps the 1D name",
+            SilentServersGo => "a silent server leaves the browse list",
+            AnnouncedServersStay => "a browse list outlasts a lost announcement",
+        };
+        (NAMES[self as usize], title)
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct BrowserViolation {
+    pub rule: BrowserInvariant,
+    pub at: SimTime,
+    pub host: HostRef,
+    /// A description of the host's behaviour, without the host's name.
+    pub description: String,
+    /// Whether the scenario expects the violation, which is then counted but does not fail the run.
+    pub is_expected: bool,
+}
+
+impl BrowserViolation {
+    pub(super) fn new(
+        rule: BrowserInvariant,
+        at: SimTime,
+        host: HostRef,
+        action: String,
+    ) -> BrowserViolation {
+        BrowserViolation { rule, at, host, description: action, is_expected: false }
+    }
+}

@@ -1,0 +1,165 @@
+//! The `send_datagram` step and the `received_datagrams` condition.
+
+use super::metrics::{DatagramCollector, DatagramProtocolEvent, describe_destination};
+use super::service::MailslotProgram;
+use winstorm_base::Odds;
+use winstorm_netbios::nbt::model::client_config::netbt_hosts;
+use winstorm_netbios::nbt::model::netbios_unavailable;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::nbt::model::targets::lookup_target;
+use winstorm_scenario::document::{Item, Span, Table};
+use winstorm_scenario::grammar::Kind::*;
+use winstorm_scenario::grammar::{Spec, key, required_key, spec};
+use winstorm_scenario::{
+    Condition, ConditionEvaluation, HostRef, Keyword, PerHostCondition, PlanBuilder, Step, View,
+    first_mismatch, table_keyword,
+};
+use winstorm_wire::NetbiosName;
+
+/// The default message length in bytes, roughly that of a logon request.
+const BYTES_DEFAULT: u64 = 64;
+
+pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
+    key("send_datagram", Table(&SEND), "A program writes to a mailslot of those who hold a name."),
+    "A workstation looks for a domain controller, or somebody types `net send /domain`: one message on UDP port \
+     138, to a name and not to an address, and nobody says whether it arrived.",
+    send,
+)];
+
+pub(super) static CONDITIONS: &[Keyword<Condition>] = &[table_keyword(
+    key(
+        "received_datagrams",
+        Table(&RECEIVED),
+        "Each of these hosts has received so many datagrams.",
+    ),
+    "The message has popped up on these screens, or these domain controllers have heard of the logon.",
+    received,
+)];
+
+static SEND: Spec = spec(
+    "a datagram",
+    &[
+        required_key("host", Hosts, "Who sends it."),
+        required_key(
+            "to",
+            Text,
+            "A host, a NetBIOS name with its suffix, or * for all on the subnet.",
+        ),
+        key("bytes", Number(1, 424), "Its length. Over 378 it goes in fragments. Default 64."),
+    ],
+);
+static RECEIVED: Spec = spec(
+    "received datagrams",
+    &[
+        required_key("hosts", Hosts, "Who receives them."),
+        key("to", Text, "Only those sent to this host or name, or to *."),
+        key("sender", Ref("host"), "Only those of this host."),
+        key("at_least", Number(0, 1 << 32), "Since the run began. Default 1, without `at_most`."),
+        key("at_most", Number(0, 1 << 32), "A broadcast and a directed copy count as two."),
+    ],
+);
+
+/// The source computer and destination name of a datagram that a step sends.
+#[derive(Debug)]
+pub(super) struct PlannedDatagram(NetbiosName, NetbiosName);
+
+/// The datagrams that a condition counts, and the condition's location in the scenario file.
+#[derive(Copy, Clone, Debug)]
+struct CountedDatagrams {
+    from: Option<NetbiosName>,
+    to: Option<NetbiosName>,
+    span: Span,
+}
+
+impl CountedDatagrams {
+    fn include(&self, from: NetbiosName, to: NetbiosName) -> bool {
+        self.from.is_none_or(|own| own.base() == from.base()) && self.to.is_none_or(|own| own == to)
+    }
+}
+
+/// Rejects conditions on datagrams that no step sends, because they would be vacuous.
+pub(super) fn check(builder: &mut PlanBuilder<'_>) {
+    for counted in std::mem::take(builder.plan.parts.of_mut::<CountedDatagrams>()) {
+        let mut planned = builder.plan.parts.of().iter();
+        if !planned.any(|&PlannedDatagram(from, to)| counted.include(from, to)) {
+            let hint = "add a step with `send_datagram`, or count others";
+            builder.out.refuse(counted.span, "no step sends such a datagram", hint);
+        }
+    }
+}
+
+fn send(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let hosts = netbt_hosts(builder, table.get("host")?);
+    let to = destination(builder, table.get("to")?)?;
+    let message = vec![b'.'; table.count("bytes").unwrap_or(BYTES_DEFAULT) as usize];
+    for &host in &hosts {
+        let from = builder.plan.identity(host).ok()?.computer;
+        builder.plan.parts.of_mut().push(PlannedDatagram(from, to));
+    }
+    let (who, sends) =
+        (builder.describer().hosts(&hosts), if hosts.len() == 1 { "sends" } else { "send" });
+    let description = format!(
+        "{who} {sends} a datagram of {} bytes to {}",
+        message.len(),
+        describe_destination(to)
+    );
+    Some(Step::at_each(&hosts, description, netbios_unavailable, move |host, context| {
+        if netbios_unavailable(host, context.world).is_none() {
+            context.world.with(host.id(), context.sched, |program: &mut MailslotProgram, cx| {
+                program.send(to, &message, cx);
+            });
+        }
+    }))
+}
+
+fn received(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let hosts = netbt_hosts(builder, table.get("hosts")?);
+    let to = table.optional("to", |node| destination(builder, node))?;
+    let sender = table.optional("sender", |node| builder.host(node))?;
+    let from = sender.and_then(|host| Some(builder.plan.identity(host).ok()?.computer));
+    let counted = CountedDatagrams { from, to, span: table.span_or("to", table.start()) };
+    builder.plan.parts.of_mut().push(counted);
+    let mut within = builder.count_range(table, ["at_least", "at_most"], false);
+    if within.is_open() {
+        within.at_least = Some(1);
+    }
+    let describer = builder.describer();
+    let description = format!(
+        "datagrams{}{} received by {}: {}{}",
+        sender.map_or(String::new(), |host| format!(" from {}", describer.host(host))),
+        to.map_or(String::new(), |to| format!(" to {}", describe_destination(to))),
+        describer.hosts(&hosts),
+        within.describe(", ", |n| n.to_string()),
+        if hosts.len() > 1 { " each" } else { "" },
+    );
+    let count = move |host: HostRef, view: &View<'_>| {
+        let all =
+            view.seen::<DatagramCollector>().map_or(&[][..], |seen| seen.received_by(host.id()));
+        all.iter().filter(|(from, to)| counted.include(*from, *to)).count() as u64
+    };
+    let all = hosts.clone();
+    let found = move |view: &View<'_>| {
+        let host = first_mismatch(&all, |host| within.holds(count(host, view)))?;
+        Some(format!("{} has received {}", view.plan.name_of(host), count(host, view)))
+    };
+    let each = PerHostCondition {
+        hosts: hosts.clone(),
+        at_least: Odds { numerator: 1, denominator: 1 },
+        concerns: |what| what.protocol_event::<DatagramProtocolEvent>().is_some(),
+        holds: Box::new(move |host, view| within.holds(count(host, view))),
+        found: Box::new(found),
+    };
+    Some(Condition::new(description, hosts, ConditionEvaluation::Each(each)))
+}
+
+fn destination(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<NetbiosName> {
+    if node.text()? == "*" {
+        return Some(NetbiosName::ANY);
+    }
+    let target = lookup_target(builder, node)?;
+    if target.resource.is_some() {
+        let message = "nobody reads mailslots at the network name of a cluster";
+        builder.out.refuse(node.span, message, "send to one of its nodes");
+    }
+    Some(target.name)
+}

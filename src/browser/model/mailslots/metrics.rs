@@ -1,0 +1,90 @@
+//! Metrics for the datagrams that steps send.
+
+use crate::datagram::{DatagramDiscarded, DatagramNotSent};
+use std::collections::BTreeMap;
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::definition::metrics;
+use winstorm_scenario::metrics::{Collector, Heading, Readings};
+use winstorm_sim::{HostEvent, HostId, ProtocolEvent};
+use winstorm_wire::NetbiosName;
+
+metrics! {
+    RECEIVED = "datagrams.received", "1", Neither, Nothing,
+        "Messages of `send_datagram` that reached a mailslot: one for each receiver and copy.";
+    NOT_SENT = "datagrams.not_sent", "1", Less, Nothing,
+        "Messages of `send_datagram` that never left: the name was not found, or too many waited.";
+    DISCARDED = "datagrams.discarded", "1", Less, Nothing,
+        "Datagrams that a receiver threw away: damaged, or with a fragment missing.";
+}
+
+/// A datagram event on a host.
+#[derive(Copy, Clone, Debug)]
+pub(super) enum DatagramProtocolEvent {
+    Received { from: NetbiosName, to: NetbiosName, bytes: usize },
+    NotSent(NetbiosName, DatagramNotSent),
+    Discarded(DatagramDiscarded),
+}
+
+impl DatagramProtocolEvent {
+    /// Describes the event as a phrase whose subject is the host.
+    pub(super) fn description(self) -> String {
+        match self {
+            DatagramProtocolEvent::Received { from, to, bytes } => {
+                format!(
+                    "receives {bytes} bytes that {} sent to {}",
+                    from.text(),
+                    describe_destination(to)
+                )
+            }
+            DatagramProtocolEvent::NotSent(to, why) => {
+                format!("cannot send its datagram to {}: {why}", describe_destination(to))
+            }
+            DatagramProtocolEvent::Discarded(why) => {
+                format!("throws away what it has received: {why}")
+            }
+        }
+    }
+}
+
+impl ProtocolEvent for DatagramProtocolEvent {}
+
+#[derive(Default)]
+pub(super) struct DatagramCollector {
+    /// The sender and destination name of each message, keyed by receiving host.
+    received: BTreeMap<HostId, Vec<(NetbiosName, NetbiosName)>>,
+    not_sent: usize,
+    discarded: usize,
+}
+
+/// Formats a destination name, with `*` for the wildcard.
+pub(super) fn describe_destination(to: NetbiosName) -> String {
+    if to == NetbiosName::ANY { "*".into() } else { to.to_string() }
+}
+
+impl DatagramCollector {
+    /// Returns the sender and destination name of every message that `host` has received.
+    pub(super) fn received_by(&self, host: HostId) -> &[(NetbiosName, NetbiosName)] {
+        self.received.get(&host).map_or(&[], Vec::as_slice)
+    }
+}
+
+impl Collector for DatagramCollector {
+    fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String> {
+        let event: &DatagramProtocolEvent = host_event.kind.protocol_event()?;
+        match *event {
+            DatagramProtocolEvent::Received { from, to, .. } => {
+                self.received.entry(host_event.host).or_default().push((from, to))
+            }
+            DatagramProtocolEvent::NotSent(..) => self.not_sent += 1,
+            DatagramProtocolEvent::Discarded(_) => self.discarded += 1,
+        }
+        Some(event.description())
+    }
+
+    fn end(&mut self, _: SimTime, out: &mut Readings) {
+        let received = self.received.values().map(Vec::len).sum();
+        let counts =
+            [(&RECEIVED, received), (&NOT_SENT, self.not_sent), (&DISCARDED, self.discarded)];
+        out.under(Heading::Clients).extend(counts.map(|(metric, n)| metric.count(&[], n as f64)));
+    }
+}

@@ -1,0 +1,164 @@
+//! Tracks the location and role of every browser, and the resulting state of each electorate.
+
+use super::lists::ListAudit;
+use super::masters::Mastership;
+use crate::model::events::{BrowserId, BrowserStatus, Electorate};
+use crate::model::plan::BrowserPlanExt;
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_sim::HostId;
+use winstorm_wire::NetbiosName;
+
+/// The collector's state for one electorate.
+#[derive(Debug)]
+pub(in crate::model) struct ElectorateState {
+    pub electorate: Electorate,
+    /// Whether the lists should also cover other subnets. Only a domain master merges them
+    /// (Q117633).
+    pub spans_subnets: bool,
+    pub mastership: Mastership,
+    pub lists: ListAudit,
+}
+
+#[derive(Debug)]
+pub(in crate::model) struct BrowserCensus {
+    run: SimDuration,
+    /// The sorted computer names of all hosts with the service. A server's number is its index
+    /// here.
+    pub names: Vec<NetbiosName>,
+    server_of: BTreeMap<HostId, usize>,
+    /// The groups that have, or can get, a domain master.
+    domains: BTreeSet<NetbiosName>,
+    /// The status of each browser, with the index of its electorate.
+    statuses: BTreeMap<BrowserId, (BrowserStatus, usize)>,
+    pub electorates: Vec<ElectorateState>,
+    /// The time at which each server last stopped announcing itself.
+    left_at: Vec<Option<SimTime>>,
+    stale_times: Distribution,
+}
+
+impl ElectorateState {
+    /// Records that a server starts or stops announcing itself in `there`. Returns `true` if its
+    /// stale entries thereby stop being stale.
+    fn announced(&mut self, server: usize, there: &Electorate, begins: bool) -> bool {
+        let in_reach = self.spans_subnets || there.subnet == self.electorate.subnet;
+        (there.group, &there.scope) == (self.electorate.group, &self.electorate.scope)
+            && self.lists.announced(server, in_reach, begins)
+    }
+
+    fn sample(&mut self, at: SimTime) {
+        self.lists.sample(at, self.mastership.members > 0);
+    }
+}
+
+impl BrowserCensus {
+    pub(super) fn new(plan: &Plan) -> BrowserCensus {
+        let names = Vec::from_iter(BTreeSet::from_iter(plan.browsers().map(|h| plan.listed_as(h))));
+        let number = |host| names.partition_point(|name| *name < plan.listed_as(host));
+        let domain_masters = plan.browsers().filter(|&host| plan.may_be_domain_master(host));
+        BrowserCensus {
+            run: plan.duration,
+            server_of: plan.browsers().map(|host| (host.id(), number(host))).collect(),
+            domains: domain_masters.map(|host| plan.workgroup_of(host)).collect(),
+            statuses: BTreeMap::new(),
+            electorates: Vec::new(),
+            left_at: vec![None; names.len()],
+            stale_times: Distribution::default(),
+            names,
+        }
+    }
+
+    pub(super) fn status_of(&self, id: BrowserId) -> Option<&BrowserStatus> {
+        self.statuses.get(&id).map(|(post, _)| post)
+    }
+
+    pub(super) fn electorate_mut(&mut self, is: &Electorate) -> &mut ElectorateState {
+        let place = self.electorate_index(is);
+        &mut self.electorates[place]
+    }
+
+    /// Records a browser's new status, or its departure. A browser leaves one electorate before it
+    /// joins another.
+    pub(super) fn on_status(&mut self, at: SimTime, id: BrowserId, new: Option<&BrowserStatus>) {
+        let Some(there) = new.or(self.status_of(id)).map(|post| post.electorate.clone()) else {
+            return;
+        };
+        let place = self.electorate_index(&there);
+        let old = self.statuses.remove(&id).map(|(post, _)| post);
+        self.statuses.extend(new.map(|post| (id, (post.clone(), place))));
+        let ElectorateState { mastership, lists, .. } = &mut self.electorates[place];
+        mastership.members =
+            mastership.members + u32::from(new.is_some()) - u32::from(old.is_some());
+        mastership.set(at, id, new.is_some_and(BrowserStatus::is_master));
+        if new.is_some_and(BrowserStatus::keeps_list) {
+            lists.open(id);
+        } else {
+            let gone = lists.close(id);
+            self.lingered(at, gone);
+        }
+        let is_visible = new.is_some_and(|post| post.is_visible);
+        if is_visible != old.is_some_and(|post| post.is_visible) {
+            self.announced(at, self.server_of[&id.0], &there, is_visible);
+        }
+        self.electorates[place].sample(at);
+    }
+
+    /// Records that a host is paused or resumed. A paused host does not count as a master.
+    pub(super) fn paused(&mut self, at: SimTime, host: HostId, stands_still: bool) {
+        for (&id, (post, place)) in self.statuses.range((host, 0)..=(host, u8::MAX)) {
+            self.electorates[*place].mastership.set(at, id, post.is_master() && !stands_still);
+        }
+    }
+
+    /// Records that servers were added to or removed from a browser's list.
+    pub(super) fn listed(&mut self, at: SimTime, id: BrowserId, changes: &[(NetbiosName, bool)]) {
+        let Some(&(_, place)) = self.statuses.get(&id) else { return };
+        let known = |(name, is_in): &_| Some((self.names.binary_search(name).ok()?, *is_in));
+        let gone = self.electorates[place].lists.listed(id, changes.iter().filter_map(known));
+        self.electorates[place].sample(at);
+        self.lingered(at, gone);
+    }
+
+    /// Returns how long departed servers stayed in the lists of an electorate. Entries that remain
+    /// are counted up to `end`.
+    pub(super) fn stale_times(&self, end: SimTime) -> Distribution {
+        let mut times = self.stale_times.clone();
+        let lingering = self.electorates.iter().flat_map(|it| it.lists.lingering());
+        lingering.for_each(|server| times.record_since(self.left_at[server], end));
+        times
+    }
+
+    fn announced(&mut self, at: SimTime, server: usize, there: &Electorate, begins: bool) {
+        for electorate in &mut self.electorates {
+            if electorate.announced(server, there, begins) {
+                self.stale_times.record_since(self.left_at[server], at);
+            }
+            electorate.sample(at);
+        }
+        self.left_at[server] = (!begins).then_some(at);
+    }
+
+    fn lingered(&mut self, until: SimTime, servers: Vec<usize>) {
+        servers.into_iter().for_each(|it| self.stale_times.record_since(self.left_at[it], until));
+    }
+
+    /// Returns the index of an electorate, creating it if necessary. A new one is initialized with
+    /// the servers already running.
+    fn electorate_index(&mut self, is: &Electorate) -> usize {
+        self.electorates.iter().position(|known| known.electorate == *is).unwrap_or_else(|| {
+            let mut new = ElectorateState {
+                electorate: is.clone(),
+                spans_subnets: self.domains.contains(&is.group),
+                mastership: Mastership::default(),
+                lists: ListAudit::new(self.names.len(), self.run),
+            };
+            for (id, (post, _)) in self.statuses.iter().filter(|(_, (post, _))| post.is_visible) {
+                new.announced(self.server_of[&id.0], &post.electorate, true);
+            }
+            self.electorates.push(new);
+            self.electorates.len() - 1
+        })
+    }
+}

@@ -1,0 +1,184 @@
+//! Completeness and staleness of one electorate's lists. The master's and all backups' lists count,
+//! because a client may ask any of them.
+//!
+//! The counts are updated incrementally, so the cost of a change does not depend on the length of
+//! the lists. Servers are identified by their index among the plan's names.
+
+use super::gauge::ShareGauge;
+use crate::model::events::BrowserId;
+use std::collections::BTreeMap;
+use winstorm_base::{SimDuration, SimTime};
+
+#[derive(Debug)]
+pub(in crate::model) struct ListAudit {
+    /// For each list, whether it contains each server.
+    lists: BTreeMap<BrowserId, Vec<bool>>,
+    servers: Vec<AuditedServer>,
+    /// The number of servers that belong in every list.
+    wanted: u64,
+    /// The total number of entries in all lists.
+    entries: u64,
+    /// The number of entries that belong in their list.
+    right: u64,
+    /// The number of entries for servers that are gone.
+    stale: u64,
+    pub(super) completeness: ShareGauge,
+    pub(super) staleness: ShareGauge,
+}
+
+#[derive(Copy, Clone, Default, Debug)]
+struct AuditedServer {
+    /// The number of lists that contain the server.
+    copies: u32,
+    /// The number of the server's adapters that announce it on any subnet.
+    anywhere: u16,
+    /// The number of the server's adapters whose announcements should reach this electorate.
+    in_reach: u16,
+}
+
+impl AuditedServer {
+    /// Returns this server's contribution to `wanted`, `entries`, `right` and `stale`, in that
+    /// order.
+    fn counts(self) -> [u64; 4] {
+        let (copies, wanted) = (u64::from(self.copies), u64::from(self.in_reach > 0));
+        [wanted, copies, copies * wanted, copies * u64::from(self.anywhere == 0)]
+    }
+}
+
+impl ListAudit {
+    pub(super) fn new(servers: usize, run: SimDuration) -> ListAudit {
+        ListAudit {
+            lists: BTreeMap::new(),
+            servers: vec![AuditedServer::default(); servers],
+            wanted: 0,
+            entries: 0,
+            right: 0,
+            stale: 0,
+            completeness: ShareGauge::new(run),
+            staleness: ShareGauge::new(run),
+        }
+    }
+
+    /// Returns the number of missing entries. If there is no list, every server counts as missing
+    /// once.
+    pub fn missing(&self) -> u64 {
+        self.whole() - self.right
+    }
+
+    fn whole(&self) -> u64 {
+        self.wanted * self.lists.len().max(1) as u64
+    }
+
+    /// Returns a missing server, and a browser whose list lacks it if any list exists.
+    pub fn first_missing(&self) -> Option<(usize, Option<BrowserId>)> {
+        let lists = self.lists.len().max(1) as u32;
+        let server = self.servers.iter().position(|it| it.in_reach > 0 && it.copies < lists)?;
+        Some((server, self.lists.iter().find(|(_, has)| !has[server]).map(|(id, _)| *id)))
+    }
+
+    /// Returns the servers that are gone but still listed.
+    pub(super) fn lingering(&self) -> impl Iterator<Item = usize> {
+        let all = self.servers.iter().enumerate();
+        all.filter(|(_, it)| it.copies > 0 && it.anywhere == 0).map(|(server, _)| server)
+    }
+
+    /// Records that an adapter starts or stops announcing a server. Returns `true` if its stale
+    /// entries thereby stop being stale.
+    pub(super) fn announced(&mut self, server: usize, in_reach: bool, begins: bool) -> bool {
+        let step = if begins { 1 } else { -1 };
+        self.change(server, |it| {
+            it.anywhere = it.anywhere.wrapping_add_signed(step);
+            it.in_reach = it.in_reach.wrapping_add_signed(step * i16::from(in_reach));
+        })
+    }
+
+    /// Starts tracking an initially empty list for a browser.
+    pub(super) fn open(&mut self, id: BrowserId) {
+        self.lists.entry(id).or_insert_with(|| vec![false; self.servers.len()]);
+    }
+
+    /// Stops tracking a browser's list. Returns the servers whose last stale entry was in it.
+    pub(super) fn close(&mut self, id: BrowserId) -> Vec<usize> {
+        let gone = self.listed(id, (0..self.servers.len()).map(|server| (server, false)));
+        self.lists.remove(&id);
+        gone
+    }
+
+    /// Records additions to and removals from a list. Returns the servers whose last stale entry
+    /// was removed.
+    pub(super) fn listed(
+        &mut self,
+        id: BrowserId,
+        changes: impl Iterator<Item = (usize, bool)>,
+    ) -> Vec<usize> {
+        let mut gone = Vec::new();
+        let Some(mut list) = self.lists.remove(&id) else { return gone };
+        for (server, is_in) in changes {
+            let step = i32::from(is_in) - i32::from(std::mem::replace(&mut list[server], is_in));
+            if step != 0
+                && self.change(server, |it| it.copies = it.copies.wrapping_add_signed(step))
+            {
+                gone.push(server);
+            }
+        }
+        self.lists.insert(id, list);
+        gone
+    }
+
+    /// Applies `change` to a server and updates the totals. Returns `true` if the server had stale
+    /// entries and now has none.
+    fn change(&mut self, server: usize, change: impl FnOnce(&mut AuditedServer)) -> bool {
+        let before = self.servers[server].counts();
+        change(&mut self.servers[server]);
+        let after = self.servers[server].counts();
+        let sums = [&mut self.wanted, &mut self.entries, &mut self.right, &mut self.stale];
+        for (place, sum) in sums.into_iter().enumerate() {
+            *sum = *sum + after[place] - before[place];
+        }
+        matches!((before, after), ([.., stale], [.., 0]) if stale > 0)
+    }
+
+    /// Samples both gauges. Completeness is undefined while the electorate has no running host.
+    pub(super) fn sample(&mut self, at: SimTime, has_members: bool) {
+        self.completeness.set(at, self.right, if has_members { self.whole() } else { 0 });
+        self.staleness.set(at, self.stale, self.entries);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+    use std::collections::BTreeSet;
+    use winstorm_sim::HostId;
+
+    proptest! {
+        #[test]
+        fn the_counts_match_a_full_scan_of_every_list(
+            steps in prop::collection::vec((0..4u8, 0..3u32, 0..5usize, any::<bool>()), 0..60),
+        ) {
+            let mut audit = ListAudit::new(5, SimDuration::from_secs(1));
+            let (mut lists, mut on) = (BTreeMap::<u32, BTreeSet<usize>>::new(), BTreeSet::new());
+            for (what, browser, server, yes) in steps {
+                let id = (HostId(browser), 0);
+                match what {
+                    0 if yes => _ = (audit.open(id), lists.entry(browser).or_default()),
+                    0 => _ = (audit.close(id), lists.remove(&browser)),
+                    // Server 0 is out of reach.
+                    1 => _ = audit.announced(server, server > 0, !on.remove(&server) && on.insert(server)),
+                    _ => {
+                        audit.listed(id, [(server, yes)].into_iter());
+                        if let Some(list) = lists.get_mut(&browser) {
+                            if yes { list.insert(server) } else { list.remove(&server) };
+                        }
+                    }
+                }
+                let lacks = |list: &BTreeSet<usize>| on.range(1..).filter(|s| !list.contains(s)).count();
+                let missing = lists.values().map(lacks).reduce(|a, b| a + b);
+                prop_assert_eq!(audit.missing() as usize, missing.unwrap_or(on.range(1..).count()));
+                let stale = lists.values().flatten().filter(|server| !on.contains(server));
+                prop_assert_eq!(audit.stale as usize, stale.count());
+            }
+        }
+    }
+}

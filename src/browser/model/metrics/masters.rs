@@ -1,0 +1,76 @@
+//! The masters of one electorate over time, and its elections.
+
+use crate::model::events::BrowserId;
+use std::collections::BTreeSet;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_sim::HostId;
+
+/// The silence after which an election counts as over. No candidate waits more than three seconds
+/// between frames (MS-BRWS 3.3.5.8).
+const ELECTION_GAP: SimDuration = SimDuration::from_secs(5);
+
+#[derive(Default, Debug)]
+pub(in crate::model) struct Mastership {
+    /// The number of adapters of running hosts in the electorate.
+    pub members: u32,
+    /// The masters that are not paused.
+    pub masters: BTreeSet<BrowserId>,
+    /// The intervals in which the electorate had members but no master.
+    pub(super) vacant: Intervals,
+    /// The intervals in which the electorate had several masters.
+    pub(super) contested: Intervals,
+    /// The intervals in which each host was master, ordered by the host's first term.
+    pub(super) terms: Vec<(HostId, Intervals)>,
+    electing_until: SimTime,
+}
+
+/// A sequence of time intervals, the last of which may still be open.
+#[derive(Default, Debug)]
+pub(super) struct Intervals(Vec<(SimTime, Option<SimTime>)>);
+
+impl Intervals {
+    fn set(&mut self, at: SimTime, is_so: bool) {
+        match self.0.last_mut() {
+            Some((from, None)) if !is_so && *from == at => _ = self.0.pop(),
+            Some((_, until @ None)) => *until = (!is_so).then_some(at),
+            _ => self.0.extend(is_so.then_some((at, None))),
+        }
+    }
+
+    /// Returns the length of each interval. An open interval is counted up to `end`.
+    pub(super) fn lengths(&self, end: SimTime) -> impl Iterator<Item = SimDuration> {
+        self.0.iter().map(move |(from, until)| until.unwrap_or(end).since(*from))
+    }
+
+    /// Returns a step series that is 1 during each interval and 0 otherwise.
+    pub(super) fn points(&self) -> Vec<(f64, f64)> {
+        let ends = self.0.iter().flat_map(|&(from, until)| [(Some(from), 1.0), (until, 0.0)]);
+        ends.filter_map(|(at, value)| Some((at?.as_secs_f64(), value))).collect()
+    }
+}
+
+impl Mastership {
+    /// Records whether a browser is master from `at` onwards. `members` must already be up to date.
+    pub(super) fn set(&mut self, at: SimTime, id: BrowserId, is_master: bool) {
+        let is_notable = if is_master { self.masters.insert(id) } else { self.masters.remove(&id) };
+        if is_notable {
+            let place =
+                self.terms.iter().position(|(host, _)| *host == id.0).unwrap_or_else(|| {
+                    self.terms.push((id.0, Intervals::default()));
+                    self.terms.len() - 1
+                });
+            self.terms[place].1.set(at, self.masters.iter().any(|master| master.0 == id.0));
+        }
+        self.vacant.set(at, self.members > 0 && self.masters.is_empty());
+        self.contested.set(at, self.masters.len() > 1);
+    }
+
+    pub(super) fn has_had_members(&self) -> bool {
+        !self.vacant.0.is_empty() || !self.terms.is_empty()
+    }
+
+    /// Records election activity. Returns `true` if it starts a new election.
+    pub(super) fn record_election_activity(&mut self, at: SimTime) -> bool {
+        std::mem::replace(&mut self.electing_until, at + ELECTION_GAP) <= at
+    }
+}

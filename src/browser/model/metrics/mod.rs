@@ -1,0 +1,271 @@
+//! Browser metrics: who is master, the quality of the lists, the causes of elections, and the
+//! traffic sent.
+
+pub(super) mod census;
+mod gauge;
+mod lists;
+mod masters;
+pub(super) mod requests;
+
+use super::descriptions::{describe_electorate, describe_status_change};
+use super::events::{
+    BrowserEventKind, BrowserId, BrowserInvariantViolated, BrowserProtocolEvent, Electorate,
+    SessionBytes,
+};
+use super::plan::BrowsingHosts;
+use crate::ListKind;
+use crate::describe::describe_election_cause;
+use crate::model::plan::BrowserPlanExt;
+use crate::wire::browse::FrameKind;
+use census::{BrowserCensus, ElectorateState};
+use gauge::ShareGauge;
+use requests::BrowseRequests;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use winstorm_base::{SimTime, keyword_of};
+use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
+use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
+use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::{Caption, Collector, Heading, Metric, Readings};
+use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::{HostEvent, HostEventKind};
+use winstorm_wire::NetbiosName;
+
+metrics! {
+    COMPLETENESS = latest "browser.list_completeness", "%", More, Lists,
+        "How many of the running servers of their domain (of a workgroup: of their subnet) masters and backups \
+         listed, as a mean over time and subnets. A subnet with hosts and without a list counts 0.";
+    STALENESS = latest "browser.list_staleness", "%", Less, Lists,
+        "Entries of browse lists whose servers were gone, as a mean over time and subnets.";
+    STALE_TIME = each "browser.stale_time", "s", Less, Lists,
+        "From the end of a server until no browser of a subnet listed it, it was back, or the run ended.";
+    VACANT = each "browser.time_without_master", "s", Less, Lists,
+        "Each stretch in which a domain had hosts on a subnet and no master browser there, the first after the \
+         start included. A master that stands still is none.";
+    CONTESTED = each "browser.time_with_several_masters", "s", Less, Lists,
+        "Each stretch in which a domain had more than one master browser on a subnet.";
+    ELECTIONS = "browser.elections", "1", Less, Lists,
+        "Browser elections. A call for one within five seconds of the last frame of another is part of that.";
+    BY_CAUSE = "browser.elections.CAUSE", "1", Less, Lists,
+        "Browser elections that began for this reason.";
+    FAILED_FETCHES = "browser.failed_fetches", "1", Less, Lists,
+        "How often a browser could not fetch the lists of another.";
+    VIOLATIONS = "browser.breaches", "1", Less, Lists,
+        "How often a rule of browsers was broken: two masters stayed so, say, or an election found no end.";
+    FRAMES = "browser.frames.FRAME", "1", Neither, Lists,
+        "Browser frames of this kind that were sent.";
+    BYTES = "browser.bytes.FRAME", "bytes", Less, Lists,
+        "Bytes of the NetBIOS datagrams with these frames, without the headers of UDP and IP.";
+    FETCH_BYTES = "browser.fetch_bytes", "bytes", Less, Lists,
+        "Bytes of the sessions in which browse lists were fetched, both ways, without the headers of TCP and IP.";
+    COMPLETENESS_ON = latest "browser.subnet.SUBNET.list_completeness", "%", More, Lists,
+        "The completeness of the browse lists of one subnet, as a mean over time.";
+    STALENESS_ON = latest "browser.subnet.SUBNET.list_staleness", "%", Less, Lists,
+        "The staleness of the browse lists of one subnet, as a mean over time.";
+    VACANT_ON = each "browser.subnet.SUBNET.time_without_master", "s", Less, Lists,
+        "Each stretch in which a domain had hosts on this subnet and no master browser there.";
+}
+
+pub(super) const CHARTS: [Caption; 3] = [
+    ("list-completeness", "How complete the browse lists are", "of the running servers are listed"),
+    ("list-staleness", "How stale the browse lists are", "of the listed servers are gone"),
+    ("master-browsers", "Who is master browser", "subnet: host"),
+];
+
+/// Creates the browser collector, or returns `None` if the plan has no browsers.
+pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
+    plan.browsers().next()?;
+    Some(Box::new(BrowserCollector {
+        plan: plan.clone(),
+        census: BrowserCensus::new(plan),
+        requests: BrowseRequests::new(plan),
+        elections: BTreeMap::new(),
+        sent: BTreeMap::new(),
+        fetch_bytes: 0,
+        failed_fetches: 0,
+        failing: BTreeSet::new(),
+        violations: 0,
+    }))
+}
+
+pub(super) struct BrowserCollector {
+    plan: Arc<Plan>,
+    pub census: BrowserCensus,
+    pub requests: BrowseRequests,
+    elections: BTreeMap<&'static str, u64>,
+    /// The number of frames and of bytes sent, by frame kind.
+    sent: BTreeMap<FrameKind, (u64, u64)>,
+    fetch_bytes: u64,
+    failed_fetches: u64,
+    /// Pairs of browser and source whose last fetch failed and has been reported in the timeline.
+    failing: BTreeSet<(BrowserId, NetbiosName)>,
+    violations: u64,
+}
+
+impl Collector for BrowserCollector {
+    fn on_event(
+        &mut self,
+        &HostEvent { at, host, kind: ref what }: &HostEvent<'_>,
+    ) -> Option<String> {
+        if let Some(BrowserProtocolEvent(adapter, event)) = what.protocol_event() {
+            return self.on_browser_event(at, (host, *adapter), event);
+        } else if let Some(event) = what.protocol_event() {
+            self.requests.on_event(at, host, event);
+        } else if let Some(SessionBytes(bytes)) = what.protocol_event() {
+            self.fetch_bytes += *bytes as u64;
+        } else if let Some(BrowserInvariantViolated) = what.protocol_event() {
+            self.violations += 1;
+        } else if let HostEventKind::Paused(stands_still) = *what {
+            self.census.paused(at, host, stands_still);
+        }
+        None
+    }
+
+    fn end(&mut self, end: SimTime, out: &mut Readings) {
+        let mut all = Vec::from_iter(&self.census.electorates);
+        // A client may have called an election on a subnet where the domain has no hosts.
+        all.retain(|electorate| electorate.mastership.has_had_members());
+        all.sort_by_key(|electorate| &electorate.electorate);
+        self.draw(&all, out);
+        self.overall(&all, end, out.under(Heading::Names));
+        for cause in self.elections.keys() {
+            let label = format!("browser elections, why: {}", cause.replace('-', " "));
+            out.labels.insert(BY_CAUSE.named(&[cause]), label);
+        }
+        self.traffic(out.under(Heading::Network));
+        for there in all.chunk_by(|a, b| a.electorate.subnet == b.electorate.subnet) {
+            let name = &self.plan.subnets[there[0].electorate.subnet.index()].name;
+            let metrics = [&COMPLETENESS_ON, &STALENESS_ON, &VACANT_ON];
+            electorate_metrics(metrics, &[name], there, end, out.under(Heading::Network));
+        }
+    }
+}
+
+impl BrowserCollector {
+    fn on_browser_event(
+        &mut self,
+        at: SimTime,
+        id: BrowserId,
+        event: &BrowserEventKind,
+    ) -> Option<String> {
+        match *event {
+            BrowserEventKind::Status(ref new) => {
+                let text =
+                    describe_status_change(&self.plan, self.census.status_of(id), new.as_ref());
+                self.census.on_status(at, id, new.as_ref());
+                return text;
+            }
+            BrowserEventKind::Election(group, cause) => {
+                let own = self.census.status_of(id)?.electorate.clone();
+                let electorate = self.census.electorate_mut(&Electorate { group, ..own });
+                if electorate.mastership.record_election_activity(at) {
+                    *self.elections.entry(keyword_of(cause)).or_default() += 1;
+                    let of = describe_electorate(&self.plan, &electorate.electorate);
+                    return Some(format!(
+                        "forces an election of {of}: {}",
+                        describe_election_cause(cause)
+                    ));
+                }
+            }
+            BrowserEventKind::Sent(kind, bytes) => {
+                let sent = self.sent.entry(kind).or_default();
+                *sent = (sent.0 + 1, sent.1 + bytes as u64);
+                if kind == FrameKind::RequestElection {
+                    let own = self.census.status_of(id)?.electorate.clone();
+                    self.census.electorate_mut(&own).mastership.record_election_activity(at);
+                }
+            }
+            BrowserEventKind::NoDomainMaster => {
+                let own = self.census.status_of(id)?.electorate.clone();
+                let is_notable = self.census.electorate_mut(&own).spans_subnets
+                    && self.failing.insert((id, own.group));
+                return is_notable.then(|| {
+                    format!("finds no domain master of {}: its list stays local", own.group.text())
+                });
+            }
+            BrowserEventKind::Fetched(from, Ok(())) => _ = self.failing.remove(&(id, from)),
+            BrowserEventKind::Fetched(from, Err(why)) => {
+                self.failed_fetches += 1;
+                let is_notable = self.failing.insert((id, from));
+                return is_notable
+                    .then(|| format!("cannot fetch the list of {}: {why}", from.text()));
+            }
+            BrowserEventKind::Listed(ListKind::Domains, _)
+            | BrowserEventKind::Contest(..)
+            | BrowserEventKind::Announced(..)
+            | BrowserEventKind::Received(..) => {}
+            BrowserEventKind::Listed(ListKind::Servers, ref changes) => {
+                self.census.listed(at, id, changes)
+            }
+        }
+        None
+    }
+
+    fn overall(&self, all: &[&ElectorateState], end: SimTime, out: &mut Vec<Metric>) {
+        if self.plan.facts::<BrowsingHosts>().next().is_some() {
+            self.requests.metrics(out);
+        }
+        electorate_metrics([&COMPLETENESS, &STALENESS, &VACANT], &[], all, end, out);
+        let contested = all.iter().flat_map(|it| it.mastership.contested.lengths(end));
+        out.extend(CONTESTED.summarize(&[], &contested.collect()));
+        out.extend(STALE_TIME.summarize(&[], &self.census.stale_times(end)));
+        out.push(ELECTIONS.count(&[], self.elections.values().sum::<u64>() as f64));
+        out.extend(self.elections.iter().map(|(cause, n)| BY_CAUSE.count(&[cause], *n as f64)));
+        out.push(FAILED_FETCHES.count(&[], self.failed_fetches as f64));
+        out.push(VIOLATIONS.count(&[], self.violations as f64));
+    }
+
+    fn traffic(&self, out: &mut Vec<Metric>) {
+        let sent = || self.sent.iter().map(|(kind, counts)| (keyword_of(*kind), counts));
+        out.push(FETCH_BYTES.count(&[], self.fetch_bytes as f64));
+        out.extend(sent().map(|(kind, (frames, _))| FRAMES.count(&[kind], *frames as f64)));
+        out.extend(sent().map(|(kind, (_, bytes))| BYTES.count(&[kind], *bytes as f64)));
+    }
+
+    fn draw(&self, all: &[&ElectorateState], out: &mut Readings) {
+        let [completeness, staleness, masters] = CHARTS.map(|caption| caption.0);
+        let is_shared =
+            all.windows(2).any(|two| two[0].electorate.subnet == two[1].electorate.subnet);
+        let name = |is: &Electorate| match is_shared {
+            true => describe_electorate(&self.plan, is),
+            false => self.plan.subnets[is.subnet.index()].name.clone(),
+        };
+        for it in all {
+            out.steps(
+                completeness,
+                &name(&it.electorate),
+                "%",
+                it.lists.completeness.points.clone(),
+            );
+            out.steps(staleness, &name(&it.electorate), "%", it.lists.staleness.points.clone());
+        }
+        for it in all {
+            let terms = it.mastership.terms.iter();
+            let terms = terms.map(|(host, terms)| (self.plan.name_of(HostRef(host.0)), terms));
+            for (who, spells) in terms.chain([(NONE_SERIES_SUFFIX, &it.mastership.vacant)]) {
+                out.steps(
+                    masters,
+                    &format!("{}: {who}", name(&it.electorate)),
+                    YES_OR_NO,
+                    spells.points(),
+                );
+            }
+        }
+    }
+}
+
+fn electorate_metrics(
+    [completeness, staleness, vacant]: [&MetricDefinition; 3],
+    parts: &[&str],
+    all: &[&ElectorateState],
+    end: SimTime,
+    out: &mut Vec<Metric>,
+) {
+    let complete = ShareGauge::mean(all.iter().map(|it| &it.lists.completeness), end);
+    out.extend(complete.map(|share| completeness.count(parts, share)));
+    let stale = ShareGauge::mean(all.iter().map(|it| &it.lists.staleness), end);
+    out.extend(stale.map(|share| staleness.count(parts, share)));
+    let times =
+        Distribution::from_iter(all.iter().flat_map(|it| it.mastership.vacant.lengths(end)));
+    out.extend(vacant.summarize(parts, &times));
+}

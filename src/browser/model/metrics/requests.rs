@@ -1,0 +1,67 @@
+//! Metrics for the outcomes of users' browse requests.
+
+use crate::BrowseFailure;
+use crate::model::events::BrowseRequestEvent;
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::Metric;
+use winstorm_scenario::metrics::definition::metrics;
+use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::HostId;
+use winstorm_wire::NetbiosName;
+
+metrics! {
+    SUCCESS = latest "browse.success", "%", More, ListRequests,
+        "Requests for a browse list that ended with one, however old or short.";
+    TIME = each "browse.time", "s", Less, ListRequests,
+        "From a request for a browse list until it was shown, or the error.";
+    REQUESTS = "browse.requests", "1", Neither, ListRequests,
+        "Requests for a browse list that came to an end.";
+}
+
+/// The servers whose presence in browse results a condition checks.
+pub(in crate::model) struct ExpectedServers(pub Vec<NetbiosName>);
+
+#[derive(Default)]
+pub(in crate::model) struct BrowseRequests {
+    /// The only names that are kept from a result, because thousands of hosts can each see
+    /// thousands of names.
+    looked_for: BTreeSet<NetbiosName>,
+    open: BTreeMap<(HostId, u32), SimTime>,
+    /// For each host, the names from `looked_for` in its latest result, or the reason for failure.
+    pub latest: BTreeMap<HostRef, Result<BTreeSet<NetbiosName>, BrowseFailure>>,
+    times: Distribution,
+    ended: u64,
+    succeeded: u64,
+}
+
+impl BrowseRequests {
+    pub(super) fn new(plan: &Plan) -> BrowseRequests {
+        let facts = plan.expects.iter().flat_map(|expect| expect.condition.facts.of());
+        let looked_for = facts.flat_map(|ExpectedServers(names)| names).copied().collect();
+        BrowseRequests { looked_for, ..BrowseRequests::default() }
+    }
+
+    pub(super) fn on_event(&mut self, at: SimTime, host: HostId, event: &BrowseRequestEvent) {
+        match event {
+            BrowseRequestEvent::Started(request) => _ = self.open.insert((host, *request), at),
+            BrowseRequestEvent::Finished(request, outcome) => {
+                self.times.record_since(self.open.remove(&(host, *request)), at);
+                self.ended += 1;
+                self.succeeded += u64::from(outcome.is_ok());
+                let kept = outcome.as_ref().map(|shown| {
+                    shown.iter().copied().filter(|name| self.looked_for.contains(name)).collect()
+                });
+                self.latest.insert(HostRef(host.0), kept.map_err(|why| *why));
+            }
+        }
+    }
+
+    pub(super) fn metrics(&self, out: &mut Vec<Metric>) {
+        let share = (self.ended > 0).then(|| self.succeeded as f64 * 100.0 / self.ended as f64);
+        out.extend(share.map(|share| SUCCESS.count(&[], share)));
+        out.extend(TIME.summarize(&[], &self.times));
+        out.push(REQUESTS.count(&[], self.ended as f64));
+    }
+}

@@ -1,0 +1,91 @@
+//! The first step of the commands that investigate a failure: runs the scenario and selects one of
+//! its failures.
+
+use super::exit::{Exit, progress_bar, report_fatal};
+use super::run_selection::RunSelection;
+use super::signals::Signals;
+use clap::Args;
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_explore::{Diagnosis, DiagnosisError, RunOptions, run};
+use winstorm_scenario::metrics::{ExpectationResult, RunResult, Verdict};
+use winstorm_scenario::{Plan, Plugins};
+
+/// Help text for the exit codes of the commands that investigate a failure.
+pub(super) const CODES: &str = "Exit codes: 0 done, 1 nothing to explain or to find, 2 a mistake in usage or \
+scenario, 4 a fault of the program or machine, 130 and 143 interrupted.";
+
+#[derive(Args, Debug)]
+pub(super) struct FailureSelection {
+    #[command(flatten)]
+    pub run: RunSelection,
+    /// The failure whose name has these words; the first in time if not given.
+    #[arg(long, value_name = "WORDS")]
+    failure: Option<String>,
+}
+
+/// A failed run, with the failure selected for investigation.
+pub(super) struct FailedRun {
+    pub plan: Arc<Plan>,
+    pub result: RunResult,
+    pub failure: ExpectationResult,
+    pub signals: Signals,
+}
+
+impl FailureSelection {
+    /// Runs the scenario and selects the failure. If the run does not fail, prints a message and
+    /// returns the exit code as an error.
+    pub fn find(&self, plugins: &Plugins) -> Result<FailedRun, Exit> {
+        let (plan, signals) = (self.run.load(plugins)?, Signals::listen());
+        let bar =
+            progress_bar(plan.duration.secs(), "{wide_bar} {percent} % of the run that fails");
+        let mut progress = |at: SimTime| {
+            bar.set_position(at.since(SimTime::ZERO).secs());
+            signals.received().is_none()
+        };
+        let options = RunOptions {
+            seed: self.run.seed,
+            progress: Some(&mut progress),
+            ..RunOptions::default()
+        };
+        let mut result = run(&self.run.name(), &plan, options).map_err(|e| report_fatal(&e))?;
+        result.overrides = self.run.overrides();
+        bar.finish_and_clear();
+        signals.received().map_or(Ok(()), Err)?;
+        let Some(first) = result.first_failure() else {
+            let open = result.expectations.iter().find(|one| one.verdict == Verdict::Inconclusive);
+            let open =
+                open.map(|one| format!(" (`{}` could not be judged: {})", one.title(), one.detail));
+            eprintln!("seed {} does not fail{}", result.seed, open.unwrap_or_default());
+            eprintln!("look for one that does:  {}", winstorm_report::search_command(&result));
+            return Err(Exit::Failed);
+        };
+        let failed = || result.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
+        let failure = match &self.failure {
+            None => first,
+            Some(words) => failed()
+                .filter(|one| one.title().contains(words))
+                .min_by_key(|one| one.title() != *words)
+                .ok_or_else(|| {
+                    let names: Vec<String> =
+                        failed().map(|one| format!("`{}`", one.title())).collect();
+                    usage_error!("--failure {words}: what fails is {}", names.join(", "))
+                })?,
+        };
+        Ok(FailedRun { failure: failure.clone(), plan, result, signals })
+    }
+}
+
+impl FailedRun {
+    /// Runs `question` on a diagnosis of the failure and maps any error to an exit code.
+    pub fn diagnose<T>(
+        &self,
+        question: impl FnOnce(&Diagnosis<'_>) -> Result<T, DiagnosisError>,
+    ) -> Result<T, Exit> {
+        let stopped = || self.signals.received().is_some();
+        let case = Diagnosis::new(&self.plan, &self.result, &self.failure, &stopped)
+            .ok_or(Exit::Failed)?;
+        question(&case)
+            .map_err(|error| self.signals.received().unwrap_or_else(|| report_fatal(&error)))
+    }
+}

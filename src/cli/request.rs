@@ -1,0 +1,205 @@
+//! Options and output shared by the commands that send requests to a real server: destination,
+//! source address, timeout and format.
+
+use super::exit::{Exit, print, print_json, report_fatal};
+use clap::builder::{OsStringValueParser, TypedValueParser};
+use clap::{Args, ValueEnum};
+use serde_json::{Value, json};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::SimDuration;
+use winstorm_scenario::parse_interval;
+use winstorm_serve::client::{
+    ClientError, ClientOptions, Reply, Request, node_letter, rcode_text, send_request,
+};
+use winstorm_wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
+use winstorm_wire::{CodePage, NameError, NetbiosName, ScopeId, name_service};
+
+/// Help text for the name argument.
+pub(super) const NAME_HELP: &str = "The name: FILES1 (suffix 20), or with a suffix in hexadecimal: CORP#1C \
+     or 'CORP<1C>'; a byte as \\x9a";
+
+/// How a name service request travels, and how its answer is shown.
+#[derive(Args, Debug)]
+pub(super) struct RequestArguments {
+    /// UDP port to ask.
+    #[arg(long, value_name = "PORT", default_value_t = name_service::PORT)]
+    port: u16,
+    /// Local address to ask from, with a port if need be: `10.0.0.5` or `10.0.0.5:137`.
+    #[arg(long, value_name = "ADDR", value_parser = parse_from)]
+    from: Option<SocketAddrV4>,
+    /// How long each try waits.
+    #[arg(long, value_name = "TIME", default_value = "1.5s", value_parser = parse_interval)]
+    timeout: SimDuration,
+    /// How often to ask before giving up.
+    #[arg(long, value_name = "N", default_value_t = 3,
+          value_parser = clap::value_parser!(u32).range(1..=100))]
+    tries: u32,
+    /// NetBIOS scope, as a rule none; sent in capitals, as Samba does.
+    #[arg(long, value_name = "SCOPE")]
+    scope: Option<String>,
+    /// The code page of names: 850, 437, 852, 866, 1252 and others.
+    #[arg(long, value_name = "PAGE", default_value_t)]
+    code_page: CodePage,
+    /// What to print.
+    #[arg(long, value_enum, default_value_t = ReplyFormat::Text)]
+    pub(super) format: ReplyFormat,
+}
+
+/// The NetBIOS name and scope that a request refers to.
+#[derive(Clone, Debug)]
+pub(super) struct RequestedName {
+    pub(super) name: NetbiosName,
+    scope: ScopeId,
+}
+
+/// What to print.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
+pub(super) enum ReplyFormat {
+    /// Lines for people.
+    Text,
+    /// One JSON object.
+    Json,
+}
+
+impl ReplyFormat {
+    /// Prints `text` or the JSON `object`, depending on the format.
+    pub(super) fn print(self, text: &str, object: &Value) -> Result<(), Exit> {
+        match self {
+            ReplyFormat::Text => print(text),
+            ReplyFormat::Json => print_json(object),
+        }
+    }
+}
+
+/// Prints why a request got no answer and returns the exit code.
+pub(super) fn report_request_error(error: ClientError) -> Exit {
+    match error {
+        // A local address that does not belong to this host is a usage error.
+        ClientError::Local(why) => usage_error!("{why}"),
+        ClientError::NotFound(what) => {
+            eprintln!("{what}");
+            Exit::Failed
+        }
+        ClientError::Failed(why) => report_fatal(&why),
+    }
+}
+
+/// Returns a parser for names that also accepts code page bytes, which a terminal may send instead
+/// of UTF-8.
+pub(super) fn name_parser() -> impl TypedValueParser<Value = String> {
+    OsStringValueParser::new().map(|typed| escape_invalid_utf8(typed.as_encoded_bytes()))
+}
+
+/// Converts `typed` to a string, escaping each invalid UTF-8 byte in name syntax, such as `\x9a`.
+fn escape_invalid_utf8(typed: &[u8]) -> String {
+    let mut text = String::new();
+    for chunk in typed.utf8_chunks() {
+        text.push_str(chunk.valid());
+        chunk.invalid().iter().for_each(|byte| text.push_str(&format!("\\x{byte:02x}")));
+    }
+    text
+}
+
+/// Parses an IPv4 address with an optional port.
+pub(super) fn parse_from(text: &str) -> Result<SocketAddrV4, String> {
+    let address = text.parse::<Ipv4Addr>().map(|address| SocketAddrV4::new(address, 0));
+    address.or_else(|_| text.parse::<SocketAddrV4>()).map_err(|_| {
+        "write an IPv4 address, 10.0.0.5, or one with a port, 10.0.0.5:137".to_string()
+    })
+}
+
+/// Returns the local socket address: `from` if given, otherwise any address and port.
+pub(super) fn local_address(from: Option<SocketAddrV4>) -> SocketAddrV4 {
+    from.unwrap_or(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))
+}
+
+impl RequestArguments {
+    /// Selects the requested code page, then parses `name` and the scope.
+    pub(super) fn parse_name(&self, name: &str) -> Result<RequestedName, Exit> {
+        self.code_page.make_current();
+        let problem = |error: NameError| usage_error!("{error}");
+        let scope = self.scope.as_deref().map(ScopeId::parse).transpose().map_err(problem)?;
+        Ok(RequestedName { name: name.parse().map_err(problem)?, scope: scope.unwrap_or_default() })
+    }
+
+    /// Sends the request and returns the reply. Reports a missing answer on standard error.
+    pub(super) fn send(
+        &self,
+        server: Ipv4Addr,
+        request: &Request,
+        subject: &RequestedName,
+    ) -> Result<Reply, Exit> {
+        let asking = ClientOptions {
+            server: SocketAddrV4::new(server, self.port),
+            from: local_address(self.from),
+            timeout: self.timeout,
+            tries: self.tries,
+        };
+        send_request(&asking, request, &subject.name, &subject.scope).map_err(report_request_error)
+    }
+
+    /// Prints the answer and returns the exit code for a positive or negative response.
+    pub(super) fn show(&self, positive: bool, text: &str, object: &Value) -> Result<Exit, Exit> {
+        self.format.print(text, object)?;
+        Ok(if positive { Exit::Success } else { Exit::Failed })
+    }
+}
+
+/// Describes a response code, for example `ACT_ERR (6): another node owns the name`.
+pub(super) fn describe_rcode(rcode: Rcode) -> String {
+    let (name, meaning) = rcode_text(rcode);
+    format!("{name} ({}): {meaning}", rcode.code())
+}
+
+/// Describes the WACK responses that preceded the reply. Returns an empty string if there were
+/// none.
+pub(super) fn describe_wacks(reply: &Reply) -> String {
+    let waits: Vec<String> = reply.wacks.iter().map(|seconds| format!("{seconds} s")).collect();
+    if waits.is_empty() {
+        return String::new();
+    }
+    format!(", after it asked for time (WACK, {})", waits.join(", "))
+}
+
+/// Returns the node type of a name's owner, or `None` if the answer does not reveal it.
+///
+/// Microsoft's servers leave the bits at zero, which means B-node, for every owner (Q189101).
+pub(super) fn reported_node_type(flags: NbFlags) -> Option<char> {
+    Some(flags.node_type()).filter(|&node| node != NodeType::B).map(node_letter)
+}
+
+/// Returns whether an entry denotes a group whose members are not listed. Microsoft's servers
+/// return 255.255.255.255 for such a group (RFC 1002 4.2.13), and Samba returns 0.0.0.0.
+pub(super) fn is_unlisted(entry: &NbEntry) -> bool {
+    entry.flags.is_group() && (entry.address.is_broadcast() || entry.address.is_unspecified())
+}
+
+/// Returns the addresses in a reply as strings.
+pub(super) fn addresses(reply: &Reply) -> Vec<String> {
+    reply.entries.iter().map(|entry| entry.address.to_string()).collect()
+}
+
+/// Converts a reply to a JSON object that also names the queried name and the server.
+pub(super) fn reply_json(name: &NetbiosName, server: Ipv4Addr, reply: &Reply) -> Value {
+    let entry = |entry: &NbEntry| {
+        let mut object = json!({ "address": entry.address, "group": entry.flags.is_group() });
+        if let Some(node) = reported_node_type(entry.flags) {
+            object["node_type"] = json!(node.to_string());
+        }
+        object
+    };
+    let (rcode_name, meaning) = rcode_text(reply.rcode);
+    json!({
+        "name": name.to_string(),
+        "server": server.to_string(),
+        "answer": if reply.rcode == Rcode::Ok { "positive" } else { "negative" },
+        "rcode": reply.rcode.code(),
+        "rcode_name": rcode_name,
+        "meaning": meaning,
+        "ttl_s": reply.ttl,
+        "addresses": reply.entries.iter().map(entry).collect::<Vec<_>>(),
+        "wacks_s": reply.wacks,
+        "tries": reply.tries,
+        "elapsed_ms": reply.elapsed.nanos() as f64 / 1e6,
+    })
+}

@@ -1,0 +1,65 @@
+//! The options that select one run, shared by every command that operates on a single run.
+
+use super::exit::{Exit, print_warnings, report_invalid_input};
+use clap::Args;
+use std::path::PathBuf;
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_scenario::{Plan, Plugins, SMALL, load_file, parse_moment};
+
+#[derive(Args, Debug)]
+pub(super) struct RunSelection {
+    /// The scenario file.
+    #[arg(value_name = "FILE")]
+    pub file: PathBuf,
+    /// The seed; the scenario's own, or 1, if not given.
+    #[arg(long, value_name = "N")]
+    pub seed: Option<u64>,
+    /// Set a value of the file: `host.wins-a.wins.pull_interval=15min`.
+    #[arg(long, value_name = "PATH=VALUE")]
+    set: Vec<String>,
+    /// Run the small size that the scenario names for itself.
+    #[arg(long)]
+    small: bool,
+}
+
+impl RunSelection {
+    /// Loads the plan and prints any warnings and errors.
+    pub fn load(&self, plugins: &Plugins) -> Result<Arc<Plan>, Exit> {
+        if let (Some(seed), Some(set)) = (self.seed, seed_override(&self.set)) {
+            return Err(usage_error!("--seed {seed} --set {set}: leave out one of them"));
+        }
+        let plan =
+            load_file(plugins, &self.file, &self.overrides()).map_err(report_invalid_input)?;
+        print_warnings(&plan.notes);
+        Ok(Arc::new(plan))
+    }
+
+    /// Returns the scenario's path as given on the command line.
+    pub fn name(&self) -> String {
+        self.file.display().to_string()
+    }
+
+    /// Returns the overrides. The small size comes first so that individual values take precedence.
+    pub fn overrides(&self) -> Vec<String> {
+        let small = self.small.then(|| SMALL.to_string());
+        small.into_iter().chain(self.set.iter().cloned()).collect()
+    }
+}
+
+/// Returns the override that sets the scenario's seed, if any.
+pub(super) fn seed_override(overrides: &[String]) -> Option<&String> {
+    overrides.iter().find(|set| set.split_once('=').is_some_and(|(path, _)| path.trim() == "seed"))
+}
+
+/// Parses the value of `option` as a simulated time after the start of the run and no later than
+/// its end.
+pub(super) fn parse_time_option(option: &str, text: &str, plan: &Plan) -> Result<SimTime, Exit> {
+    let why = match parse_moment(text) {
+        Err(why) => why,
+        Ok(SimTime::ZERO) => "nothing would have happened".to_string(),
+        Ok(at) if at <= SimTime::ZERO + plan.duration => return Ok(at),
+        Ok(_) => format!("the run ends after {}", plan.duration),
+    };
+    Err(usage_error!("{option} {text}: {why}"))
+}

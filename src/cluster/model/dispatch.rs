@@ -1,0 +1,150 @@
+//! Feeds inputs to the cluster service of a simulated node, and carries out its outputs.
+
+use super::service::{ClusterHost, OWN_REQUEST, ScheduledWork};
+use crate::model::events::{ClusterProtocolEvent, entry};
+use crate::{
+    ClusterEvent, ClusterInput, ClusterObservation, ClusterOutput, PORT, Part, ResourceCall,
+    ResourceId, ResourceState,
+};
+use std::net::SocketAddrV4;
+use winstorm_base::{Machine, Outbox};
+use winstorm_sim::net::PacketHeader;
+use winstorm_sim::{HostContext, HostEventKind, LogEntry};
+
+/// The maximum number of consecutive answers without time passing. More indicates a state machine
+/// that issues requests endlessly.
+const ANSWERS_MAX: u32 = 1_000_000;
+
+impl ClusterHost {
+    pub(super) fn input(&mut self, input: ClusterInput<'_>, cx: &mut HostContext<'_>) {
+        let Some(machine) = &mut self.machine else { return };
+        let mut out = std::mem::take(&mut self.out);
+        machine.handle(input, cx.now(), &mut out);
+        self.outputs(out, cx);
+    }
+
+    pub(super) fn outputs(&mut self, mut out: Outbox<ClusterOutput>, cx: &mut HostContext<'_>) {
+        let mut end = None;
+        let mut items = std::mem::take(&mut out.items);
+        for item in items.drain(..) {
+            match item {
+                ClusterOutput::Send { network, to, bytes } => {
+                    if let Some((card, _)) = self.card(network) {
+                        // An adapter whose address was changed sends from an address that the peers
+                        // do not know.
+                        let source = SocketAddrV4::new(cx.adapter_of(card).2, PORT);
+                        let header = PacketHeader::udp(source, SocketAddrV4::new(to, PORT));
+                        cx.send(card, &header, out.bytes(bytes));
+                    }
+                }
+                ClusterOutput::Scsi { ticket, disk, command } => {
+                    self.scsi(ticket, disk, command, cx);
+                }
+                ClusterOutput::File { ticket, place, path, operation } => {
+                    self.file(ticket, place, &path, operation, cx);
+                }
+                ClusterOutput::Registry { ticket, action } => {
+                    self.registry(ticket, action, cx);
+                }
+                ClusterOutput::Resource { resource, call } => self.call(resource, call, cx),
+                ClusterOutput::Log(event) => {
+                    let name = match event {
+                        ClusterEvent::NetworkNameFailed { resource } => {
+                            self.names_of(resource).first().copied()
+                        }
+                        _ => None,
+                    };
+                    let entry = LogEntry { name, is_rare: name.is_some(), ..entry(event.id()) };
+                    cx.emit(HostEventKind::Logged(entry));
+                }
+                ClusterOutput::Answer { request, result } => {
+                    let error = result.err().map(|error| error.0);
+                    if request != OWN_REQUEST {
+                        cx.emit_event(ClusterProtocolEvent::Answer { request, error });
+                    }
+                }
+                ClusterOutput::Halted(why) => end = Some(Some(why)),
+                ClusterOutput::Stopped => end = Some(None),
+                ClusterOutput::Observe(observation) => self.observed(observation, cx),
+            }
+        }
+        out.items = items;
+        out.clear();
+        self.out = out;
+        if let Some(why) = end {
+            self.on_stopped(why, cx);
+        }
+    }
+
+    fn observed(&mut self, observation: ClusterObservation, cx: &mut HostContext<'_>) {
+        let me = self.node;
+        match observation {
+            ClusterObservation::GroupTaken(group) => {
+                if let Some(owns) = self.owns.get_mut(usize::from(group.0)) {
+                    *owns = true;
+                    self.site(cx).owners[usize::from(group.0)] = Some(me);
+                }
+            }
+            ClusterObservation::GroupGiven(group) => {
+                if let Some(owns) = self.owns.get_mut(usize::from(group.0)) {
+                    *owns = false;
+                    let owner = &mut self.site(cx).owners[usize::from(group.0)];
+                    *owner = owner.filter(|owner| *owner != me);
+                }
+            }
+            ClusterObservation::Resource { resource, state } => {
+                let place = usize::from(resource.0);
+                if place >= self.states.len() {
+                    self.states.resize(place + 1, ResourceState::Offline);
+                }
+                self.states[place] = state;
+            }
+            ClusterObservation::Applied { digest, .. } => cx.fold(digest),
+            _ => {}
+        }
+        cx.emit_event(ClusterProtocolEvent::Observed(observation));
+    }
+
+    /// Delivers the queued answers to the service until none is left. While the service is hung,
+    /// only its disk driver receives any.
+    pub(super) fn drain(&mut self, cx: &mut HostContext<'_>) {
+        let is_for_a_driver = |answer: &ClusterInput<'_>| match answer {
+            ClusterInput::Scsi { ticket, .. } => ticket.part == Part::Disks,
+            _ => false,
+        };
+        for _ in 0..ANSWERS_MAX {
+            let answer = match self.hung {
+                false => self.answers.pop_front(),
+                true => {
+                    let place = self.answers.iter().position(is_for_a_driver);
+                    place.and_then(|place| self.answers.remove(place))
+                }
+            };
+            let Some(answer) = answer else { return };
+            self.input(answer, cx);
+        }
+    }
+
+    /// Handles a scheduled item that has come due.
+    pub(super) fn on_due(&mut self, what: ScheduledWork, cx: &mut HostContext<'_>) {
+        match what {
+            ScheduledWork::Answer(answer) => self.answers.push_back(answer),
+            ScheduledWork::Mounted(ticket, disk) => {
+                let result = self.mounted(disk, cx);
+                self.answers.push_back(ClusterInput::Scsi { ticket, result });
+            }
+            ScheduledWork::Step { resource, call, online } => {
+                self.complete_call(resource, call, online, cx)
+            }
+        }
+    }
+
+    pub(super) fn end_all_resources(&mut self, cx: &mut HostContext<'_>) {
+        // Terminate addresses first, because a node that is no longer a member releases no names.
+        let addresses: Vec<ResourceId> = self.attached().map(|(r, _, _)| r).collect();
+        let all = (0..self.dlls.len() as u16).rev().map(ResourceId);
+        for resource in addresses.into_iter().chain(all) {
+            self.call(resource, ResourceCall::Terminate, cx);
+        }
+    }
+}

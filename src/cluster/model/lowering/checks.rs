@@ -1,0 +1,344 @@
+//! Consistency checks across a cluster's configuration: quorum, dependencies, owners, paths and
+//! services.
+
+use super::Draft;
+use crate::model::explain::{describe_node, describe_profile};
+use crate::{
+    ClusterVersion, NodeId, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind,
+};
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_scenario::PlanBuilder;
+use winstorm_scenario::diagnose::{Diagnostic, nearest};
+use winstorm_scenario::document::{Item, Span};
+
+/// Reads and validates the quorum setting.
+pub(super) fn read_quorum(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
+    let Some(node) = draft.table.get("quorum") else { return };
+    let Some(text) = node.text() else { return };
+    let profile = &draft.plan.config.profile;
+    match text {
+        "local" => {
+            if draft.plan.hosts.len() > 1 {
+                let count = draft.plan.hosts.len();
+                let message = format!("a local quorum is for one node, not for {count}");
+                let diagnostic = Diagnostic::new(node.span, message);
+                builder.out.add(
+                    diagnostic
+                        .hint("name a disk")
+                        .note("it serves development on a single node and cannot grow (Q245626)"),
+                );
+            }
+        }
+        "majority-node-set" => {
+            if profile.version < ClusterVersion::W2k3 {
+                let message = format!("{} has no majority node set", describe_profile(profile));
+                let diagnostic = Diagnostic::new(node.span, message).hint("name a disk");
+                builder.out.add(diagnostic.note("it came with Server 2003: profile = \"w2k3\""));
+            }
+            draft.plan.config.quorum = QuorumKind::MajorityNodeSet;
+        }
+        name => {
+            if let Some(resource) = quorum_disk(builder, draft, name, node) {
+                draft.plan.config.quorum = QuorumKind::Disk(resource);
+            }
+        }
+    }
+}
+
+fn quorum_disk(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    name: &str,
+    node: &Item,
+) -> Option<ResourceId> {
+    let config = &draft.plan.config;
+    let disk = draft.disk(name);
+    let found = draft.numbered().find(|(_, r)| {
+        matches!(r.kind, ResourceKind::PhysicalDisk { disk: own, .. } if Some(own) == disk)
+    });
+    let Some((id, resource)) = found else {
+        let known: Vec<&str> = config.disks.iter().map(|d| d.name.as_str()).collect();
+        let other = config.resources.iter().any(|r| r.name == name)
+            || config.networks.iter().any(|n| n.name == name);
+        let message = match other {
+            true => format!("the quorum `{name}` is no disk"),
+            false => format!("no shared disk is called `{name}`"),
+        };
+        let describer = known.iter().copied().chain(["local", "majority-node-set"]);
+        let diagnostic = Diagnostic::new(node.span, message).suggest(nearest(name, describer));
+        let diagnostic = diagnostic.note(
+            "a Physical Disk is the only built-in resource that can arbitrate; or write \"local\" or \
+             \"majority-node-set\"",
+        );
+        let none = "the cluster has no disk: write disk.quorum = { letter = \"Q\" }";
+        builder.out.add(diagnostic.note(format!("disks: {}", known.join(", "))).if_none(none));
+        return None;
+    };
+    if !resource.depends_on.is_empty() {
+        let span = draft.span_of(id, "depends_on");
+        let message = format!("the quorum resource `{}` depends on something", resource.name);
+        let diagnostic = Diagnostic::new(span, message).hint("remove it");
+        builder.out.add(diagnostic.note("it is the first to go online: error 5069 (Q175664)"));
+    }
+    Some(id)
+}
+
+/// Runs the checks that require all resources to be known.
+pub(super) fn check_cluster(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
+    check_cycles(builder, draft);
+    for (id, _) in draft.numbered() {
+        check_required_dependencies(builder, draft, id);
+        check_owners(builder, draft, id);
+        check_program(builder, draft, id);
+    }
+    check_singletons(builder, draft);
+    check_groups(builder, draft);
+}
+
+/// Reports each dependency cycle once, as a path.
+fn check_cycles(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
+    let of = |id: ResourceId| &draft.config().resources[usize::from(id.0)];
+    let mut seen = BTreeSet::new();
+    for (start, own) in draft.numbered() {
+        // Depth-first search: each stack entry is a resource and its dependencies that remain to be
+        // visited.
+        let mut way = Vec::from_iter(seen.insert(start).then(|| (start, own.depends_on.iter())));
+        while let Some((at, next)) = way.last_mut().map(|(at, rest)| (*at, rest.next())) {
+            let Some(&to) = next else {
+                way.pop();
+                continue;
+            };
+            if seen.insert(to) {
+                way.push((to, of(to).depends_on.iter()));
+            } else if let Some(from) = way.iter().position(|(on, _)| *on == to) {
+                let cycle = way[from..].iter().map(|(on, _)| *on).chain([to]);
+                let names = Vec::from_iter(cycle.map(|id| &*of(id).name)).join(" -> ");
+                let message = format!("these resources depend on each other: {names}");
+                let hint = "none of them could go online first";
+                builder.out.refuse(draft.span_of(at, "depends_on"), message, hint);
+            }
+        }
+    }
+}
+
+/// Checks that a resource has the dependencies its type requires.
+fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId) {
+    let resources = &draft.config().resources;
+    let resource = &resources[usize::from(id.0)];
+    let known = |id: &ResourceId| draft.resources[usize::from(id.0)].known;
+    if !known(&id) || !resource.depends_on.iter().all(known) {
+        return;
+    }
+    let direct: Vec<&ResourceConfig> =
+        resource.depends_on.iter().map(|d| &resources[usize::from(d.0)]).collect();
+    let addresses = |netbios_only: bool| {
+        direct.iter().any(|r| match r.kind {
+            ResourceKind::IpAddress { netbios, .. } => netbios || !netbios_only,
+            _ => false,
+        })
+    };
+    let names = direct.iter().filter(|r| matches!(r.kind, ResourceKind::NetworkName { .. }));
+    let names = names.count();
+    let (name, span) = (&resource.name, draft.span_of(id, "depends_on"));
+    match &resource.kind {
+        ResourceKind::NetworkName { .. } if !addresses(false) => {
+            let message = format!("the network name `{name}` depends on no IP Address");
+            builder.out.refuse(span, message, "add one of its group to `depends_on`");
+        }
+        ResourceKind::NetworkName { .. } if !addresses(true) => {
+            let message = format!("the network name `{name}` has no address that NetBT uses");
+            let diagnostic = Diagnostic::new(span, message);
+            builder.out.add(
+                diagnostic
+                    .hint("its IP Address has netbios = false")
+                    .note("such a name goes from node to node and ends offline (Q217057)"),
+            );
+        }
+        ResourceKind::GenericService { use_network_name: true, .. }
+        | ResourceKind::GenericApplication { use_network_name: true, .. }
+            if names != 1 =>
+        {
+            let span = draft.span_of(id, "use_network_name");
+            let several = format!("{names} network names");
+            let names = if names == 0 { "no network name" } else { &several };
+            let message = format!("`{name}` depends on {names}");
+            let diagnostic = Diagnostic::new(span, message);
+            builder.out.add(diagnostic.hint("use_network_name needs exactly one, directly").note(
+                "a name further down the chain gives \"dependency cannot be found\" (Q182193)",
+            ));
+        }
+        ResourceKind::FileShare { .. }
+            if names == 0 && draft.config().profile.version == ClusterVersion::Nt40 =>
+        {
+            let message = format!("the file share `{name}` depends on no network name");
+            builder.out.refuse(span, message, "NT 4.0 demands one (Q171791)");
+        }
+        ResourceKind::Wins { .. } => {
+            check_database(builder, draft, id, "WINS", [addresses(false), true])
+        }
+        ResourceKind::Dhcp { .. } => {
+            let (address, name) = (draft.plan.address_below(id), draft.plan.name_below(id));
+            check_database(builder, draft, id, "DHCP", [address.is_some(), name.is_some()]);
+        }
+        _ => {}
+    }
+}
+
+/// Checks that a WINS or DHCP resource keeps its database on a disk of its group and has an address
+/// to serve on. `has` holds whether the address and the name requirements are met.
+fn check_database(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    id: ResourceId,
+    what: &str,
+    has: [bool; 2],
+) {
+    let (name, letters) = (draft.full_name(id), disk_letters(draft, id));
+    let needed =
+        [("Physical Disk", !letters.is_empty()), ("IP Address", has[0]), ("Network Name", has[1])];
+    for (kind, _) in needed.iter().filter(|(_, is_there)| !is_there) {
+        let message = format!("the {what} resource `{name}` depends on no {kind}");
+        let hint = "add one of its group to `depends_on`";
+        builder.out.refuse(draft.span_of(id, "depends_on"), message, hint);
+    }
+    let table = draft.resources[usize::from(id.0)].table;
+    for key in ["database_path", "backup_path"] {
+        let Some(path) = table.and_then(|table| table.text(key)) else { continue };
+        check_path(builder, path, key, &letters, draft.span_of(id, key));
+    }
+}
+
+fn check_path(builder: &mut PlanBuilder<'_>, path: &str, key: &str, letters: &[char], span: Span) {
+    let lower = path.to_lowercase();
+    let rule = "such a path ends with a backslash and lies on a disk the resource depends on";
+    let letter = path.chars().next().unwrap_or(' ').to_ascii_uppercase();
+    let rooted = path.get(1..3) == Some(":\\") && letter.is_ascii_alphabetic();
+    let (message, hint) = if lower.trim_start_matches('%').starts_with("systemroot") {
+        (format!("`{key}` is on each node's own disk"), "it begins with systemroot".into())
+    } else if !rooted {
+        (format!("`{key}` has no drive letter"), "write F:\\wins\\".into())
+    } else if !path.ends_with('\\') {
+        (format!("`{key}` does not end with a backslash"), format!("write {path}\\"))
+    } else if !letters.is_empty() && !letters.contains(&letter) {
+        let known = Vec::from_iter(letters.iter().map(|l| format!("{l}:"))).join(", ");
+        (
+            format!("the resource does not depend on disk {letter}:"),
+            format!("it depends on {known}"),
+        )
+    } else {
+        return;
+    };
+    builder.out.add(Diagnostic::new(span, message).hint(hint).note(rule));
+}
+
+/// Checks that every possible owner of an IP Address resource has an adapter on its network.
+fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId) {
+    let config = draft.config();
+    let resource = &config.resources[usize::from(id.0)];
+    let ResourceKind::IpAddress { network, .. } = resource.kind else { return };
+    for node in owners(draft, resource).iter() {
+        let there =
+            config.node(node).and_then(|n| n.addresses.get(usize::from(network.0)).copied());
+        if there.flatten().is_none() && draft.resources[usize::from(id.0)].table.is_some() {
+            let network = &config.networks[usize::from(network.0)].name;
+            let name = describe_node(&builder.describer(), &draft.plan, node).to_string();
+            let span = draft.span_of(id, "possible_owners");
+            let message = format!("`{name}` has no adapter on network `{network}`");
+            let hint = "leave it out of `possible_owners`, or give it one with `also_on`";
+            builder.out.refuse(span, message, hint);
+        }
+    }
+}
+
+/// Checks that a generic service is installed on every node that can run it.
+fn check_program(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId) {
+    let resource = &draft.config().resources[usize::from(id.0)];
+    let ResourceKind::GenericService { service, .. } = &resource.kind else { return };
+    let host = |node: NodeId| draft.plan.hosts[usize::from(node.0) - 1];
+    let hosts = Vec::from_iter(owners(draft, resource).iter().map(host));
+    builder.require_program(&hosts, service, draft.span_of(id, "service"));
+}
+
+/// Checks that single-instance resource types occur only once, and that no disk belongs to more
+/// than one resource.
+fn check_singletons(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
+    let mut first = BTreeMap::new();
+    for (id, resource) in draft.numbered() {
+        let (key, what) = match resource.kind {
+            ResourceKind::TimeService => ("type", "Time Service"),
+            ResourceKind::Wins { .. } => ("type", "WINS service"),
+            ResourceKind::Dhcp { .. } => ("type", "DHCP service"),
+            ResourceKind::PhysicalDisk { disk, .. } => {
+                ("disk", &*draft.config().disks[usize::from(disk.0)].name)
+            }
+            _ => continue,
+        };
+        let (span, other) =
+            (draft.span_of(id, key), *first.entry((key, what)).or_insert(&resource.name));
+        if *other != resource.name && key == "disk" {
+            let message = format!("disk `{what}` is already that of resource `{other}`");
+            builder.out.refuse(span, message, "a disk is one resource");
+        } else if *other != resource.name {
+            builder.out.refuse(
+                span,
+                format!("a cluster has one {what}, and `{other}` is it"),
+                "error 5017",
+            );
+        }
+    }
+}
+
+/// Checks that some node can run all resources of each group, and that the group prefers only such
+/// nodes.
+fn check_groups(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
+    let config = draft.config();
+    for (place, group) in config.groups.iter().enumerate() {
+        let mut can: NodeSet = config.node_ids().collect();
+        for (id, resource) in draft.numbered().filter(|(_, r)| usize::from(r.group.0) == place) {
+            let before = can;
+            can = can.intersection(owners(draft, resource));
+            if can.is_empty() && !before.is_empty() && !owners(draft, resource).is_empty() {
+                let span = draft.span_of(id, "possible_owners");
+                let message = format!("no node can run all of group `{}`", group.name);
+                let diagnostic = Diagnostic::new(span, message);
+                builder.out.add(
+                    diagnostic
+                        .hint("the other resources have other possible owners")
+                        .note("a group goes only where all of its resources can (Q224967)"),
+                );
+            }
+        }
+        let out = group.preferred_owners.iter().find(|node| !can.contains(**node));
+        let node = draft.groups[place].table.get("preferred");
+        if let (Some(node), Some(first)) = (node, out)
+            && !can.is_empty()
+        {
+            let name = describe_node(&builder.describer(), &draft.plan, *first).to_string();
+            let message = format!("`{name}` cannot run group `{}`", group.name);
+            let hint = "it is no possible owner of all its resources: error 5071";
+            builder.out.refuse(node.span, message, hint);
+        }
+    }
+}
+
+/// Returns the nodes that can run a resource.
+fn owners(draft: &Draft<'_>, resource: &ResourceConfig) -> NodeSet {
+    match resource.possible_owners.is_empty() {
+        true => draft.config().node_ids().collect(),
+        false => resource.possible_owners.iter().copied().collect(),
+    }
+}
+
+/// Returns the drive letters of the disks that a resource depends on, directly or indirectly.
+fn disk_letters(draft: &Draft<'_>, id: ResourceId) -> Vec<char> {
+    let letter = |id: ResourceId| match draft.plan.kind(id) {
+        ResourceKind::PhysicalDisk { disk, .. } => {
+            Some(draft.plan.config.disks[usize::from(disk.0)].letter)
+        }
+        _ => None,
+    };
+    let mut letters: Vec<char> =
+        draft.plan.dependency_closure(id).into_iter().filter_map(letter).collect();
+    letters.sort_unstable();
+    letters
+}

@@ -1,0 +1,172 @@
+//! Lowers a cluster's groups and their placement policies, including the group that the setup
+//! program creates.
+
+use super::{CLUSTER_GROUP, Draft, DraftGroup, DraftResource};
+use crate::model::lowering::node_list;
+use crate::{Failback, GroupConfig, GroupId, ResourceId};
+use std::collections::BTreeMap;
+use winstorm_scenario::diagnose::{Basis, Diagnostic, nearest};
+use winstorm_scenario::document::{Entry, Item};
+use winstorm_scenario::metrics::definition::slug;
+use winstorm_scenario::{PlanBuilder, values};
+
+/// The maximum number of groups, and likewise of resources, in one cluster. The limit is far beyond
+/// any product's and well within the range of the IDs.
+const OBJECTS_MAX: usize = 20_000;
+/// The keys of the resources that the setup program creates in the Cluster Group.
+pub(super) const CLUSTER_IP: &str = "cluster-ip";
+pub(super) const CLUSTER_NAME: &str = "cluster-name";
+
+/// Collects the names of all groups and resources, and reads the groups' settings.
+pub(super) fn cluster_groups(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
+    let entries = &draft.table.inner("group").entries;
+    let table = draft.table.inner("group").inner(CLUSTER_GROUP.0);
+    draft.groups.push(DraftGroup { key: CLUSTER_GROUP.0.to_string(), table });
+    let mut plain = BTreeMap::from([(CLUSTER_GROUP.0.to_string(), CLUSTER_GROUP.1)]);
+    for entry in entries.iter().filter(|e| e.key != CLUSTER_GROUP.0) {
+        if draft.groups.len() >= OBJECTS_MAX {
+            builder.report_error(
+                entry.key_span,
+                format!("a cluster has {OBJECTS_MAX} groups at most"),
+            );
+            break;
+        }
+        let table = entry.node.keys();
+        if let Some(twin) = plain.insert(slug(&entry.key), &entry.key) {
+            let message = format!("there is a group `{twin}` already");
+            let hint = format!("measures would call both `{}`: choose another name", slug(twin));
+            builder.out.refuse(entry.key_span, message, hint);
+        }
+        draft.groups.push(DraftGroup { key: entry.key.clone(), table });
+    }
+    add_setup_resources(draft);
+    for place in 0..draft.groups.len() {
+        let (group, table) = (GroupId(place as u16), draft.groups[place].table);
+        for entry in &table.inner("resource").entries {
+            add_resource(builder, draft, group, entry);
+        }
+        let config = group_config(builder, draft, place);
+        draft.plan.config.groups.push(config);
+    }
+}
+
+fn add_resource<'d>(
+    builder: &mut PlanBuilder<'_>,
+    draft: &mut Draft<'d>,
+    group: GroupId,
+    entry: &'d Entry,
+) {
+    let Some(table) = entry.node.table() else { return };
+    if draft.resources.len() >= OBJECTS_MAX {
+        builder
+            .report_error(entry.key_span, format!("a cluster has {OBJECTS_MAX} resources at most"));
+    } else if entry.key.contains(['{', '}']) {
+        let message = "only hosts are made from a template with braces".to_string();
+        let diagnostic = Diagnostic::new(entry.key_span, message);
+        builder.out.add(
+            diagnostic
+                .hint("give each resource its own name")
+                .note("many shares at once: a step with create_shares = { group, count, path }"),
+        );
+    } else if draft.resources.iter().any(|r| r.group == group && r.key == entry.key) {
+        let message = format!("`{}` is a resource that setup makes", entry.key);
+        builder.out.refuse(entry.key_span, message, "choose another name");
+    } else {
+        let (key, span, table) = (entry.key.clone(), entry.key_span, Some(table));
+        draft.resources.push(DraftResource { key, group, span, table, known: true });
+    }
+}
+
+fn group_config(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, place: usize) -> GroupConfig {
+    let group = &draft.groups[place];
+    let name = match group.key.as_str() {
+        key if key == CLUSTER_GROUP.0 => CLUSTER_GROUP.1.to_string(),
+        key => key.to_string(),
+    };
+    let table = group.table;
+    let preferred = table.get("preferred").map(|n| node_list(builder, &draft.plan, n));
+    let preferred_owners = preferred.unwrap_or_default();
+    let failback =
+        table.get("failback").map(|n| read_failback(builder, n)).unwrap_or(Failback::Prevent);
+    if failback != Failback::Prevent && preferred_owners.is_empty() {
+        let diagnostic =
+            Diagnostic::new(table.span("failback"), format!("group `{name}` prefers no node"));
+        let diagnostic = diagnostic.hint("add `preferred`: it goes back to the first of them");
+        builder.out.add(diagnostic.based_on(Basis::Around));
+    }
+    let threshold = table.count("failover_threshold").and_then(|n| u32::try_from(n).ok());
+    let period = table.parse("failover_period", values::interval);
+    let usual = GroupConfig::new(name);
+    GroupConfig {
+        preferred_owners,
+        failover_threshold: threshold.or(usual.failover_threshold),
+        failover_period: period.unwrap_or(usual.failover_period),
+        failback,
+        online_at_start: table.switch("online_at_start").unwrap_or(usual.online_at_start),
+        ..usual
+    }
+}
+
+/// Parses a failback policy: `never`, `immediate`, or a window between two full hours.
+fn read_failback(builder: &mut PlanBuilder<'_>, node: &Item) -> Failback {
+    let text = node.text().unwrap_or_default().trim();
+    let hour = |text: &str| {
+        let at = values::time_of_day(text).ok()?;
+        (at.0 % 3_600_000_000_000 == 0).then_some((at.0 / 3_600_000_000_000) as u8)
+    };
+    let hours = text.split_once('-').and_then(|(a, b)| Some((hour(a)?, hour(b)?)));
+    match (text, hours) {
+        ("never", _) => return Failback::Prevent,
+        ("immediate", _) => return Failback::Immediate,
+        (_, Some((start, end))) if start != end => return Failback::Window { start, end },
+        _ => {}
+    }
+    if !text.is_empty() {
+        let diagnostic = Diagnostic::new(node.span, format!("`{text}` is no time to go back"));
+        let near = nearest(text, ["never", "immediate"].into_iter());
+        let diagnostic = diagnostic.suggest(near);
+        builder.out.add(
+            diagnostic.note(
+                "write \"never\", \"immediate\", or two different full hours: \"22:00-06:00\"",
+            ),
+        );
+    }
+    Failback::Prevent
+}
+
+/// Adds the resources that the setup program puts in the Cluster Group: the quorum disk, unless a
+/// group already has it, and the cluster's address and name.
+fn add_setup_resources(draft: &mut Draft<'_>) {
+    let quorum = draft.table.text("quorum").unwrap_or_default();
+    let disk = draft.disk(quorum);
+    let mut resources = draft.groups.iter().flat_map(|g| &g.table.inner("resource").entries);
+    let has_it = resources.any(|entry| {
+        let Some(table) = entry.node.table() else { return false };
+        let disk = table.text("disk").unwrap_or(&entry.key);
+        table.text("type") == Some("physical-disk") && disk == quorum
+    });
+    let mut keys = Vec::new();
+    if disk.is_some() && !has_it {
+        keys.push(quorum);
+    }
+    if draft.table.get("address").is_some() {
+        keys.extend([CLUSTER_IP, CLUSTER_NAME]);
+    }
+    for key in keys {
+        let (key, group, span) = (key.to_string(), GroupId(0), draft.span);
+        draft.resources.push(DraftResource { key, group, span, table: None, known: true });
+    }
+}
+
+impl Draft<'_> {
+    /// Returns a resource's name: its key, prefixed with its group's key if several groups use the
+    /// same one.
+    pub(super) fn full_name(&self, id: ResourceId) -> String {
+        let own = &self.resources[usize::from(id.0)];
+        let shared = self.resources.iter().filter(|r| r.key == own.key).count() > 1;
+        match shared {
+            true => format!("{}/{}", self.groups[usize::from(own.group.0)].key, own.key),
+            false => own.key.clone(),
+        }
+    }
+}

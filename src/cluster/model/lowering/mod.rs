@@ -1,0 +1,406 @@
+//! Lowers the clusters of a scenario file to the configuration that their nodes start with.
+//!
+//! The order is: the version, nodes, networks and disks; the names of all groups and resources;
+//! each resource; and finally the checks across them. Anything that a Windows version never
+//! supported is rejected here, with the historical reason.
+
+mod checks;
+mod groups;
+mod profile;
+pub mod refs;
+pub(super) mod resources;
+pub mod servers;
+
+use super::CLUSTER_KEY;
+use super::explain::describe_profile;
+use super::plan::{ClusterPlan, SharedDiskPlan};
+use super::publish::publish;
+use crate::model::grammar::SWITCHES;
+use crate::model::plan::ClusterPlanExt;
+use crate::{
+    ClusterConfig, ClusterProfile, DiskConfig, DiskId, GroupId, NetworkConfig, NetworkId,
+    NetworkRole, NodeConfig, NodeId, QuorumKind, ResourceConfig, ResourceId, StartSwitches,
+};
+use checks::{check_cluster, read_quorum};
+use groups::cluster_groups;
+use profile::cluster_profile;
+use resources::cluster_resources;
+use winstorm_base::SimDuration;
+use winstorm_netbios::wins::model::plan::WinsPlan;
+use winstorm_scenario::diagnose::{Basis, Diagnostic};
+use winstorm_scenario::document::{Entry, Item, Span, Table, text_node};
+use winstorm_scenario::language::DISK_PARAMETERS;
+use winstorm_scenario::{DurationRange, HostRef, PlanBuilder, netbios_uppercase, values};
+use winstorm_sim::disk::DiskParams;
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// The default delay between a node's boot and the start of its cluster service.
+const STARTS_AFTER: DurationRange = DurationRange::fixed(SimDuration::from_secs(5));
+/// The first of the consecutive signatures that are generated for disks without one.
+const FIRST_SIGNATURE: u32 = 0x5743_0001;
+/// The scenario key and the display name of the group that every cluster has.
+const CLUSTER_GROUP: (&str, &str) = ("cluster-group", "Cluster Group");
+
+/// A cluster that is being lowered.
+struct Draft<'a> {
+    /// The default settings of the WINS resource, if the cluster has one.
+    wins: Option<WinsPlan>,
+    table: &'a Table,
+    span: Span,
+    plan: ClusterPlan,
+    groups: Vec<DraftGroup<'a>>,
+    resources: Vec<DraftResource<'a>>,
+}
+
+/// A group's key and table in the scenario file.
+struct DraftGroup<'a> {
+    key: String,
+    table: &'a Table,
+}
+
+/// A resource's key and table in the scenario file. Resources that the setup program creates have
+/// no table.
+struct DraftResource<'a> {
+    key: String,
+    group: GroupId,
+    span: Span,
+    table: Option<&'a Table>,
+    /// Whether the resource's type and dependencies could be read. If not, an error has been
+    /// reported and further checks are skipped.
+    known: bool,
+}
+
+pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
+    for entry in builder.named("cluster") {
+        let Some(table) = entry.node.table() else { continue };
+        let mut draft = read_draft(builder, entry, table);
+        read_nodes(builder, &mut draft);
+        cluster_profile(builder, &mut draft);
+        check_node_count(builder, &draft);
+        read_networks(builder, &mut draft);
+        shared_disks(builder, &mut draft);
+        cluster_groups(builder, &mut draft);
+        cluster_resources(builder, &mut draft);
+        read_quorum(builder, &mut draft);
+        check_cluster(builder, &draft);
+        draft.plan.switches = start_switches(builder, &draft.plan, table);
+        publish(&mut builder.plan, &mut draft.plan, draft.wins);
+        mark_nodes(builder, &draft.plan);
+        builder.plan.parts.of_mut().push(draft.plan);
+    }
+    for (host, table) in builder.first_hosts() {
+        let group = builder.plan.hosts[host.index()].group;
+        for program in &mut builder.plan.groups[group.index()].programs {
+            // A cluster-aware program writes through the cluster registry, so its changes reach
+            // every node.
+            if table.inner("service").inner(&program.name).is_on("cluster_aware") {
+                program.hive = Some(CLUSTER_KEY);
+            }
+        }
+    }
+}
+
+/// Configures the hosts that are cluster nodes.
+///
+/// NetBT is unbound from adapters on internal-only networks, as Microsoft advises, because clients
+/// could not reach those addresses (Q193890, Q258750).
+fn mark_nodes(builder: &mut PlanBuilder<'_>, cluster: &ClusterPlan) {
+    for host in &cluster.hosts {
+        let own = &mut builder.plan.hosts[host.index()];
+        own.needs_registry = true;
+        own.has_server |= cluster.wins.is_some();
+        for (subnet, network) in cluster.subnets.iter().zip(&cluster.config.networks) {
+            let there = own.interfaces.iter_mut().filter(|adapter| adapter.subnet == *subnet);
+            there.for_each(|adapter| adapter.bound = network.role != NetworkRole::Internal);
+        }
+    }
+}
+
+/// Reserves the clusters' addresses, so that they are not assigned to hosts automatically.
+pub(super) fn reserve_virtual_addresses(builder: &mut PlanBuilder<'_>) {
+    for entry in builder.named("cluster") {
+        let Some(table) = entry.node.table() else { continue };
+        for table in resource_tables(table).chain([table]) {
+            builder.reserved.extend(table.parse("address", values::address));
+        }
+    }
+}
+
+fn read_draft<'a>(builder: &mut PlanBuilder<'_>, entry: &Entry, table: &'a Table) -> Draft<'a> {
+    let computer = netbios_uppercase(table.text("computer").unwrap_or(&entry.key));
+    let span = table.span_or("computer", entry.key_span);
+    if let Err(error) = NetbiosName::new(&computer, Suffix::SERVER) {
+        builder.out.refuse(span, error.to_string(), "set `computer` to a shorter one");
+    } else if let Some(host) = builder.hosts_by_computer.get(&computer) {
+        let host = builder.plan.hosts[host.index()].name.clone();
+        let message = format!("network name {computer} is already that of host `{host}`");
+        builder.out.refuse(span, message, "set `computer` to another");
+    }
+    let config = ClusterConfig {
+        name: computer,
+        profile: ClusterProfile::nt40(6),
+        nodes: Vec::new(),
+        networks: Vec::new(),
+        disks: Vec::new(),
+        quorum: QuorumKind::Local,
+        groups: Vec::new(),
+        resources: Vec::new(),
+    };
+    let plan = ClusterPlan {
+        name: entry.key.clone(),
+        config,
+        hosts: Vec::new(),
+        subnets: Vec::new(),
+        disks: Vec::new(),
+        starts_after: table.parse("starts_after", values::range).unwrap_or(STARTS_AFTER),
+        switches: StartSwitches::default(),
+        wins: None,
+        wins_at_nodes: Vec::new(),
+        changed: Vec::new(),
+    };
+    let span = entry.key_span;
+    Draft { wins: None, table, span, plan, groups: Vec::new(), resources: Vec::new() }
+}
+
+/// Reads the hosts that are the cluster's nodes, in file order.
+fn read_nodes(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
+    let Some(node) = draft.table.get("nodes") else { return };
+    for item in node.items() {
+        let Some(text) = item.text() else { continue };
+        for host in builder.select(text, item.span).unwrap_or_default() {
+            let name = builder.plan.hosts[host.index()].name.clone();
+            let other = builder.plan.cluster_of(host);
+            if let Some(other) = other {
+                let message = format!("host `{name}` is a node of cluster `{}`", other.name);
+                builder.out.refuse(item.span, message, "a host is in one cluster");
+            } else if draft.plan.hosts.contains(&host) {
+                builder.report_error(item.span, format!("node `{name}` is listed twice"));
+            } else if draft.plan.hosts.len() < usize::from(NodeId::MAX.0) {
+                draft.plan.hosts.push(host);
+                let name = builder.plan.hosts[host.index()].computer.clone();
+                draft.plan.config.nodes.push(NodeConfig { name, addresses: Vec::new() });
+            } else {
+                let message = format!("a cluster has {} nodes at most", NodeId::MAX.0);
+                builder.report_error(node.span, message);
+                return;
+            }
+        }
+    }
+    if node.items().is_empty() {
+        builder.report_error(node.span, "a cluster needs a node");
+    }
+}
+
+/// Checks that the version supports this many nodes, unless the scenario sets `study`.
+fn check_node_count(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
+    let (count, most) = (draft.plan.hosts.len(), usize::from(draft.plan.config.profile.nodes_max));
+    let Some(node) = draft.table.get("nodes") else { return };
+    if count > most && !draft.table.is_on("study") {
+        let version = describe_profile(&draft.plan.config.profile);
+        let message = format!("{count} nodes are more than {version} supports");
+        let diagnostic = Diagnostic::new(node.span, message).hint(format!("{most} at most"));
+        builder.out.add(diagnostic.note("for a study of larger clusters, add study = true"));
+    }
+}
+
+/// Reads the networks. Each is a subnet, on which a node has an address if it has an adapter there.
+fn read_networks(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
+    let Some(node) = draft.table.get("networks") else { return };
+    let Some(table) = node.table() else { return };
+    for entry in &table.entries {
+        let Some(subnet) = builder.subnet(&text_node(&entry.key, entry.key_span)) else {
+            continue;
+        };
+        let role = table.value(&entry.key).unwrap_or(NetworkRole::All);
+        let network = NetworkConfig { name: entry.key.clone(), role };
+        draft.plan.config.networks.push(network);
+        draft.plan.subnets.push(subnet);
+        for (node, host) in draft.plan.config.nodes.iter_mut().zip(&draft.plan.hosts) {
+            node.addresses.push(builder.plan.hosts[host.index()].address_on(subnet));
+        }
+    }
+    check_networks(builder, draft, node);
+}
+
+/// Checks that every pair of nodes shares an internal network. Otherwise the second node could
+/// never join (event 1079).
+fn check_networks(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, node: &Item) {
+    let config = &draft.plan.config;
+    if draft.plan.hosts.len() < 2 {
+        return;
+    }
+    let internal: Vec<NetworkId> = config.internal_networks().collect();
+    if internal.is_empty() && !config.networks.is_empty() {
+        let diagnostic = Diagnostic::new(node.span, "no network carries traffic between nodes");
+        let diagnostic = diagnostic.hint("make one \"internal\" or \"all\"");
+        builder.out.add(diagnostic.based_on(Basis::Around));
+        return;
+    }
+    let hosts = Vec::from_iter(draft.plan.hosts.iter().map(|h| &builder.plan.hosts[h.index()]));
+    let subnets = || internal.iter().map(|network| draft.plan.subnets[usize::from(network.0)]);
+    for (place, own) in hosts.iter().enumerate() {
+        let both_on = |other: usize, on| own.address_on(on).and(hosts[other].address_on(on));
+        let is_apart = |&at: &usize| at != place && subnets().all(|on| both_on(at, on).is_none());
+        if let Some(other) = (0..hosts.len()).find(is_apart).filter(|other| *other > place) {
+            let (a, b) = (&own.name, &hosts[other].name);
+            let message = format!("no network between nodes joins `{a}` and `{b}` (event 1079)");
+            let diagnostic = Diagnostic::new(node.span, message).based_on(Basis::Around);
+            builder.out.add(diagnostic.note("give a host a second adapter with `also_on`"));
+        }
+    }
+}
+
+fn shared_disks(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
+    let Some(table) = draft.table.get("disk").and_then(Item::table) else { return };
+    for (place, entry) in table.entries.iter().enumerate() {
+        let Some(disk) = entry.node.table() else { continue };
+        let letter = read_letter(builder, draft, disk, &entry.key);
+        let signature = read_signature(builder, draft, disk, place);
+        let name = entry.key.clone();
+        draft.plan.config.disks.push(DiskConfig { name, signature, letter });
+        let platter = DISK_PARAMETERS.read(Some(disk), DiskParams::default());
+        draft.plan.disks.push(SharedDiskPlan {
+            platter,
+            chkdsk: disk.parse("chkdsk", values::duration),
+            dirty: disk.is_on("dirty"),
+        });
+    }
+}
+
+/// Reads a drive letter, and checks that no other shared or local disk uses it.
+fn read_letter(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, disk: &Table, name: &str) -> char {
+    let Some(node) = disk.get("letter") else { return '?' };
+    let text = node.text().unwrap_or_default().trim().trim_end_matches(':');
+    let mut letters = text.chars();
+    let letter = match (letters.next(), letters.next()) {
+        (Some(c), None) if c.is_ascii_alphabetic() => c.to_ascii_uppercase(),
+        _ => {
+            if !text.is_empty() {
+                let message = format!("`{text}` is no drive letter");
+                builder.out.refuse(node.span, message, "write one letter, D to Z");
+            }
+            return '?';
+        }
+    };
+    let other = draft.plan.config.disks.iter().find(|d| d.letter == letter);
+    if letter < 'D' {
+        let message = format!("letter {letter} is each node's own");
+        builder.out.refuse(node.span, message, "shared disks have D to Z");
+    } else if let Some(other) = other {
+        let message = format!("disk `{name}` has the letter of disk `{}`", other.name);
+        builder.out.refuse(node.span, message, "choose another");
+    }
+    letter
+}
+
+fn read_signature(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    disk: &Table,
+    place: usize,
+) -> u32 {
+    let Some(node) = disk.get("signature") else { return FIRST_SIGNATURE + place as u32 };
+    let Some(signature) = signature_in(builder, node) else { return 0 };
+    if let Some(other) = draft.config().disks.iter().find(|d| d.signature == signature) {
+        let message = format!("disk `{}` has this signature already", other.name);
+        let diagnostic = Diagnostic::new(node.span, message);
+        builder.out.add(diagnostic.note("disks are known by their signatures alone (Q243195)"));
+    }
+    signature
+}
+
+/// Parses a disk signature of eight hexadecimal digits.
+pub fn signature_in(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<u32> {
+    let text = node.text()?;
+    let digits = text.len() == 8 && text.bytes().all(|b| b.is_ascii_hexdigit());
+    if !digits {
+        let hint = "write eight hexadecimal digits: \"1A2B3C4D\"";
+        builder.out.refuse(node.span, format!("`{text}` is no signature"), hint);
+    }
+    u32::from_str_radix(text, 16).ok().filter(|_| digits)
+}
+
+/// Reads the service's start switches from `table`.
+pub fn start_switches(
+    builder: &mut PlanBuilder<'_>,
+    cluster: &ClusterPlan,
+    table: &Table,
+) -> StartSwitches {
+    let forced = table.get("force_quorum");
+    let force_quorum = forced.map(|node| node_list(builder, cluster, node).into_iter().collect());
+    if let Some(node) = forced.filter(|_| cluster.config.quorum != QuorumKind::MajorityNodeSet) {
+        let hint = "a disk quorum has fixquorum (KB 258078)";
+        builder.out.refuse(node.span, "only a majority node set is forced", hint);
+    }
+    let given = |word| table.items("switches").iter().any(|n| n.text() == Some(word));
+    let [fix_quorum, no_quorum_logging, reset_quorum_log] = SWITCHES.map(given);
+    StartSwitches { fix_quorum, no_quorum_logging, reset_quorum_log, force_quorum, account: 0 }
+}
+
+/// Reads the cluster nodes that a value names, in the order written.
+fn node_list(builder: &mut PlanBuilder<'_>, cluster: &ClusterPlan, node: &Item) -> Vec<NodeId> {
+    let mut found = Vec::new();
+    for item in node.items() {
+        let Some(text) = item.text() else { continue };
+        for host in builder.select(text, item.span).unwrap_or_default() {
+            match node_of(builder, cluster, host, item.span) {
+                Some(id) if found.contains(&id) => {
+                    let name = builder.plan.hosts[host.index()].name.clone();
+                    builder.report_error(item.span, format!("node `{name}` is listed twice"));
+                }
+                Some(id) => found.push(id),
+                None => {}
+            }
+        }
+    }
+    found
+}
+
+/// Returns the node ID of `host` in `cluster`. Reports an error if the host is not one of its
+/// nodes.
+pub fn node_of(
+    builder: &mut PlanBuilder<'_>,
+    cluster: &ClusterPlan,
+    host: HostRef,
+    span: Span,
+) -> Option<NodeId> {
+    let place = cluster.hosts.iter().position(|&h| h == host);
+    if place.is_none() {
+        let name = |h: &HostRef| builder.plan.hosts[h.index()].name.as_str();
+        let nodes: Vec<&str> = cluster.hosts.iter().map(name).collect();
+        let message = format!("host `{}` is no node of cluster `{}`", name(&host), cluster.name);
+        let diagnostic = Diagnostic::new(span, message);
+        let diagnostic = diagnostic.note(format!("nodes: {}", nodes.join(", ")));
+        builder.out.add(diagnostic.based_on(Basis::Around));
+    }
+    place.map(|place| NodeId(place as u8 + 1))
+}
+
+impl Draft<'_> {
+    fn config(&self) -> &ClusterConfig {
+        &self.plan.config
+    }
+
+    fn disk(&self, name: &str) -> Option<DiskId> {
+        let place = self.config().disks.iter().position(|d| d.name == name);
+        place.map(|place| DiskId(place as u16))
+    }
+
+    /// Returns all resources with their IDs.
+    fn numbered(&self) -> impl Iterator<Item = (ResourceId, &ResourceConfig)> {
+        (0..).map(ResourceId).zip(&self.config().resources)
+    }
+
+    /// Returns the span of `key` in a resource's table, or that of the resource if the key is
+    /// absent.
+    fn span_of(&self, id: ResourceId, key: &str) -> Span {
+        let own = &self.resources[usize::from(id.0)];
+        own.table.map_or(own.span, |table| table.span_or(key, own.span))
+    }
+}
+
+/// Returns the tables of all resources within a cluster's table.
+fn resource_tables(cluster: &Table) -> impl Iterator<Item = &Table> {
+    let groups = cluster.inner("group").entries.iter().filter_map(|group| group.node.table());
+    groups.flat_map(|group| &group.inner("resource").entries).filter_map(|own| own.node.table())
+}

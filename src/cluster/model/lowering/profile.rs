@@ -1,0 +1,83 @@
+//! Determines the Windows version that a cluster emulates, and applies the scenario's parameter
+//! overrides.
+
+use super::Draft;
+use crate::ClusterProfile;
+use crate::model::explain::version_name;
+use crate::model::keywords::PARAMETERS;
+use winstorm_scenario::parameters::set_parameters;
+use winstorm_scenario::{HostProfile, PlanBuilder, values};
+
+pub(super) fn cluster_profile(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
+    let text = draft.table.text("profile").and_then(named);
+    let profile = text.or_else(|| profile_of_nodes(builder, draft));
+    draft.plan.config.profile = profile.unwrap_or_else(|| ClusterProfile::nt40(6));
+    cluster_parameters(builder, draft);
+}
+
+/// Returns the profile of the first node, and checks that all nodes have the same version.
+fn profile_of_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) -> Option<ClusterProfile> {
+    let (span, mut first) = (draft.table.span("nodes"), None);
+    for &host in &draft.plan.hosts {
+        let name = builder.plan.name_of(host);
+        let refuse = |why| builder.out.refuse(span, format!("`{name}` cannot be a node"), why);
+        let Ok(own) = of_host(builder.plan.group_of(host).profile).map_err(refuse) else {
+            continue;
+        };
+        let [own, first] = [own.version, first.get_or_insert(own).version].map(version_name);
+        if own != first {
+            let message = format!("`{name}` is {own}, the first node {first}");
+            builder.out.refuse(span, message, "give the cluster its `profile`");
+        }
+    }
+    first
+}
+
+fn cluster_parameters(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
+    let profile = &mut draft.plan.config.profile;
+    draft.plan.changed.extend(set_parameters(&PARAMETERS, profile, draft.table));
+    let at = |key, other| draft.table.span_or(key, draft.table.span_or(other, draft.span));
+    if profile.arbitration_min > profile.arbitration_max {
+        let span = at("arbitration_min", "arbitration_max");
+        let message = "the shortest arbitration is longer than the longest";
+        let hint = format!("{} and {}", profile.arbitration_min, profile.arbitration_max);
+        builder.out.refuse(span, message, hint);
+    }
+    if profile.node_lost_after < profile.interface_lost_after {
+        let span = at("node_lost_after", "interface_lost_after");
+        let message = "a node would count as dead before its interfaces are lost";
+        let hint = format!(
+            "heartbeats missed: {} and {}",
+            profile.node_lost_after, profile.interface_lost_after
+        );
+        builder.out.refuse(span, message, hint);
+    }
+}
+
+/// Returns the profile that a keyword such as `w2k-sp3` names.
+fn named(word: &str) -> Option<ClusterProfile> {
+    let (release, sp) = values::version(word);
+    Some(match release {
+        "nt40" => ClusterProfile::nt40(sp.unwrap_or(6)),
+        "w2k" => ClusterProfile::w2k(sp.unwrap_or(4)),
+        "w2k3" => ClusterProfile::w2k3(sp.unwrap_or(2)),
+        _ => return None,
+    })
+}
+
+/// Returns the cluster profile of a host's operating system, or the reason why it has no cluster
+/// service.
+fn of_host(profile: HostProfile) -> Result<ClusterProfile, &'static str> {
+    match profile {
+        HostProfile::Nt40 { sp: 0..=2 } => Err("Cluster Server needs service pack 3"),
+        HostProfile::Nt40 { sp } => Ok(ClusterProfile::nt40(sp)),
+        HostProfile::W2k => Ok(ClusterProfile::w2k(4)),
+        HostProfile::W2k3 => Ok(ClusterProfile::w2k3(2)),
+        HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => Err("Cluster Server needs NT 4.0"),
+        HostProfile::Later(_) => Err("the clusters of Server 2008 and later are not modelled"),
+        HostProfile::W95 => Err("Windows 95 has no cluster service"),
+        HostProfile::Wfw | HostProfile::W98 | HostProfile::Xp | HostProfile::Samba => {
+            Err("only Windows servers have a cluster service")
+        }
+    }
+}

@@ -1,0 +1,267 @@
+//! Resolves names in a scenario to a cluster's groups, resources, disks and nodes, and to dynamic
+//! targets such as a group's owner.
+//!
+//! An unambiguous name needs no prefix. Otherwise it is qualified with its group or cluster:
+//! `files/disk`, `mars/files/disk`.
+
+use super::CLUSTER_GROUP;
+use crate::model::current::{is_owned, owner_now};
+use crate::model::explain::{describe_group, describe_quorum_of};
+use crate::model::lowering::node_of;
+use crate::model::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
+use crate::{DiskId, GroupId, NetworkId, NodeId, ResourceId};
+use std::sync::Arc;
+use winstorm_scenario::diagnose::{Basis, Diagnostic, listed, nearest};
+use winstorm_scenario::document::{Item, Span, text_node};
+use winstorm_scenario::{DynamicTarget, HostRef, HostTarget, KeywordMatch, PlanBuilder, Selection};
+
+/// The maximum number of names listed in a diagnostic.
+const LISTED: usize = 24;
+
+/// A function that lists a cluster's objects of one kind, each with the names that refer to it.
+type Listing<T> = fn(&ClusterPlan) -> Vec<(T, Vec<String>)>;
+
+/// An object together with its cluster. `None` if an error has been reported.
+type InCluster<T> = Option<(ClusterRef, T)>;
+
+/// Resolves the cluster that a value names. `true` or an absent value selects the only cluster.
+pub fn cluster_named(
+    builder: &mut PlanBuilder<'_>,
+    node: Option<&Item>,
+    span: Span,
+) -> Option<ClusterRef> {
+    let names = Vec::from_iter(builder.plan.clusters().iter().map(|own| own.name.clone()));
+    if let Some(node) = node.filter(|node| node.text().is_some()) {
+        let none = "the scenario has none: write [cluster.NAME]";
+        return builder.one_of(node, "cluster", &names, none).map(ClusterRef);
+    }
+    let diagnostic = match names.len() {
+        0 => Diagnostic::new(span, "the scenario has no cluster"),
+        1 => return Some(ClusterRef(0)),
+        _ => Diagnostic::new(span, "which cluster is meant?").hint("name it"),
+    };
+    let diagnostic = diagnostic.note(format!("clusters: {}", names.join(", ")));
+    builder.out.add(diagnostic.based_on(Basis::Scenario));
+    None
+}
+
+/// Resolves a name to exactly one object of a kind, searching all clusters.
+fn resolve_object<T>(
+    builder: &mut PlanBuilder<'_>,
+    what: &str,
+    node: &Item,
+    list: Listing<T>,
+) -> InCluster<T> {
+    let (text, span) = (node.text()?.trim(), node.span);
+    let mut found = Vec::new();
+    let mut known = Vec::new();
+    for (place, cluster) in builder.plan.clusters().iter().enumerate() {
+        let inside = text.strip_prefix(cluster.name.as_str());
+        let inside = inside.and_then(|rest| rest.strip_prefix('/'));
+        for (id, names) in list(cluster) {
+            if names.iter().any(|n| n == text || Some(n.as_str()) == inside) {
+                found.push((ClusterRef(place as u32), id));
+            }
+            known.extend(names.into_iter().next());
+        }
+    }
+    if found.len() == 1 {
+        return found.pop();
+    }
+    let near = nearest(text, known.iter().map(String::as_str));
+    let diagnostic = match found.is_empty() {
+        true => Diagnostic::new(span, format!("unknown {what} `{text}`")).suggest(near),
+        false => Diagnostic::new(span, format!("`{text}` is a {what} of {} places", found.len()))
+            .hint("write what it belongs to in front: NAME/NAME"),
+    };
+    // The subnet exists but is not a cluster network, so the error lies in the cluster's
+    // definition.
+    let diagnostic = match what == "network" && builder.subnet_named(text).is_some() {
+        true => diagnostic.based_on(Basis::Scenario),
+        false => diagnostic,
+    };
+    let shown = listed(near, known.iter().map(String::as_str), LISTED);
+    let none = format!("no cluster of the scenario has a {what}");
+    builder.out.add(diagnostic.note(format!("{what}s: {shown}")).if_none(&none));
+    None
+}
+
+pub fn group_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<GroupId> {
+    resolve_object(builder, "group", node, |cluster| {
+        let groups = (0u16..).map(GroupId).zip(&cluster.config.groups);
+        groups.map(|(id, g)| (id, vec![group_key(&g.name).to_string(), g.name.clone()])).collect()
+    })
+}
+
+pub fn resource_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<ResourceId> {
+    resolve_object(builder, "resource", node, |cluster| {
+        let resources = (0u16..).map(ResourceId).zip(&cluster.config.resources);
+        let names = resources.map(|(id, r)| {
+            let group = &cluster.config.groups[usize::from(r.group.0)].name;
+            let key = r.name.rsplit('/').next().unwrap_or_default();
+            (id, vec![r.name.clone(), format!("{}/{key}", group_key(group))])
+        });
+        names.collect()
+    })
+}
+
+pub fn disk_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<DiskId> {
+    resolve_object(builder, "disk", node, |cluster| {
+        let disks = (0u16..).map(DiskId).zip(&cluster.config.disks);
+        disks.map(|(id, d)| (id, vec![d.name.clone()])).collect()
+    })
+}
+
+pub fn network_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<NetworkId> {
+    resolve_object(builder, "network", node, |cluster| {
+        let networks = (0u8..).map(NetworkId).zip(&cluster.config.networks);
+        networks.map(|(id, n)| (id, vec![n.name.clone()])).collect()
+    })
+}
+
+/// Resolves each name in `list` with `one`, and checks that all belong to the same cluster.
+pub fn all_named<T>(
+    builder: &mut PlanBuilder<'_>,
+    what: &str,
+    list: &Item,
+    one: fn(&mut PlanBuilder<'_>, &Item) -> InCluster<T>,
+) -> InCluster<Vec<T>> {
+    let mut found = None;
+    for item in list.items() {
+        let (cluster, thing) = one(builder, item)?;
+        let (first, all) = found.get_or_insert((cluster, Vec::new()));
+        if *first != cluster {
+            builder.report_error(item.span, format!("these are {what}s of more than one cluster"));
+            return None;
+        }
+        all.push(thing);
+    }
+    if found.is_none() {
+        builder.report_error(list.span, format!("this names no {what}"));
+    }
+    found
+}
+
+/// Resolves a host name to a node of any cluster.
+pub fn node_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<NodeId> {
+    let host = builder.host(node)?;
+    node_anywhere(builder, host, node.span)
+}
+
+pub fn node_anywhere(
+    builder: &mut PlanBuilder<'_>,
+    host: HostRef,
+    span: Span,
+) -> InCluster<NodeId> {
+    for (place, cluster) in builder.plan.clusters().iter().enumerate() {
+        if let Some(at) = cluster.hosts.iter().position(|h| *h == host) {
+            return Some((ClusterRef(place as u32), NodeId(at as u8 + 1)));
+        }
+    }
+    let name = builder.plan.hosts[host.index()].name.clone();
+    let diagnostic = Diagnostic::new(span, format!("host `{name}` is a node of no cluster"));
+    builder.out.add(diagnostic.based_on(Basis::Scenario));
+    None
+}
+
+/// Resolves nodes of one cluster, given by name or as a dynamic target.
+pub fn node_target(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<HostTarget> {
+    let target = builder.target(node)?;
+    let cluster = one_cluster(builder, &target, node.span)?;
+    Some((cluster, target))
+}
+
+/// Returns the cluster that all hosts of `target` are nodes of, or reports an error.
+pub fn one_cluster(
+    builder: &mut PlanBuilder<'_>,
+    target: &HostTarget,
+    span: Span,
+) -> Option<ClusterRef> {
+    let mut cluster = None;
+    for &host in &target.hosts {
+        let (own, _) = node_anywhere(builder, host, span)?;
+        if cluster.is_some_and(|other| other != own) {
+            builder.report_error(span, "these are nodes of more than one cluster");
+            return None;
+        }
+        cluster = Some(own);
+    }
+    cluster
+}
+
+/// Resolves a host name to a node of `cluster`.
+pub fn read_member(
+    builder: &mut PlanBuilder<'_>,
+    cluster: ClusterRef,
+    node: &Item,
+) -> Option<NodeId> {
+    let host = builder.host(node)?;
+    let plan = builder.plan.cluster(cluster).clone();
+    node_of(builder, &plan, host, node.span)
+}
+
+/// Resolves a dynamic target: `quorum-owner`, `owner-of files` or `both-nodes`. The prefix
+/// `all but` selects the other nodes. Returns `None` if `text` is none of these.
+pub fn dynamic_node_target(
+    builder: &mut PlanBuilder<'_>,
+    text: &str,
+    span: Span,
+) -> KeywordMatch<HostTarget> {
+    let text = text.trim();
+    let word = text.strip_prefix("all but ").map_or(text, str::trim);
+    let others = word != text;
+    if let Some(rest) = word.strip_prefix("owner-of ").or(word.strip_prefix("owner of ")) {
+        let group = group_named(builder, &text_node(rest, span));
+        return Some(
+            group.and_then(|(cluster, group)| read_owner(builder, cluster, Some(group), others)),
+        );
+    }
+    let all = ["both-nodes", "all-nodes"].iter().find_map(|word| text.strip_prefix(word));
+    let named = match all.or(word.strip_prefix("quorum-owner"))? {
+        "" => None,
+        rest => Some(text_node(rest.trim().strip_prefix("of ")?.trim(), span)),
+    };
+    let cluster = cluster_named(builder, named.as_ref(), span);
+    Some(cluster.and_then(|cluster| match all {
+        Some(_) => read_among(builder, cluster, Selection::All),
+        None => read_owner(builder, cluster, None, others),
+    }))
+}
+
+/// Builds a target for the owner of `group`, or of the quorum if `group` is `None`. If `others` is
+/// set, the target is all other nodes.
+fn read_owner(
+    builder: &PlanBuilder<'_>,
+    cluster: ClusterRef,
+    group: Option<GroupId>,
+    others: bool,
+) -> Option<HostTarget> {
+    let (describer, site) = (builder.describer(), cluster.index());
+    let owned = group.map_or_else(
+        || describe_quorum_of(&describer, cluster),
+        |id| describe_group(&describer, cluster, id),
+    );
+    let but = format!("all of {} but ", describer.hosts(&builder.plan.cluster(cluster).hosts));
+    let who = DynamicTarget {
+        description: format!("{}the owner of {owned}", if others { &but } else { "" }),
+        matches: Box::new(move |host, world| {
+            (owner_now(site, group, world) == Some(host.id())) != others
+        }),
+        is_settled: Box::new(move |world| is_owned(site, group, world)),
+    };
+    read_among(builder, cluster, Selection::Dynamic(Arc::new(who)))
+}
+
+fn read_among(
+    builder: &PlanBuilder<'_>,
+    cluster: ClusterRef,
+    choose: Selection,
+) -> Option<HostTarget> {
+    let hosts = builder.plan.cluster(cluster).hosts.clone();
+    (!hosts.is_empty()).then_some(HostTarget { hosts, selection: choose })
+}
+
+/// Returns the scenario key of the group with this display name.
+pub fn group_key(name: &str) -> &str {
+    if name == CLUSTER_GROUP.1 { CLUSTER_GROUP.0 } else { name }
+}

@@ -1,0 +1,421 @@
+//! Lowers individual resources: their type, timers, checkpointed keys and dependencies.
+
+use super::groups::{CLUSTER_IP, CLUSTER_NAME};
+use super::{Draft, DraftResource};
+use crate::model::explain::{describe_profile, version_name};
+use crate::model::grammar::RESOURCE_PROPERTIES;
+use crate::model::lowering::node_list;
+use crate::{
+    ClusterVersion, DiskId, NetworkId, NetworkRole, ResourceConfig, ResourceId, ResourceKind,
+    RestartAction,
+};
+use winstorm_netbios::wins::model::plan::{WinsPlan, default_wins_plan};
+use winstorm_registry::KeyPath;
+use winstorm_registry::services::{dhcp, wins};
+use winstorm_scenario::diagnose::{Basis, Diagnostic, nearest};
+use winstorm_scenario::document::{Item, Span, Table};
+use winstorm_scenario::{HostProfile, PlanBuilder, netbios_uppercase, values};
+
+/// A resource type with its required keys and its optional keys.
+type Properties = (&'static str, &'static [&'static str], &'static [&'static str]);
+
+pub const PROPERTIES: [Properties; 9] = [
+    ("physical-disk", &[], &["disk", "skip_chkdsk", "conditional_mount"]),
+    ("ip-address", &["address"], &["network", "netbios"]),
+    ("network-name", &["name"], &[]),
+    ("generic-service", &["service"], &["use_network_name"]),
+    ("generic-application", &["command"], &["use_network_name"]),
+    ("file-share", &["share", "path"], &[]),
+    ("time-service", &[], &[]),
+    ("wins", &["database_path"], &["backup_path", "server"]),
+    ("dhcp", &["database_path"], &["backup_path"]),
+];
+
+pub(super) fn cluster_resources(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
+    for place in 0..draft.resources.len() {
+        let id = ResourceId(place as u16);
+        let kind = resource_kind(builder, draft, id);
+        let own = &draft.resources[place];
+        let (group, table) = (own.group, own.table);
+        let empty = Table::default();
+        let settings = table.unwrap_or(&empty);
+        let name = draft.full_name(id);
+        let depends_on = match table {
+            Some(table) => read_dependencies(builder, draft, id, table),
+            None => setup_dependencies(draft, id),
+        };
+        let wanted = table.map_or(depends_on.len(), |t| t.items("depends_on").len());
+        draft.resources[place].known = kind.is_some() && depends_on.len() == wanted;
+        let config = ResourceConfig {
+            name,
+            kind: kind.unwrap_or_else(placeholder_kind),
+            group,
+            depends_on,
+            possible_owners: possible_owners(builder, draft, settings),
+            looks_alive: settings.parse("looks_alive", values::interval),
+            is_alive: settings.parse("is_alive", values::interval),
+            pending_timeout: settings.parse("pending_timeout", values::interval),
+            restart_action: settings.value("restart").unwrap_or(RestartAction::AffectGroup),
+            restart_threshold: settings.count("restart_threshold").map(|n| n as u32),
+            restart_period: settings.parse("restart_period", values::duration),
+            separate_monitor: settings.is_on("separate_monitor"),
+            checkpoints: read_checkpoints(builder, settings),
+        };
+        let config = with_own_keys(config);
+        draft.plan.config.resources.push(config);
+    }
+}
+
+/// Reads a resource's type and properties. Returns `None` if the type is rejected or unknown.
+fn resource_kind(
+    builder: &mut PlanBuilder<'_>,
+    draft: &mut Draft<'_>,
+    id: ResourceId,
+) -> Option<ResourceKind> {
+    let own = &draft.resources[usize::from(id.0)];
+    let Some(table) = own.table else {
+        // The resource was created by the setup program.
+        return match own.key.as_str() {
+            CLUSTER_IP => virtual_address(builder, draft, draft.table, CLUSTER_IP),
+            CLUSTER_NAME => Some(ResourceKind::NetworkName { name: draft.config().name.clone() }),
+            disk => Some(physical_disk(draft.disk(disk)?, &Table::default())),
+        };
+    };
+    let node = table.get("type")?;
+    let word = node.text().unwrap_or_default();
+    if reject_unsupported_type(builder, draft, word, node.span)
+        || !check_resource_properties(builder, word, table, own.span)
+    {
+        return None;
+    }
+    match word {
+        "physical-disk" => Some(physical_disk(disk_of(builder, draft, own, table)?, table)),
+        "ip-address" => virtual_address(builder, draft, table, &own.key),
+        "wins" => {
+            draft.wins = Some(clustered_wins(draft));
+            plain_kind(word, table)
+        }
+        _ => plain_kind(word, table),
+    }
+}
+
+/// Reports an error with the historical reason, and returns `true`, if this version lacks the
+/// resource type.
+fn reject_unsupported_type(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    word: &str,
+    span: Span,
+) -> bool {
+    let profile = &draft.plan.config.profile;
+    let version = version_name(profile.version);
+    let service = word.to_uppercase();
+    match word {
+        "dns" | "wins" | "dhcp"
+            if profile.version == ClusterVersion::Nt40
+                && (word == "dns" || !profile.clusters_wins_and_dhcp) =>
+        {
+            let diagnostic =
+                Diagnostic::new(span, format!("{service} is no resource of an NT 4.0 cluster"))
+                    .based_on(Basis::Around)
+                    .note("Cluster Server 1.0 does not support WINS, DHCP or DNS (Q174956): their")
+                    .note("databases and bindings belong to one node and do not fail over with a group");
+            builder.out.add(match word {
+                "dns" => diagnostic
+                    .note("instead: a secondary DNS server for each zone, and clients that know both"),
+                _ => diagnostic
+                    .note("instead: two WINS servers as push and pull partners, and clients with both,")
+                    .note("primary and secondary; for DHCP, a scope split between two servers"),
+            });
+        }
+        "dns" => builder.out.add(
+            Diagnostic::new(span, format!("DNS is no resource of a {version} cluster"))
+                .note("no version has a resource type for DNS: the service keeps its own copies of a zone,")
+                .note("on a secondary server or in the directory, and needs no failover")
+                .note("instead: two DNS servers for each zone; or, without support, a generic-service"),
+        ),
+        "wins" | "dhcp" if !profile.clusters_wins_and_dhcp => {
+            let message = format!("{service} is no resource here");
+            builder.out.refuse(span, message, "the profile has clusters_wins_and_dhcp = false");
+        }
+        "time-service" if profile.version != ClusterVersion::Nt40 => {
+            let message = format!("a {} cluster has no Time Service", describe_profile(profile));
+            builder.out.refuse(span, message, "the system keeps the clocks of its nodes itself");
+        }
+        _ => return false,
+    }
+    true
+}
+
+/// Returns `true` if a resource has all required properties of its type. Reports an error for
+/// properties of other types.
+fn check_resource_properties(
+    builder: &mut PlanBuilder<'_>,
+    word: &str,
+    table: &Table,
+    span: Span,
+) -> bool {
+    let Some((_, needed, may)) = PROPERTIES.iter().find(|(name, ..)| *name == word) else {
+        return false; // which has been reported
+    };
+    let mut sound = true;
+    for entry in &table.entries {
+        let key = entry.key.as_str();
+        let property = RESOURCE_PROPERTIES.iter().any(|k| k.name == key);
+        if property && !needed.contains(&key) && !may.contains(&key) {
+            let diagnostic =
+                Diagnostic::new(entry.key_span, format!("{} has no `{key}`", with_article(word)));
+            let other = PROPERTIES
+                .iter()
+                .filter(|(_, needed, may)| needed.contains(&key) || may.contains(&key));
+            let others: Vec<&str> = other.map(|(name, ..)| *name).collect();
+            builder.out.add(diagnostic.hint(format!("that belongs to {}", others.join(", "))));
+        }
+    }
+    for key in needed.iter().filter(|key| table.get(key).is_none()) {
+        let doc = RESOURCE_PROPERTIES.iter().find(|k| k.name == *key).map_or("", |k| k.doc);
+        let diagnostic =
+            Diagnostic::new(span, format!("{} needs the key `{key}`", with_article(word)));
+        builder.out.add(diagnostic.note(format!("`{key}`: {doc}")));
+        sound = false;
+    }
+    sound
+}
+
+fn disk_of(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    own: &DraftResource<'_>,
+    table: &Table,
+) -> Option<DiskId> {
+    let (name, span) = match table.get("disk") {
+        Some(node) => (node.text()?, node.span),
+        None => (own.key.as_str(), own.span),
+    };
+    let found = draft.disk(name);
+    if found.is_none() {
+        let known: Vec<&str> = draft.plan.config.disks.iter().map(|d| d.name.as_str()).collect();
+        let diagnostic = Diagnostic::new(span, format!("no shared disk is called `{name}`"));
+        let diagnostic = match table.get("disk") {
+            Some(_) => diagnostic.suggest(nearest(name, known.iter().copied())),
+            None => diagnostic.hint("say which with `disk`"),
+        };
+        let none = "the cluster has none: write disk.data = { letter = \"F\" }";
+        builder.out.add(diagnostic.note(format!("disks: {}", known.join(", "))).if_none(none));
+    }
+    found
+}
+
+/// Reads an IP Address resource and determines its network.
+fn virtual_address(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    table: &Table,
+    key: &str,
+) -> Option<ResourceKind> {
+    let node = table.get("address")?;
+    let address = values::address(node.text()?).ok()?;
+    let networks = &draft.plan.config.networks;
+    let subnet =
+        |n: NetworkId| builder.plan.subnets[draft.plan.subnets[usize::from(n.0)].index()].prefix;
+    let all = (0..networks.len() as u8).map(NetworkId);
+    let fits = all.into_iter().find(|n| subnet(*n).contains(address));
+    let text = table.get("network");
+    let network = match text.and_then(Item::text) {
+        Some(name) => networks.iter().position(|n| n.name == name).map(|i| NetworkId(i as u8)),
+        None => fits,
+    };
+    let Some(network) = network else {
+        let known: Vec<&str> = networks.iter().map(|n| n.name.as_str()).collect();
+        let diagnostic = match text.and_then(|n| Some((n.span, n.text()?))) {
+            Some((span, name)) => Diagnostic::new(span, format!("unknown network `{name}`"))
+                .suggest(nearest(name, known.iter().copied())),
+            None => Diagnostic::new(node.span, format!("{address} fits no network of the cluster")),
+        };
+        let diagnostic = diagnostic.note(format!("networks: {}", known.join(", ")));
+        builder.out.add(diagnostic.based_on(Basis::Around));
+        return None;
+    };
+    let (place, name) = (subnet(network), &networks[usize::from(network.0)].name);
+    if !place.contains(address) {
+        let message = format!("{address} is no address of network `{name}` ({place})");
+        let diagnostic = Diagnostic::new(node.span, message);
+        let diagnostic = match fits {
+            Some(n) => diagnostic.hint(format!("it fits `{}`", networks[usize::from(n.0)].name)),
+            None => diagnostic,
+        };
+        builder
+            .out
+            .add(diagnostic.note("it could not go online on any adapter there (event 1045)"));
+        return None;
+    }
+    let role = networks[usize::from(network.0)].role;
+    if matches!(role, NetworkRole::Internal | NetworkRole::None) {
+        let span = text.unwrap_or(node).span;
+        let message = format!("network `{name}` is not for clients");
+        let hint = "make it \"all\" or \"client\", or take another network";
+        builder.out.refuse(span, message, hint);
+    }
+    let owner = format!("resource `{key}` of cluster `{}`", draft.plan.name);
+    let subnet = draft.plan.subnets[usize::from(network.0)];
+    builder.take_address(subnet, address, &owner, node.span);
+    let netbios = table.switch("netbios").unwrap_or(true);
+    Some(ResourceKind::IpAddress { address, network, netbios })
+}
+
+fn possible_owners(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    table: &Table,
+) -> Vec<crate::NodeId> {
+    let Some(node) = table.get("possible_owners") else { return Vec::new() };
+    if node.items().is_empty() {
+        let diagnostic = Diagnostic::new(node.span, "this resource has no possible owner");
+        builder.out.add(
+            diagnostic
+                .hint("leave the key out: then every node can run it")
+                .note("a group goes only where all of its resources can (Q224967): error 5071"),
+        );
+    }
+    node_list(builder, &draft.plan, node)
+}
+
+/// Reads the keys to checkpoint, relative to `HKLM`, and rejects duplicates.
+fn read_checkpoints(builder: &mut PlanBuilder<'_>, table: &Table) -> Vec<String> {
+    let mut keys: Vec<KeyPath> = Vec::new();
+    for node in table.items("checkpoints") {
+        let Some(key) = builder.registry_key(node) else { continue };
+        if keys.contains(&key) {
+            let message = format!("`{key}` is checkpointed twice for this resource");
+            let hint = "the second is refused: error 183, already there";
+            builder.out.refuse(node.span, message, hint);
+            continue;
+        }
+        keys.push(key);
+    }
+    keys.iter().map(|key| key.as_str().to_string()).collect()
+}
+
+/// Reads a resource's dependencies, which must be distinct and in its own group.
+fn read_dependencies(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    id: ResourceId,
+    table: &Table,
+) -> Vec<ResourceId> {
+    let own = &draft.resources[usize::from(id.0)];
+    let group = |r: &DraftResource<'_>| draft.groups[usize::from(r.group.0)].key.as_str();
+    let (here, mut found) = (group(own), Vec::new());
+    for node in table.items("depends_on") {
+        let Some(text) = node.text() else { continue };
+        let is = |r: &DraftResource<'_>| {
+            r.key == text || text.split_once('/') == Some((group(r), &r.key))
+        };
+        let in_group = draft.resources.iter().position(|r| r.group == own.group && is(r));
+        match in_group.ok_or_else(|| draft.resources.iter().find(|r| is(r)).map(group)) {
+            Ok(place) if place == usize::from(id.0) => {
+                builder.report_error(node.span, format!("`{text}` cannot depend on itself"));
+            }
+            Ok(place) if found.contains(&ResourceId(place as u16)) => {
+                builder.report_error(node.span, "this resource is listed twice");
+            }
+            Ok(place) => found.push(ResourceId(place as u16)),
+            Err(Some(other)) => {
+                let message = format!("`{text}` is in group `{other}`, not in `{here}`");
+                builder.out.refuse(
+                    node.span,
+                    message,
+                    "dependencies stay within a group (Q171791)",
+                );
+            }
+            Err(None) => {
+                let near = draft.resources.iter().filter(|r| r.group == own.group).map(|r| &r.key);
+                let known = Vec::from_iter(near.filter(|key| **key != own.key));
+                let message = format!("group `{here}` has no resource `{text}`");
+                let diagnostic = Diagnostic::new(node.span, message).suggest_among(
+                    text,
+                    "resources there",
+                    &known,
+                );
+                builder.out.add(diagnostic.if_none("it has no other resource"));
+            }
+        }
+    }
+    found
+}
+
+/// Returns the unconfigured server of a WINS resource. It is configured later, once all servers are
+/// known.
+fn clustered_wins(draft: &Draft<'_>) -> WinsPlan {
+    default_wins_plan(match draft.plan.config.profile.version {
+        ClusterVersion::Nt40 => HostProfile::Nt40 { sp: draft.plan.config.profile.service_pack },
+        ClusterVersion::W2k => HostProfile::W2k,
+        ClusterVersion::W2k3 => HostProfile::W2k3,
+    })
+}
+
+/// Returns the dependencies of a resource that the setup program creates: the cluster's name
+/// depends on its address.
+fn setup_dependencies(draft: &Draft<'_>, id: ResourceId) -> Vec<ResourceId> {
+    if draft.resources[usize::from(id.0)].key != CLUSTER_NAME {
+        return Vec::new();
+    }
+    let ip = draft.resources.iter().position(|r| r.table.is_none() && r.key == CLUSTER_IP);
+    ip.map(|place| ResourceId(place as u16)).into_iter().collect()
+}
+
+/// Adds a DHCP or WINS server's own keys to its checkpoints. They follow the server without being
+/// listed, as KB 816913 shows for DHCP.
+fn with_own_keys(mut config: ResourceConfig) -> ResourceConfig {
+    let keys = match config.kind {
+        ResourceKind::Dhcp { .. } => &dhcp::CHECKPOINT_KEYS[..],
+        ResourceKind::Wins { .. } => &wins::CHECKPOINT_KEYS[..],
+        _ => &[],
+    };
+    for key in keys {
+        if !config.checkpoints.iter().any(|own| own.eq_ignore_ascii_case(key)) {
+            config.checkpoints.push(key.to_string());
+        }
+    }
+    config
+}
+
+/// Prefixes a type name with "a" or "an".
+fn with_article(word: &str) -> String {
+    format!("{} {word}", if word.starts_with('i') { "an" } else { "a" })
+}
+
+/// Returns a placeholder type for a resource that could not be read.
+fn placeholder_kind() -> ResourceKind {
+    ResourceKind::GenericApplication { command_line: String::new(), use_network_name: false }
+}
+
+fn physical_disk(disk: DiskId, table: &Table) -> ResourceKind {
+    let [skip_chkdsk, conditional_mount] =
+        ["skip_chkdsk", "conditional_mount"].map(|key| table.is_on(key));
+    ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount }
+}
+
+/// Reads a resource whose type refers to nothing else in its cluster. Returns `None` for other
+/// types.
+pub fn plain_kind(word: &str, table: &Table) -> Option<ResourceKind> {
+    let text = |key| table.text(key).unwrap_or_default().to_string();
+    let (database_path, use_network_name) =
+        (text("database_path"), table.is_on("use_network_name"));
+    let backup_path =
+        table.text("backup_path").map_or(format!("{database_path}backup\\"), Into::into);
+    Some(match word {
+        "network-name" => ResourceKind::NetworkName { name: netbios_uppercase(&text("name")) },
+        "generic-service" => {
+            ResourceKind::GenericService { service: text("service"), use_network_name }
+        }
+        "generic-application" => {
+            ResourceKind::GenericApplication { command_line: text("command"), use_network_name }
+        }
+        "file-share" => ResourceKind::FileShare { share: text("share"), path: text("path") },
+        "time-service" => ResourceKind::TimeService,
+        "wins" => ResourceKind::Wins { database_path, backup_path },
+        "dhcp" => ResourceKind::Dhcp { database_path, backup_path },
+        _ => return None,
+    })
+}

@@ -1,0 +1,332 @@
+//! Cluster metrics, and the names of the cluster invariants.
+//!
+//! In metric names, CLUSTER is omitted if there is only one cluster. GROUP is the group's name in
+//! lower case with dashes.
+
+use super::ClusterProtocolEvent;
+use super::plan::{ClusterPlan, ClusterPlanExt};
+use crate::{ClusterObservation, GroupId, NodeId, NodeSet, ResourceState};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
+use winstorm_scenario::metrics::definition::{metrics, slug};
+use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::{Collector, Counts, Heading, Readings};
+use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
+
+macro_rules! rules {
+    ($($(#[$holds:meta])* $rule:ident = $name:literal,)*) => {
+        /// The names of the cluster invariants, which take the place of RULE in metric names.
+        pub mod rule {
+            $($(#[$holds])* pub const $rule: &str = $name;)*
+        }
+
+        /// The names of all cluster invariants.
+        pub const RULES: &[&str] = &[$(rule::$rule),*];
+    };
+}
+
+rules! {
+    /// A group's code never runs on two live nodes.
+    ONE_OWNER = "one-owner",
+    /// The quorum disk is never held by two live nodes.
+    ONE_HOLDER = "one-holder",
+    /// No node writes to a disk that another node has mounted since.
+    ONE_WRITER = "one-writer",
+    /// Every node applies the same global update for a given sequence number, and none is skipped.
+    UPDATE_ORDER = "update-order",
+    /// A forming node has every change that was confirmed while a node was down, and no node reuses
+    /// the sequence number of such a change.
+    NOTHING_COMMITTED_LOST = "nothing-committed-lost",
+    /// A key that was released gracefully is restored as it was last saved.
+    SAVED_IS_RESTORED = "saved-is-restored",
+    /// A restored key equals one saved version, never a mixture of versions.
+    RESTORED_WAS_SAVED = "restored-was-saved",
+    /// A key is restored from the file that was written last or was being written.
+    NEWEST_IS_RESTORED = "newest-is-restored",
+    /// A resource's code starts only after its keys are restored, so earlier local edits are gone.
+    RESTORED_BEFORE_START = "restored-before-start",
+    /// A failed restore leaves the key unchanged.
+    FAILED_RESTORE_CHANGES_NOTHING = "failed-restore-changes-nothing",
+    /// A deletion leaves neither a checkpoint entry nor a checkpoint file behind.
+    NOTHING_LEFT_BEHIND = "nothing-left-behind",
+    /// At most one node watches a checkpointed key.
+    ONE_WATCHER = "one-watcher",
+    /// If a key's checkpoint file is lost, the key keeps the node's local contents.
+    NOTHING_COMES_FROM_NOTHING = "nothing-comes-from-nothing",
+    /// A change to a watched key is saved after the delay, regardless of other saves in the
+    /// meantime. A deleted key is not saved: its checkpoint remains and restores it.
+    CHANGES_ARE_SAVED = "changes-are-saved",
+}
+
+metrics! {
+    GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "s", Less, Nothing,
+        "Each time the group had been online and was not, until it was again or the run ended.";
+    DOWNTIME = each "cluster.CLUSTER?.downtime", "s", Less, Nothing,
+        "Each time a group had been online and was not, until it was again or the run ended: all \
+         groups together.";
+    DETECT = each "cluster.CLUSTER?.detect", "s", Less, Nothing,
+        "From the silence of a member to the first regroup after it.";
+    ARBITRATE = each "cluster.CLUSTER?.arbitrate", "s", Less, Nothing,
+        "From the beginning of an arbitration for the quorum that was won to its end.";
+    ONLINE = each "cluster.CLUSTER?.online", "s", Less, Nothing,
+        "From the moment a node took a group that was to be online until all its resources were, on whichever \
+         node, or the run ended.";
+    RECOVERY_POINT = each "cluster.CLUSTER?.recovery_point", "s", Less, Nothing,
+        "The span of the changes that a restored registry checkpoint had lost.";
+    LOST_CHANGES = "cluster.CLUSTER?.lost_changes", "changes", Less, Nothing,
+        "Changes of checkpointed registry keys that no node has any more.";
+    ARBITRATIONS_LOST = "cluster.CLUSTER?.arbitrations_lost", "1", Neither, Nothing,
+        "Arbitrations for the quorum that a node lost.";
+    ARBITRATIONS_WON = "cluster.CLUSTER?.arbitrations_won", "1", Neither, Nothing,
+        "Arbitrations for the quorum that a node won.";
+    BUS_RESETS = "cluster.CLUSTER?.bus_resets", "1", Neither, Nothing,
+        "Resets of the shared bus, by nodes and by faults.";
+    CHALLENGES = "cluster.CLUSTER?.challenges", "1", Neither, Nothing,
+        "Arbitrations that challenged another node's reservation of the quorum disk.";
+    CHECKPOINT_FAILURES = "cluster.CLUSTER?.checkpoint_failures", "1", Less, Nothing,
+        "Registry checkpoints that could not be restored (event 1024).";
+    CHECKPOINT_RESTORES = "cluster.CLUSTER?.checkpoint_restores", "1", Neither, Nothing,
+        "Registry checkpoints that a new owner restored, or tried to.";
+    CHECKPOINT_SAVES = "cluster.CLUSTER?.checkpoint_saves", "1", Neither, Nothing,
+        "Registry checkpoints written to the quorum resource.";
+    FORMED = "cluster.CLUSTER?.formed", "1", Neither, Nothing,
+        "How often a node formed the cluster anew.";
+    JOINED = "cluster.CLUSTER?.joined", "1", Neither, Nothing,
+        "How often a node joined the cluster.";
+    LOG_REPLAYS = "cluster.CLUSTER?.log_replays", "1", Neither, Nothing,
+        "How often a node that formed the cluster replayed the quorum log.";
+    REGROUPS = "cluster.CLUSTER?.regroups", "1", Neither, Nothing,
+        "Regroups that nodes began.";
+    REPLAYED_CHANGES = "cluster.CLUSTER?.replayed_changes", "1", Neither, Nothing,
+        "Changes of the cluster database that came from the quorum log.";
+    RESOURCE_FAILURES = "cluster.CLUSTER?.resource_failures", "1", Less, Nothing,
+        "How often a resource failed.";
+    VIOLATIONS = "cluster.CLUSTER?.breaches", "1", Less, Nothing,
+        "How often a rule of the cluster was broken; the first thousand of a run are counted.";
+    BROKEN = "cluster.CLUSTER?.broken.RULE", "1", Less, Nothing,
+        "How often this rule was broken, whatever explains it.";
+    QUIRK = "cluster.CLUSTER?.quirk.ARTICLE", "1", Less, Nothing,
+        "How many of the breaches this documented fault explains.";
+}
+
+/// A finding of the oracle about a node's cluster.
+#[derive(Copy, Clone, Debug)]
+pub(super) enum ClusterFinding {
+    /// The node has taken a group. `awaited` is set if the group should be online but is not.
+    Taken { group: GroupId, awaited: bool },
+    /// The group has a new owner, or none.
+    Owner(GroupId, Option<NodeId>),
+    /// The group has come online (`true`) or is no longer online (`false`).
+    Online(GroupId, bool),
+    /// A node continues without some changes to a key, which were made over `span`.
+    Lost { changes: u64, span: SimDuration },
+    /// The named invariant was violated, with the article that may explain the violation.
+    Violation(&'static str, Option<&'static str>),
+    /// The run has ended while the group should be online.
+    StillWanted(GroupId),
+}
+
+impl ProtocolEvent for ClusterFinding {}
+
+#[derive(Clone, Default)]
+struct GroupMetrics {
+    /// The time at which the group stopped being online. `None` if it is online or never was.
+    down: Option<SimTime>,
+    downtime: Distribution,
+    /// The time at which a node took the group. Cleared once the group is online.
+    taken: Option<SimTime>,
+    /// The ownership history: time in seconds and node number, with 0 for no owner.
+    owners: Vec<(f64, u8)>,
+}
+
+#[derive(Default)]
+struct ClusterMetrics {
+    groups: Vec<GroupMetrics>,
+    downtime: Distribution,
+    detect: Distribution,
+    arbitrate: Distribution,
+    online: Distribution,
+    recovery_point: Distribution,
+    /// The time at which a member fell silent, if no regroup has started since.
+    silent_since: Option<SimTime>,
+    /// Each node's view of the membership.
+    members: BTreeMap<NodeId, NodeSet>,
+    arbitrating: BTreeMap<NodeId, SimTime>,
+    counts: Counts,
+    /// The number of violations of each invariant that was violated. `quirks` counts them by
+    /// documented fault.
+    rules: BTreeMap<&'static str, u64>,
+    quirks: BTreeMap<&'static str, u64>,
+}
+
+struct ClusterCollector {
+    plan: Arc<Plan>,
+    nodes: Vec<Option<(usize, NodeId)>>,
+    clusters: Vec<ClusterMetrics>,
+}
+
+/// Returns the cluster index and node ID of each host that is a node, indexed by host. Returns
+/// `None` if the plan has no clusters.
+pub(super) fn nodes_of(plan: &Plan) -> Option<Vec<Option<(usize, NodeId)>>> {
+    plan.clusters().first()?;
+    let mut nodes = vec![None; plan.hosts.len()];
+    for (site, cluster) in plan.clusters().iter().enumerate() {
+        for (number, host) in (1u8..).zip(&cluster.hosts) {
+            nodes[host.index()] = Some((site, NodeId(number)));
+        }
+    }
+    Some(nodes)
+}
+
+pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
+    let group = GroupMetrics { owners: vec![(0.0, 0)], ..GroupMetrics::default() };
+    let cluster = |plan: &ClusterPlan| ClusterMetrics {
+        groups: vec![group.clone(); plan.config.groups.len()],
+        counts: Counts::of(METRICS, |metric| !metric.each && !metric.is_counted_when_seen()),
+        ..ClusterMetrics::default()
+    };
+    let clusters = plan.clusters().iter().map(cluster).collect();
+    Some(Box::new(ClusterCollector { plan: plan.clone(), nodes: nodes_of(plan)?, clusters }))
+}
+
+impl Collector for ClusterCollector {
+    fn on_event(
+        &mut self,
+        &HostEvent { at, host, kind: ref what }: &HostEvent<'_>,
+    ) -> Option<String> {
+        let (site, node) = self.nodes[host.0 as usize]?;
+        let cluster = &mut self.clusters[site];
+        match (what, what.protocol_event()) {
+            (_, Some(&ClusterProtocolEvent::Observed(seen))) => cluster.observed(at, node, seen),
+            (_, Some(ClusterProtocolEvent::Down(_))) => {
+                cluster.arbitrating.remove(&node);
+                cluster.members.remove(&node);
+                // There is nothing to detect if no other node counts this one as a member.
+                if cluster.members.values().any(|members| members.contains(node)) {
+                    cluster.silent_since.get_or_insert(at);
+                }
+            }
+            (HostEventKind::BusReset { .. }, _) => cluster.counts.add(&BUS_RESETS, 1),
+            _ => cluster.on_finding(at, node, *what.protocol_event()?),
+        }
+        None
+    }
+
+    fn end(&mut self, end: SimTime, out: &mut Readings) {
+        for (plan, cluster) in self.plan.clusters().iter().zip(&mut self.clusters) {
+            let name = if self.plan.clusters().len() > 1 { &plan.name[..] } else { "" };
+            for (config, group) in plan.config.groups.iter().zip(&mut cluster.groups) {
+                // A group that is still down at the end of the run was down for at least this long.
+                group.end_downtime(end, &mut cluster.downtime);
+                let downtime =
+                    GROUP_DOWNTIME.summarize(&[name, &slug(&config.name)], &group.downtime);
+                out.under(Heading::Failover).extend(downtime);
+                let chart = format!("owners-{}", plan.name);
+                let nodes = (1..).zip(plan.hosts.iter().map(|&host| self.plan.name_of(host)));
+                for (number, owner) in nodes.chain([(0, NONE_SERIES_SUFFIX)]) {
+                    let owns = Vec::from_iter(
+                        group.owners.iter().map(|&(at, node)| (at, f64::from(node == number))),
+                    );
+                    if owns.iter().any(|point| point.1 > 0.0) {
+                        out.steps(&chart, &format!("{}: {owner}", config.name), YES_OR_NO, owns);
+                    }
+                }
+            }
+            let out = out.under(Heading::Failover);
+            out.extend(DOWNTIME.summarize(&[name], &cluster.downtime));
+            out.extend(DETECT.summarize(&[name], &cluster.detect));
+            out.extend(ARBITRATE.summarize(&[name], &cluster.arbitrate));
+            out.extend(ONLINE.summarize(&[name], &cluster.online));
+            out.extend(RECOVERY_POINT.summarize(&[name], &cluster.recovery_point));
+            out.extend(cluster.counts.metrics(&[name]));
+            for (metric, counts) in [(&BROKEN, &cluster.rules), (&QUIRK, &cluster.quirks)] {
+                out.extend(counts.iter().map(|(of, n)| metric.count(&[name, of], *n as f64)));
+            }
+        }
+    }
+}
+
+impl GroupMetrics {
+    /// Ends the group's downtime, and records it both for the group and in `all`.
+    fn end_downtime(&mut self, at: SimTime, all: &mut Distribution) {
+        all.record_since(self.down, at);
+        self.downtime.record_since(self.down.take(), at);
+    }
+}
+
+impl ClusterMetrics {
+    fn on_finding(&mut self, at: SimTime, node: NodeId, found: ClusterFinding) {
+        match found {
+            ClusterFinding::Taken { group, awaited } => {
+                let group = &mut self.groups[usize::from(group.0)];
+                // A group that moves between nodes without coming online keeps its original start
+                // time.
+                group.taken = group.taken.or(Some(at)).filter(|_| awaited);
+                group.owners.push((at.as_secs_f64(), node.0));
+            }
+            ClusterFinding::Owner(group, owner) => {
+                let owners = &mut self.groups[usize::from(group.0)].owners;
+                let number = owner.map_or(0, |owner| owner.0);
+                if owners.last().is_none_or(|&(_, last)| last != number) {
+                    owners.push((at.as_secs_f64(), number));
+                }
+            }
+            ClusterFinding::Online(group, false) => {
+                self.groups[usize::from(group.0)].down = Some(at)
+            }
+            ClusterFinding::Online(group, true) | ClusterFinding::StillWanted(group) => {
+                let group = &mut self.groups[usize::from(group.0)];
+                group.end_downtime(at, &mut self.downtime);
+                self.online.record_since(group.taken.take(), at);
+            }
+            ClusterFinding::Lost { changes, span } => {
+                self.counts.add(&LOST_CHANGES, changes);
+                self.recovery_point.record_duration(span);
+            }
+            ClusterFinding::Violation(rule, quirk) => {
+                self.counts.add(&VIOLATIONS, 1);
+                *self.rules.entry(rule).or_default() += 1;
+                quirk.into_iter().for_each(|quirk| *self.quirks.entry(quirk).or_default() += 1);
+            }
+        }
+    }
+
+    fn observed(&mut self, at: SimTime, node: NodeId, seen: ClusterObservation) {
+        let counted = match seen {
+            ClusterObservation::Members(members) => {
+                self.members.insert(node, members);
+                return;
+            }
+            ClusterObservation::Formed => {
+                self.silent_since = None;
+                &FORMED
+            }
+            ClusterObservation::RegroupBegan => {
+                self.detect.record_since(self.silent_since.take(), at);
+                &REGROUPS
+            }
+            ClusterObservation::ArbitrationBegan { challenge } => {
+                self.arbitrating.insert(node, at);
+                if challenge { &CHALLENGES } else { return }
+            }
+            ClusterObservation::ArbitrationEnded { won } => {
+                self.arbitrate.record_since(self.arbitrating.remove(&node).filter(|_| won), at);
+                if won { &ARBITRATIONS_WON } else { &ARBITRATIONS_LOST }
+            }
+            ClusterObservation::CheckpointRestored { digest, .. } => {
+                self.counts.add(&CHECKPOINT_FAILURES, u64::from(digest.is_none()));
+                &CHECKPOINT_RESTORES
+            }
+            ClusterObservation::Joined => &JOINED,
+            ClusterObservation::Resource { state: ResourceState::Failed, .. } => &RESOURCE_FAILURES,
+            ClusterObservation::ReplayBegan { .. } => &LOG_REPLAYS,
+            ClusterObservation::Replayed { .. } => &REPLAYED_CHANGES,
+            ClusterObservation::CheckpointSaved { .. } => &CHECKPOINT_SAVES,
+            _ => return,
+        };
+        self.counts.add(counted, 1);
+    }
+}

@@ -1,0 +1,352 @@
+//! Checks the invariants of registry checkpoints from outside the service. They are listed in
+//! [`rule`].
+//!
+//! Two things are tracked: registry keys, through the content digests that the world reports, and
+//! quorum files, through the digests that the cluster services report. A write that has started may
+//! or may not be on disk until its completion is reported. If its node dies first, it stays in
+//! doubt forever.
+
+use super::inspector::{CheckContext, ClusterInspector, ClusterViolation};
+use crate::checkpoint::RETRY;
+use crate::model::events::KeyEvent;
+use crate::model::metrics::rule;
+use crate::{ClusterObservation, ClusterProfile, NodeId, ResourceId, ResourceState};
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{SimDuration, SimTime};
+
+/// The maximum number of saved digests kept per key.
+const SAVES_MAX: usize = 4096;
+/// The maximum number of in-doubt writes kept per node and file.
+const OPEN_MAX: usize = 64;
+/// The longest delay with which a busy node may start a save that is due.
+const SAVE_TOLERANCE: SimDuration = SimDuration::from_millis(100);
+
+/// The tracked state of a checkpoint file.
+#[derive(Clone, Debug, Default)]
+struct TrackedFile {
+    /// The digest of the last content known to be on disk.
+    completed: Option<u64>,
+    /// The digests of the writes that each node has started but not completed.
+    open: BTreeMap<NodeId, Vec<u64>>,
+    /// Whether the file's key is no longer watched.
+    closed: bool,
+    /// The node and digest of a save completed after the key was unwatched. The next owner must
+    /// find this content, or one that the same node had started to write when it died.
+    given_up: Option<(NodeId, u64)>,
+}
+
+/// A condition on a checkpoint that must hold before a resource's code starts.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum StartPrecondition {
+    /// The checkpoint has a file, so its key must be restored, or event 1024 must report the
+    /// failure.
+    Restored,
+    /// The checkpoint has no file, so its key must keep this content unless it is edited.
+    Kept { key: u64, digest: u64 },
+}
+
+/// The checker of one cluster's checkpoint invariants.
+#[derive(Debug, Default)]
+pub(super) struct CheckpointChecker {
+    /// The digests of the saved contents of each key.
+    saved: BTreeMap<u64, BTreeSet<u64>>,
+    files: BTreeMap<(ResourceId, u32), TrackedFile>,
+    starting: BTreeMap<(NodeId, ResourceId), BTreeMap<u32, StartPrecondition>>,
+    /// The last reported digest of each key on each node.
+    content: BTreeMap<(NodeId, u64), u64>,
+    /// The deadline by which each changed key must be read for its save.
+    unsaved: BTreeMap<(NodeId, u64), SimTime>,
+    /// Changed keys that were unwatched before being saved. They must be saved before their
+    /// resource is offline.
+    owed: BTreeSet<(NodeId, u64)>,
+    /// Failed resources, whose keys need not be saved.
+    failed: BTreeSet<(NodeId, ResourceId)>,
+    /// The time until which a node's saves are postponed after a failed write.
+    retries: BTreeMap<NodeId, SimTime>,
+    /// The checkpoint files being written.
+    writing: BTreeSet<(NodeId, ResourceId, u32)>,
+}
+
+impl CheckpointChecker {
+    /// Forgets the state of a node whose service has ended.
+    pub fn down(&mut self, node: NodeId) {
+        self.starting.retain(|(of, _), _| *of != node);
+        self.content.retain(|(of, _), _| *of != node);
+        self.unsaved.retain(|(of, _), _| *of != node);
+        self.owed.retain(|(of, _)| *of != node);
+        self.failed.retain(|(of, _)| *of != node);
+        self.writing.retain(|(of, ..)| *of != node);
+        self.retries.remove(&node);
+    }
+
+    /// Processes an entry in a node's event log.
+    pub fn logged(&mut self, at: SimTime, node: NodeId, id: u16, profile: &ClusterProfile) {
+        // Event 1080: a quorum file could not be written.
+        if id == 1080 {
+            self.writing.retain(|(of, ..)| *of != node);
+            let until = at + RETRY + profile.checkpoint_save_delay + SAVE_TOLERANCE;
+            self.postpone_saves(node, until);
+            self.retries.insert(node, until);
+        }
+    }
+
+    fn postpone_saves(&mut self, node: NodeId, until: SimTime) {
+        for (_, due) in self.unsaved.iter_mut().filter(|((of, _), _)| *of == node) {
+            *due = until.max(*due);
+        }
+    }
+
+    /// Reports the changes whose save should have started by now.
+    pub fn overdue(&mut self, scene: &mut CheckContext) {
+        let CheckContext { at, look, .. } = *scene;
+        let is_late = |&(node, _): &(NodeId, u64), due: &mut SimTime| {
+            *due < at && !self.writing.iter().any(|(of, ..)| *of == node) && look.is_up(node, at)
+        };
+        for ((node, key), at) in self.unsaved.extract_if(.., is_late) {
+            let (node, key) = (look.node(node), look.key(node, key));
+            let detail = format!("{node} has not saved {key}, which has changed");
+            scene.found.push(ClusterViolation {
+                at,
+                name: rule::CHANGES_ARE_SAVED,
+                quirk: None,
+                detail,
+            });
+        }
+    }
+
+    /// Processes an event on a key in a node's registry.
+    pub fn key(&mut self, scene: &mut CheckContext, key: u64, event: KeyEvent, digest: u64) {
+        let CheckContext { at, node, look, .. } = *scene;
+        let of = (node, key);
+        let before = self.content.insert(of, digest);
+        match event {
+            KeyEvent::Changed if before.is_some_and(|before| before != digest) => {
+                let due = at + scene.profile().checkpoint_save_delay + SAVE_TOLERANCE;
+                let due = self.retries.get(&node).map_or(due, |retry| due.max(*retry));
+                self.unsaved.entry(of).or_insert(due);
+                let changed = |before: &StartPrecondition| matches!(before, StartPrecondition::Kept { key: k, .. } if *k == key);
+                for (_, all) in self.starting.iter_mut().filter(|((on, _), _)| *on == node) {
+                    all.retain(|_, before| !changed(before));
+                }
+            }
+            KeyEvent::Saved => {
+                self.unsaved.remove(&of);
+                self.owed.remove(&of);
+                let saved = self.saved.entry(key).or_default();
+                if saved.len() < SAVES_MAX {
+                    saved.insert(digest);
+                }
+            }
+            KeyEvent::NotSaved => {
+                // The service attempted the save in time. A missing key has nothing to save, and
+                // the file of an inaccessible key keeps its content.
+                self.unsaved.remove(&of);
+                self.owed.remove(&of);
+            }
+            KeyEvent::Unwatched => {
+                if self.unsaved.remove(&of).is_some() {
+                    self.owed.insert(of);
+                }
+            }
+            KeyEvent::Restored => {
+                self.unsaved.remove(&of);
+                let saved = self.saved.get(&key);
+                let known =
+                    saved.is_none_or(|saved| saved.len() == SAVES_MAX || saved.contains(&digest));
+                if !known {
+                    let action = format!("restored {} as nobody had saved it", look.key(node, key));
+                    scene.blame(rule::RESTORED_WAS_SAVED, torn(scene.profile()), &action);
+                }
+            }
+            KeyEvent::Spoilt => {
+                let action = format!("could not restore {}, and spoilt it", look.key(node, key));
+                scene.blame(rule::FAILED_RESTORE_CHANGES_NOTHING, None, &action);
+            }
+            KeyEvent::NotRestored | KeyEvent::Changed | KeyEvent::Watched => {}
+        }
+    }
+
+    /// Processes an observation from a node's service.
+    pub fn observed(&mut self, scene: &mut CheckContext, observation: ClusterObservation) {
+        let CheckContext { at, node, look, .. } = *scene;
+        match observation {
+            ClusterObservation::CheckpointSaving { resource, number, digest, .. } => {
+                self.writing.insert((node, resource, number));
+                let file = self.files.entry((resource, number)).or_default();
+                let open = file.open.entry(node).or_default();
+                if open.len() < OPEN_MAX {
+                    open.push(digest);
+                }
+            }
+            ClusterObservation::CheckpointSaved { resource, number, digest } => {
+                self.writing.remove(&(node, resource, number));
+                self.postpone_saves(
+                    node,
+                    at + scene.profile().checkpoint_save_delay + SAVE_TOLERANCE,
+                );
+                let file = self.files.entry((resource, number)).or_default();
+                file.completed = Some(digest);
+                file.given_up = file.closed.then_some((node, digest));
+                if let Some(open) = file.open.get_mut(&node) {
+                    let upto = open.iter().position(|of| *of == digest).map_or(0, |at| at + 1);
+                    open.drain(..upto);
+                }
+            }
+            ClusterObservation::CheckpointRestored { resource, number, digest } => {
+                if let Some(all) = self.starting.get_mut(&(node, resource)) {
+                    all.remove(&number);
+                }
+                if let Some(digest) = digest {
+                    self.restored(scene, resource, number, digest);
+                }
+            }
+            ClusterObservation::CheckpointWatched { resource, number, watched } => {
+                let file = self.files.entry((resource, number)).or_default();
+                (file.closed, file.given_up) = (!watched, None);
+            }
+            ClusterObservation::Resource { resource, state: ResourceState::OnlinePending } => {
+                self.failed.remove(&(node, resource));
+                self.starts(node, resource, look);
+            }
+            ClusterObservation::Resource { resource, state } if state != ResourceState::Online => {
+                self.starting.remove(&(node, resource));
+                match state {
+                    ResourceState::Failed => drop(self.failed.insert((node, resource))),
+                    ResourceState::Offline => self.went_offline(scene, resource),
+                    _ => {}
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Checks that a resource's changed keys were saved before it went offline, unless it had
+    /// failed.
+    fn went_offline(&mut self, scene: &mut CheckContext, resource: ResourceId) {
+        let CheckContext { at, node, look, .. } = *scene;
+        if self.owed.is_empty() {
+            return;
+        }
+        let failed = self.failed.contains(&(node, resource));
+        for it in look.listed(node).iter().filter(|it| it.resource == resource) {
+            if self.owed.remove(&(node, it.key)) && !failed && look.is_up(node, at) {
+                let action = format!(
+                    "gave up {} without a save, though it had changed",
+                    look.key(node, it.key)
+                );
+                scene.blame(rule::SAVED_IS_RESTORED, None, &action);
+            }
+        }
+    }
+
+    fn restored(
+        &mut self,
+        scene: &mut CheckContext,
+        resource: ResourceId,
+        number: u32,
+        digest: u64,
+    ) {
+        let CheckContext { node, look, .. } = *scene;
+        let what = || format!("checkpoint {number} of {}", look.resource(node, resource));
+        let file = self.files.entry((resource, number)).or_default();
+        let open = file.open.values().flatten().any(|of| *of == digest);
+        let given_up = file.given_up.take().is_some_and(|(by, saved)| {
+            let begun = file.open.get(&by).is_some_and(|open| open.contains(&digest));
+            saved != digest && !begun
+        });
+        if given_up {
+            let action = format!("restored {} in another state than was saved", what());
+            scene.blame(rule::SAVED_IS_RESTORED, torn(scene.profile()), &action);
+        } else if file.completed.is_some_and(|saved| saved != digest) && !open {
+            let action = format!("restored {} in an older state than was saved", what());
+            scene.blame(rule::NEWEST_IS_RESTORED, torn(scene.profile()), &action);
+        }
+        file.completed = Some(digest);
+        let listed = look.listed(node);
+        let it = listed.iter().find(|it| it.resource == resource && it.number == number);
+        if let (Some(it), Some(files)) = (it, look.files())
+            && !files.iter().any(|name| name.eq_ignore_ascii_case(&it.file))
+        {
+            let action = format!("restored {}, which is not there", it.file);
+            scene.blame(rule::NOTHING_COMES_FROM_NOTHING, None, &action);
+        }
+    }
+
+    /// Records the preconditions for starting the code of a resource that is coming online.
+    fn starts(&mut self, node: NodeId, resource: ResourceId, look: &dyn ClusterInspector) {
+        if self.starting.contains_key(&(node, resource)) {
+            return;
+        }
+        let listed = look.listed(node);
+        let mine: Vec<_> = listed.iter().filter(|it| it.resource == resource).collect();
+        if mine.is_empty() {
+            return;
+        }
+        // Without a quorum disk the files are on the majority node set's shares, which are not
+        // inspected.
+        let Some(files) = look.files() else { return };
+        let is_there = |file: &str| files.iter().any(|name| name.eq_ignore_ascii_case(file));
+        let shared = |key: u64| listed.iter().filter(|it| it.key == key).count() > 1;
+        let first = |it: &&super::inspector::SeenCheckpoint| match is_there(&it.file) {
+            true => Some((it.number, StartPrecondition::Restored)),
+            // A key shared by several resources may be restored from another resource's file.
+            false if shared(it.key) => None,
+            false => Some((it.number, StartPrecondition::Kept { key: it.key, digest: it.digest })),
+        };
+        self.starting.insert((node, resource), mine.iter().filter_map(first).collect());
+    }
+
+    /// Checks the preconditions when a resource's code starts.
+    pub fn runs(&mut self, scene: &mut CheckContext, resource: ResourceId) {
+        let CheckContext { node, look, .. } = *scene;
+        let Some(before) = self.starting.remove(&(node, resource)) else { return };
+        let listed = if before.is_empty() { Vec::new() } else { look.listed(node) };
+        for (number, before) in before {
+            let it = listed.iter().find(|it| it.resource == resource && it.number == number);
+            let Some(it) = it else { continue };
+            let (n, r) = (look.node(node), look.resource(node, resource));
+            match before {
+                StartPrecondition::Restored => {
+                    let key = look.key(node, it.key);
+                    let action = format!("starts {r} before its key {key} is restored");
+                    scene.blame(rule::RESTORED_BEFORE_START, None, &action);
+                }
+                StartPrecondition::Kept { digest, .. } if it.digest != digest => {
+                    let detail = format!(
+                        "there is no file of checkpoint {number} of {r}, yet its key changed on {n}"
+                    );
+                    scene.violation(rule::NOTHING_COMES_FROM_NOTHING, None, detail);
+                }
+                StartPrecondition::Kept { .. } => {}
+            }
+        }
+    }
+
+    /// Checks at the end of the run that deletions left nothing behind. `holder` is the quorum
+    /// owner.
+    pub fn end(
+        at: SimTime,
+        holder: NodeId,
+        look: &dyn ClusterInspector,
+        out: &mut Vec<ClusterViolation>,
+    ) {
+        let (known, listed) = (look.resources(holder), look.listed(holder));
+        if let Some(left) = listed.iter().find(|it| !known.contains(&it.resource)) {
+            let detail = format!(
+                "checkpoint {} of a resource that was deleted is still listed",
+                left.number
+            );
+            out.push(ClusterViolation { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
+        }
+        let is_listed = |file: &&String| listed.iter().any(|it| it.file.eq_ignore_ascii_case(file));
+        if let Some(file) = look.files().unwrap_or_default().iter().find(|file| !is_listed(file)) {
+            let detail = format!("{file} belongs to no checkpoint");
+            out.push(ClusterViolation { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
+        }
+    }
+}
+
+/// Returns the article that explains a torn file in versions that load files unchecked (Q216064).
+fn torn(profile: &ClusterProfile) -> Option<&'static str> {
+    (!profile.checkpoint_atomic).then_some("Q216064")
+}

@@ -1,0 +1,254 @@
+//! Formats the actions and decisions of cluster services as trace text, beyond what the timeline
+//! shows.
+
+use super::describe::describe_state;
+use super::inspector::{ClusterInspector, ClusterStateView};
+use super::key_parts::differences;
+use crate::model::ClusterWorld;
+use crate::model::current::resource;
+use crate::model::events::{ClusterProtocolEvent, KeyEvent, key_number};
+use crate::model::metrics::nodes_of;
+use crate::model::plan::ClusterPlanExt;
+use crate::{ClusterObservation, NodeId, NodeSet, ResourceId, ResourceState};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_registry::{KeyPath, RegKey};
+use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Routine};
+use winstorm_scenario::{Annotation, EventFormatter, Plan};
+use winstorm_sim::{HostEvent, HostId, World};
+
+/// The subject of trace lines about arbitration and quorum reservations, whatever the disk's name.
+const QUORUM: &str = "quorum";
+
+struct ClusterFormatter {
+    plan: Arc<Plan>,
+    /// The cluster index and node ID of each host that is a node, indexed by host.
+    nodes: Vec<Option<(usize, NodeId)>>,
+    /// The node names of each cluster.
+    names: Vec<Vec<String>>,
+    known: BTreeMap<HostId, NodeMemory>,
+}
+
+/// The formatter's record of what a node last reported.
+#[derive(Default)]
+struct NodeMemory {
+    keys: BTreeMap<u64, RegKey>,
+    /// The resources whose checkpoint files are being written.
+    writing: Vec<ResourceId>,
+    /// The keys that were restored and whose resources have not started since.
+    restored: BTreeSet<u64>,
+    challenges_since: Option<SimTime>,
+}
+
+pub(in crate::model) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
+    let (nodes, names) = (nodes_of(plan)?, super::inspector::names_of_nodes(plan));
+    Some(Box::new(ClusterFormatter { plan: plan.clone(), nodes, names, known: BTreeMap::new() }))
+}
+
+impl EventFormatter for ClusterFormatter {
+    fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation> {
+        let protocol_event = *host_event.kind.protocol_event()?;
+        let (n, node) = self.nodes[host_event.host.0 as usize]?;
+        let (plan, site) = (&self.plan.clusters()[n], &world.clusters()[n]);
+        let now = &ClusterStateView { at: host_event.at, plan, names: &self.names[n], site, world };
+        let known = self.known.entry(host_event.host).or_default();
+        match protocol_event {
+            ClusterProtocolEvent::Up => {
+                *known = NodeMemory::default();
+                Some((Lifecycle, "starts its cluster service".into(), Vec::new()))
+            }
+            ClusterProtocolEvent::Observed(sighting) => known.observed(sighting, node, now),
+            ClusterProtocolEvent::Key { key, event, .. } => known.key(key, event, node, now),
+            ClusterProtocolEvent::ResourceRuns { resource, runs } => {
+                let does = if runs { "starts" } else { "stops" };
+                let mut description =
+                    format!("{does} the code of {}", now.resource(node, resource));
+                for (.., key) in checkpoints(node, now).into_iter().filter(|it| it.0 == resource) {
+                    let is = if known.restored.remove(&key_number(&key)) {
+                        "restored"
+                    } else {
+                        "not restored"
+                    };
+                    description.extend(runs.then(|| format!(", with {key} {is}")));
+                }
+                Some((Change, description, about(resource, node, now)))
+            }
+            ClusterProtocolEvent::ResourceError { resource, error } => {
+                let error = if error == 0 { String::new() } else { format!(" with error {error}") };
+                let description =
+                    format!("finds that {} has failed{error}", now.resource(node, resource));
+                Some((Decision, description, about(resource, node, now)))
+            }
+            ClusterProtocolEvent::Down(_) | ClusterProtocolEvent::Answer { .. } => None,
+        }
+    }
+}
+
+/// Returns the trace subjects for a resource: its group and the resource itself.
+fn about(id: ResourceId, node: NodeId, now: &ClusterStateView<'_>) -> Vec<String> {
+    let group = resource(id, now.site, now.world)
+        .and_then(|it| now.plan.config.groups.get(usize::from(it.group.0)));
+    group.map(|group| group.name.clone()).into_iter().chain([now.resource(node, id)]).collect()
+}
+
+fn checkpoints(node: NodeId, now: &ClusterStateView<'_>) -> Vec<(ResourceId, u32, KeyPath)> {
+    now.service(node).map(|service| service.database().all_checkpoints()).unwrap_or_default()
+}
+
+impl NodeMemory {
+    fn key(
+        &mut self,
+        number: u64,
+        event: KeyEvent,
+        node: NodeId,
+        now: &ClusterStateView<'_>,
+    ) -> Option<Annotation> {
+        let (of, _, key) =
+            checkpoints(node, now).into_iter().find(|it| key_number(&it.2) == number)?;
+        self.restored.extend((event == KeyEvent::Restored).then_some(number));
+        let content = now.registry(node)?.key(&key);
+        let before = self.keys.insert(number, content.cloned().unwrap_or_default());
+        let mut changes = Vec::new();
+        differences(before.as_ref(), content, &KeyPath::root(), &mut changes);
+        let values = abbreviate_list(changes.iter().map(|(place, is)| place.text(is)));
+        let (kind, description) = match event {
+            KeyEvent::Changed if !changes.is_empty() => {
+                let meanwhile = if self.writing.contains(&of) {
+                    ", while its last save is being written".into()
+                } else {
+                    format!("; saves wait {}", now.plan.config.profile.checkpoint_save_delay)
+                };
+                (Change, format!("has an unsaved change in {key}: {values}{meanwhile}"))
+            }
+            KeyEvent::Saved => (Change, format!("reads {key} for its checkpoint")),
+            KeyEvent::Watched => (Routine, format!("watches {key} for changes")),
+            KeyEvent::Unwatched => (Change, format!("watches {key} no more")),
+            _ => return None,
+        };
+        Some((kind, description, vec![key.to_string()]))
+    }
+
+    fn observed(
+        &mut self,
+        sighting: ClusterObservation,
+        node: NodeId,
+        now: &ClusterStateView<'_>,
+    ) -> Option<Annotation> {
+        let nodes =
+            |set: NodeSet| set.iter().map(|one| now.node(one)).collect::<Vec<_>>().join(", ");
+        let update = |kind, does: &str, sequence: u64, digest: u64| {
+            let update = format!("update {sequence}");
+            (kind, format!("{does} {update} (content {:04x})", digest as u16), vec![update])
+        };
+        Some(match sighting {
+            ClusterObservation::ReplayBegan { sequence } => (
+                Change,
+                format!("loads the database as of update {sequence}, and replays the quorum log"),
+                Vec::new(),
+            ),
+            ClusterObservation::Replayed { sequence, digest } => {
+                update(Decision, "replays from the quorum log", sequence, digest)
+            }
+            ClusterObservation::Applied { sequence, digest } => {
+                update(Change, "applies", sequence, digest)
+            }
+            ClusterObservation::Committed { sequence, digest } => {
+                update(Decision, "confirms", sequence, digest)
+            }
+            ClusterObservation::Repairs { newest, oldest } => {
+                let has = match newest == oldest {
+                    true => format!("all members have update {newest}"),
+                    false => {
+                        format!("some members have update {newest}, others only update {oldest}")
+                    }
+                };
+                let about = (oldest..=newest.saturating_add(1))
+                    .take(4)
+                    .map(|n| format!("update {n}"))
+                    .collect();
+                (Decision, format!("is the locker after the regroup: {has}"), about)
+            }
+            ClusterObservation::Members(members) => {
+                (Change, format!("goes on with the members {}", nodes(members)), Vec::new())
+            }
+            ClusterObservation::Silent(silent) => (
+                Decision,
+                format!("gives {} up: the deadline for a heartbeat has expired", nodes(silent)),
+                Vec::new(),
+            ),
+            ClusterObservation::RegroupBegan => (Change, "begins a regroup".into(), Vec::new()),
+            ClusterObservation::GroupGiven(group) => {
+                let name = now.plan.config.groups.get(usize::from(group.0))?.name.clone();
+                (Change, format!("gives {name} away"), vec![name])
+            }
+            ClusterObservation::Resource { resource, state } if state != ResourceState::Failed => {
+                let description = format!(
+                    "notes that {} {}",
+                    now.resource(node, resource),
+                    describe_state(state)
+                );
+                (Routine, description, about(resource, node, now))
+            }
+            ClusterObservation::CheckpointSaving { resource, .. } => {
+                self.writing.push(resource);
+                return None;
+            }
+            ClusterObservation::CheckpointSaved { resource, number, .. } => {
+                self.writing.retain(|other| *other != resource);
+                let (.., key) = checkpoints(node, now)
+                    .into_iter()
+                    .find(|it| (it.0, it.1) == (resource, number))?;
+                (
+                    Change,
+                    format!("has saved what it read of {key} to the quorum"),
+                    vec![key.to_string()],
+                )
+            }
+            ClusterObservation::DiskHeld { disk, held } => {
+                let name = now.plan.config.disks.get(usize::from(disk.0))?.name.clone();
+                let is_quorum = now.plan.config.quorum_disk() == Some(disk);
+                let (kind, description) = match (held, self.challenges_since.filter(|_| is_quorum))
+                {
+                    (true, Some(since)) => (
+                        Decision,
+                        format!(
+                            "reserves the disk {name}, {} into its challenge",
+                            now.at.since(since)
+                        ),
+                    ),
+                    (true, None) => (Change, format!("reserves the disk {name}")),
+                    (false, _) => (Change, format!("holds the disk {name} no more")),
+                };
+                (
+                    kind,
+                    description,
+                    is_quorum.then(|| QUORUM.into()).into_iter().chain([name]).collect(),
+                )
+            }
+            ClusterObservation::ArbitrationBegan { challenge } => {
+                self.challenges_since = challenge.then_some(now.at);
+                let role = if challenge { "challenger" } else { "defender" };
+                (
+                    Decision,
+                    format!("begins an arbitration for the quorum, as {role}"),
+                    vec![QUORUM.into()],
+                )
+            }
+            ClusterObservation::ArbitrationEnded { .. } => {
+                self.challenges_since = None;
+                return None;
+            }
+            // The timeline already shows these.
+            ClusterObservation::Formed
+            | ClusterObservation::Joined
+            | ClusterObservation::GroupTaken(_)
+            | ClusterObservation::Resource { .. }
+            | ClusterObservation::Reloaded
+            | ClusterObservation::GaveUp { .. }
+            | ClusterObservation::CheckpointRestored { .. }
+            | ClusterObservation::CheckpointWatched { .. } => return None,
+        })
+    }
+}

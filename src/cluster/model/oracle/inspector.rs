@@ -1,0 +1,216 @@
+//! The queries that the cluster invariants make of the world in addition to the events they
+//! receive. The interface is small, so that tests can implement it without a world.
+
+use crate::model::current::name_of;
+use crate::model::events::key_number;
+use crate::model::plan::{ClusterPlan, ClusterPlanExt};
+use crate::model::{ClusterSite, ClusteredHost};
+use crate::{ClusterNode, ClusterProfile, GroupId, NodeId, ResourceId};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_registry::{KeyPath, Registry};
+use winstorm_scenario::Plan;
+use winstorm_sim::{Host, HostState, World};
+
+/// A registry checkpoint as listed in a node's cluster database.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct SeenCheckpoint {
+    pub resource: ResourceId,
+    /// The checkpoint's number within the resource's list.
+    pub number: u32,
+    /// The key's identifier, from [`key_number`].
+    pub key: u64,
+    /// The path of the checkpoint file, relative to the root of the quorum disk.
+    pub file: String,
+    /// The digest of the key's subtree in the node's registry.
+    pub digest: u64,
+}
+
+/// Read access to the state of a cluster from outside.
+pub(super) trait ClusterInspector {
+    /// Returns `true` if a node's service is running unhindered, and has been for long enough to
+    /// know the membership.
+    fn is_up(&self, node: NodeId, at: SimTime) -> bool;
+    /// Returns the group and name of a resource whose code runs on `node`.
+    fn running(&self, node: NodeId, resource: ResourceId) -> Option<(GroupId, String)>;
+    /// Returns a resource of `group` whose code runs on `node`.
+    fn running_resource_of(&self, node: NodeId, group: GroupId) -> Option<ResourceId>;
+    /// Returns the sequence number of a node's database, or `None` if the node does not consider
+    /// itself a member.
+    fn sequence(&self, node: NodeId) -> Option<u64>;
+    /// Returns `true` if a node considers itself a member and the quorum owner.
+    fn holds_quorum(&self, node: NodeId) -> bool;
+    /// Returns the resources in a node's database.
+    fn resources(&self, node: NodeId) -> Vec<ResourceId>;
+    /// Returns the checkpoints in a node's database, including those of deleted resources.
+    fn listed(&self, node: NodeId) -> Vec<SeenCheckpoint>;
+    /// Returns the checkpoint files on the quorum disk, or `None` if the quorum is not a disk.
+    fn files(&self) -> Option<Vec<String>>;
+    /// Returns a node's display name.
+    fn node(&self, node: NodeId) -> &str;
+    /// Returns a resource's display name according to a node's database.
+    fn resource(&self, node: NodeId, resource: ResourceId) -> String;
+    /// Returns the path of the checkpointed key with this identifier.
+    fn key(&self, node: NodeId, key: u64) -> String;
+}
+
+/// A violation of a cluster invariant.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ClusterViolation {
+    /// The time of the violation.
+    pub at: SimTime,
+    /// The name of the invariant.
+    pub name: &'static str,
+    /// The article that documents this behaviour for the cluster's version, if any.
+    pub quirk: Option<&'static str>,
+    /// A description of which node did what.
+    pub detail: String,
+}
+
+impl ClusterViolation {
+    /// Describes the violation, including its time and the node responsible.
+    pub fn text(&self) -> String {
+        format!("rule {} broken at {}: {}", self.name, self.at, self.detail)
+    }
+}
+
+/// The context in which an event is checked: its time and node, the cluster's state, and the
+/// violations found.
+pub(super) struct CheckContext<'a> {
+    pub at: SimTime,
+    pub node: NodeId,
+    pub plan: &'a ClusterPlan,
+    pub look: &'a dyn ClusterInspector,
+    pub found: Vec<ClusterViolation>,
+}
+
+impl<'a> CheckContext<'a> {
+    pub fn profile(&self) -> &'a ClusterProfile {
+        &self.plan.config.profile
+    }
+
+    /// Records a violation at the current time. `quirk` is the article that explains it, if any.
+    pub fn violation(&mut self, name: &'static str, quirk: Option<&'static str>, detail: String) {
+        self.found.push(ClusterViolation { at: self.at, name, quirk, detail });
+    }
+
+    /// Records a violation by the current node, where `action` describes its action.
+    pub fn blame(&mut self, name: &'static str, quirk: Option<&'static str>, action: &str) {
+        self.violation(name, quirk, format!("{} {action}", self.look.node(self.node)));
+    }
+}
+
+/// A view of a cluster's current state in the world.
+pub(super) struct ClusterStateView<'a> {
+    pub at: SimTime,
+    pub plan: &'a ClusterPlan,
+    /// The node names, indexed by node number minus one.
+    pub names: &'a [String],
+    pub site: &'a ClusterSite,
+    pub world: &'a World,
+}
+
+impl ClusterStateView<'_> {
+    fn host(&self, node: NodeId) -> Option<&Host> {
+        self.site.host(node).map(|host| self.world.host(host))
+    }
+
+    pub fn service(&self, node: NodeId) -> Option<&ClusterNode> {
+        self.host(node)?.cluster()?.service()
+    }
+
+    pub fn registry(&self, node: NodeId) -> Option<&Registry> {
+        Some(self.host(node)?.system()?.registry())
+    }
+}
+
+impl ClusterInspector for ClusterStateView<'_> {
+    fn is_up(&self, node: NodeId, at: SimTime) -> bool {
+        let knows = |since: SimTime| at > since + removal_detection_time(&self.plan.config.profile);
+        self.host(node).is_some_and(|host| {
+            matches!(host.state(), HostState::On | HostState::ShuttingDown)
+                && host
+                    .cluster()
+                    .is_some_and(|part| part.is_awake() && part.resumed_at().is_none_or(knows))
+        })
+    }
+
+    fn running(&self, node: NodeId, resource: ResourceId) -> Option<(GroupId, String)> {
+        let config = self.host(node)?.cluster()?.config_at_start(resource)?;
+        Some((config.group, config.name.clone()))
+    }
+
+    fn running_resource_of(&self, node: NodeId, group: GroupId) -> Option<ResourceId> {
+        self.host(node)?.cluster()?.running_resource_of(group)
+    }
+
+    fn sequence(&self, node: NodeId) -> Option<u64> {
+        let service = self.service(node);
+        service.filter(|service| service.is_member()).map(|service| service.database().sequence)
+    }
+
+    fn holds_quorum(&self, node: NodeId) -> bool {
+        let service = self.service(node);
+        service.is_some_and(|service| service.is_member() && service.quorum_owner() == Some(node))
+    }
+
+    fn resources(&self, node: NodeId) -> Vec<ResourceId> {
+        let service = self.service(node);
+        let known = service.map(|service| service.database().resources(service.config()));
+        known.into_iter().flatten().map(|(id, _)| id).collect()
+    }
+
+    fn listed(&self, node: NodeId) -> Vec<SeenCheckpoint> {
+        let Some(service) = self.service(node) else { return Vec::new() };
+        let digest = |key: &KeyPath| self.registry(node).map_or(0, |all| all.digest(key));
+        let database = service.database();
+        let all = database.all_checkpoints().into_iter();
+        all.map(|(resource, number, key)| SeenCheckpoint {
+            resource,
+            number,
+            key: key_number(&key),
+            file: database.checkpoint_file(resource, number),
+            digest: digest(&key),
+        })
+        .collect()
+    }
+
+    fn files(&self) -> Option<Vec<String>> {
+        let disk = self.plan.config.quorum_disk()?;
+        let names = self.site.bus(self.world).file_names(self.site.signature(disk)?, "MSCS\\");
+        Some(names.into_iter().filter(|name| name.to_uppercase().ends_with(".CPT")).collect())
+    }
+
+    fn node(&self, node: NodeId) -> &str {
+        self.names.get(usize::from(node.0).wrapping_sub(1)).map_or("?", String::as_str)
+    }
+
+    fn resource(&self, node: NodeId, resource: ResourceId) -> String {
+        let service = self.service(node);
+        let config = service
+            .and_then(|service| service.database().resource_config(resource, service.config()));
+        config.map_or_else(|| name_of(resource, self.site, self.world), |c| c.name.to_string())
+    }
+
+    fn key(&self, node: NodeId, key: u64) -> String {
+        let service = self.service(node);
+        let all = service.map(|service| service.database().all_checkpoints()).unwrap_or_default();
+        let found = all.into_iter().find(|(_, _, path)| key_number(path) == key);
+        found.map_or_else(|| "a key".to_string(), |(_, _, path)| path.to_string())
+    }
+}
+
+/// Returns the longest time that a node needs to learn that the others have continued without it:
+/// the heartbeat timeout, the stages of two regroups, and an arbitration.
+pub(super) fn removal_detection_time(profile: &ClusterProfile) -> SimDuration {
+    profile.heartbeat * u64::from(profile.node_lost_after + 2)
+        + profile.regroup_stage_timeout * 4
+        + profile.arbitration_max
+}
+
+/// Returns the node names of each cluster.
+pub(super) fn names_of_nodes(plan: &Plan) -> Vec<Vec<String>> {
+    let names = |cluster: &ClusterPlan| {
+        cluster.hosts.iter().map(|&host| plan.name_of(host).into()).collect()
+    };
+    plan.clusters().iter().map(names).collect()
+}

@@ -1,0 +1,713 @@
+//! Tests each invariant with a history that violates it and one that nearly does.
+
+use super::super::inspector::SeenCheckpoint;
+use super::*;
+use crate::model::CLUSTER;
+use crate::model::events::{ClusterProtocolEvent, KeyEvent, entry};
+use crate::model::plan::ClusterPlanExt;
+use crate::{DiskId, ResourceState, SaveCause};
+use winstorm_base::SimDuration;
+use winstorm_netbios::nameserver::model::scenario::NAMES;
+use winstorm_netbios::nbt::model::NBT;
+use winstorm_netbios::wins::model::WINS;
+use winstorm_scenario::actions::{COMMON, REGISTRIES};
+use winstorm_scenario::{Plan, Plugins, load};
+use winstorm_sim::shared::{BusViolation, Initiator, Signature};
+
+const A: NodeId = NodeId(1);
+const B: NodeId = NodeId(2);
+const RESET: HostEventKind = HostEventKind::BusReset { dropped: 1, is_fault: false };
+const FILE: &str = "MSCS\\{1}\\00000001.CPT";
+const KEY: u64 = 7;
+
+const SCENARIO: &str = r#"
+title = "two nodes"
+duration = "1h"
+subnet.office = "10.1.0.0/24"
+host."node-{1..3}" = { on = "office", profile = "w2k", service.Stock = {} }
+[cluster.mars]
+nodes = ["node-1", "node-2", "node-3"]
+networks = { office = "all" }
+quorum = "quorum"
+disk.quorum = { letter = "Q" }
+group.stock.resource.stock = { type = "generic-service", service = "Stock" }
+"#;
+
+#[derive(Default)]
+struct Fake {
+    asleep: Vec<NodeId>,
+    running: Vec<(NodeId, ResourceId)>,
+    sequence: u64,
+    resources: Vec<ResourceId>,
+    listed: Vec<SeenCheckpoint>,
+    files: Vec<String>,
+}
+
+impl ClusterInspector for Fake {
+    fn is_up(&self, node: NodeId, _: SimTime) -> bool {
+        !self.asleep.contains(&node)
+    }
+    fn running(&self, _: NodeId, _: ResourceId) -> Option<(GroupId, String)> {
+        Some((GroupId(1), "stock".into()))
+    }
+    fn running_resource_of(&self, node: NodeId, _: GroupId) -> Option<ResourceId> {
+        self.running.iter().find(|(on, _)| *on == node).map(|(_, resource)| *resource)
+    }
+    fn sequence(&self, _: NodeId) -> Option<u64> {
+        Some(self.sequence)
+    }
+    fn holds_quorum(&self, node: NodeId) -> bool {
+        node == A
+    }
+    fn resources(&self, _: NodeId) -> Vec<ResourceId> {
+        self.resources.clone()
+    }
+    fn listed(&self, _: NodeId) -> Vec<SeenCheckpoint> {
+        self.listed.clone()
+    }
+    fn node(&self, node: NodeId) -> &str {
+        ["node 1", "node 2", "node 3"][usize::from(node.0) - 1]
+    }
+    fn resource(&self, _: NodeId, resource: ResourceId) -> String {
+        format!("resource {}", resource.0)
+    }
+    fn key(&self, _: NodeId, key: u64) -> String {
+        format!("key {key:016x}")
+    }
+    fn files(&self) -> Option<Vec<String>> {
+        Some(self.files.clone())
+    }
+}
+
+struct History {
+    plan: Plan,
+    invariants: Invariants,
+    look: Fake,
+    at: SimTime,
+    /// The group's resource.
+    stock: ResourceId,
+}
+
+impl History {
+    /// Creates a cluster of three members with this profile. Its service resource has one
+    /// checkpoint, with a file.
+    fn new(profile: ClusterProfile) -> History {
+        let none = |_: &str| Err(String::new());
+        let plugins = Plugins::new(&[&WINS, &NBT, &NAMES, &COMMON, &REGISTRIES, &CLUSTER]);
+        let mut plan = load(&plugins, "story.toml", SCENARIO, &[], &none).expect("a scenario");
+        plan.parts.of_mut::<ClusterPlan>()[0].config.profile = profile;
+        let resources = &plan.clusters()[0].config.resources;
+        let stock = resources.iter().position(|r| r.name == "stock").expect("it is there");
+        let stock = ResourceId(stock as u16);
+        let listed = vec![SeenCheckpoint {
+            resource: stock,
+            number: 1,
+            key: KEY,
+            file: FILE.into(),
+            digest: 5,
+        }];
+        let look =
+            Fake { resources: vec![stock], listed, files: vec![FILE.into()], ..Fake::default() };
+        let at = SimTime::ZERO;
+        let mut story = History { plan, invariants: Invariants::default(), look, at, stock };
+        for node in [A, B, NodeId(3)] {
+            story.members(node, [A, B, NodeId(3)]);
+        }
+        story
+    }
+
+    fn w2k() -> History {
+        History::new(ClusterProfile::w2k(4))
+    }
+
+    fn emit(&mut self, node: NodeId, what: HostEventKind) {
+        self.at += SimDuration::from_millis(10);
+        self.invariants.on_event(self.at, what, node, &self.plan.clusters()[0], &self.look);
+    }
+
+    fn seen(&mut self, node: NodeId, observation: ClusterObservation) {
+        self.emit(
+            node,
+            HostEventKind::from_protocol_event(&ClusterProtocolEvent::Observed(observation)),
+        );
+    }
+
+    fn members(&mut self, node: NodeId, members: impl IntoIterator<Item = NodeId>) {
+        self.seen(node, ClusterObservation::Members(members.into_iter().collect()));
+    }
+
+    fn runs(&mut self, node: NodeId, runs: bool) {
+        let resource = self.stock;
+        self.look.running.retain(|(on, _)| *on != node);
+        self.emit(
+            node,
+            HostEventKind::from_protocol_event(&ClusterProtocolEvent::ResourceRuns {
+                resource,
+                runs,
+            }),
+        );
+        if runs {
+            self.look.running.push((node, resource));
+        }
+    }
+
+    fn state(&mut self, node: NodeId, state: ResourceState) {
+        let resource = self.stock;
+        self.seen(node, ClusterObservation::Resource { resource, state });
+    }
+
+    fn key(&mut self, node: NodeId, event: KeyEvent, digest: u64) {
+        self.emit(
+            node,
+            HostEventKind::from_protocol_event(&ClusterProtocolEvent::Key {
+                key: KEY,
+                event,
+                digest,
+            }),
+        );
+    }
+
+    fn saving(&mut self, node: NodeId, digest: u64) {
+        let (resource, cause) = (self.stock, SaveCause::Changed);
+        self.seen(
+            node,
+            ClusterObservation::CheckpointSaving { resource, number: 1, cause, digest },
+        );
+    }
+
+    fn saved(&mut self, node: NodeId, digest: u64) {
+        let resource = self.stock;
+        self.seen(node, ClusterObservation::CheckpointSaved { resource, number: 1, digest });
+    }
+
+    fn restored(&mut self, node: NodeId, digest: Option<u64>) {
+        let resource = self.stock;
+        self.seen(node, ClusterObservation::CheckpointRestored { resource, number: 1, digest });
+    }
+
+    fn watched(&mut self, node: NodeId, watched: bool) {
+        let resource = self.stock;
+        self.seen(node, ClusterObservation::CheckpointWatched { resource, number: 1, watched });
+    }
+
+    /// Makes `nodes` apply an update, which the first of them then confirms.
+    fn update(&mut self, nodes: &[NodeId], sequence: u64, digest: u64) {
+        for &node in nodes {
+            self.seen(node, ClusterObservation::Applied { sequence, digest });
+        }
+        self.seen(nodes[0], ClusterObservation::Committed { sequence, digest });
+    }
+
+    fn violated(&self) -> Vec<&'static str> {
+        self.invariants.violations.iter().map(|violation| violation.name).collect()
+    }
+
+    fn quirks(&self) -> Vec<Option<&'static str>> {
+        self.invariants.violations.iter().map(|violation| violation.quirk).collect()
+    }
+}
+
+#[test]
+fn a_group_on_two_nodes_breaks_one_owner() {
+    let mut story = History::w2k();
+    story.runs(A, true);
+    story.runs(A, false);
+    story.runs(B, true);
+    assert_eq!(story.violated(), [""; 0]);
+    story.runs(A, true);
+    assert_eq!(story.violated(), ["one-owner"]);
+}
+
+/// Checks both outcomes after `start`: node B, which is no longer a member, either releases its
+/// group or keeps it.
+fn has_to_give_up_in_time(start: impl Fn(&mut History)) {
+    for gives_up in [true, false] {
+        let mut story = History::w2k();
+        start(&mut story);
+        assert_eq!(story.violated(), [""; 0]);
+        if gives_up {
+            story.runs(B, false);
+        }
+        story.at += removal_detection_time(&ClusterProfile::w2k(4));
+        story.members(A, [A]);
+        assert_eq!(story.violated().len(), usize::from(!gives_up), "{:?}", story.violated());
+    }
+}
+
+#[test]
+fn a_node_that_was_put_out_has_to_give_its_groups_up_in_time() {
+    has_to_give_up_in_time(|story| {
+        story.runs(B, true);
+        story.members(A, [A]);
+        story.runs(A, true);
+    });
+}
+
+#[test]
+fn a_node_that_was_put_out_may_start_again_what_it_still_has() {
+    has_to_give_up_in_time(|story| {
+        story.members(A, [A]);
+        story.runs(A, true);
+        story.runs(B, true);
+    });
+}
+
+#[test]
+fn a_sleeper_that_wakes_has_to_give_its_groups_up_in_time() {
+    let knows = removal_detection_time(&ClusterProfile::w2k(4));
+    for gives_up in [true, false] {
+        let mut story = History::w2k();
+        story.runs(A, true);
+        story.look.asleep.push(A);
+        story.runs(B, true);
+        story.at += knows;
+        story.members(B, [B]);
+        story.look.asleep.clear();
+        if gives_up {
+            story.runs(A, false);
+        }
+        assert_eq!(story.violated(), [""; 0]);
+        story.at += knows;
+        story.members(B, [B]);
+        assert_eq!(story.violated().len(), usize::from(!gives_up), "{:?}", story.violated());
+    }
+}
+
+#[test]
+fn a_sleeper_that_still_runs_a_group_breaks_nothing() {
+    let mut story = History::w2k();
+    story.runs(A, true);
+    story.look.asleep.push(A);
+    story.runs(B, true);
+    assert_eq!(story.violated(), [""; 0]);
+}
+
+#[test]
+fn a_write_onto_anothers_volume_violates_one_writer_as_documented() {
+    let nodes = [Initiator(0), Initiator(1)];
+    let violation = BusViolation::TwoWriters { disk: Signature(1), nodes };
+    for (profile, challenged, quirk) in [
+        (ClusterProfile::w2k(4), true, None),
+        (ClusterProfile::nt40(6), true, Some("Q289863")),
+        (ClusterProfile::nt40(6), false, Some("Q289863")),
+    ] {
+        let mut story = History::new(profile);
+        for node in [A, B, NodeId(3)] {
+            story.seen(node, ClusterObservation::Joined);
+        }
+        story.seen(B, ClusterObservation::ArbitrationBegan { challenge: true });
+        if !challenged {
+            // All nodes share one membership again, but the disk is still mounted twice.
+            story.members(A, [A, B, NodeId(3)]);
+        }
+        story.emit(B, HostEventKind::Violated(violation));
+        assert_eq!((story.violated(), story.quirks()), (vec!["one-writer"], vec![quirk]));
+    }
+}
+
+#[test]
+fn a_quorum_held_twice_breaks_one_holder() {
+    let disk = DiskId(0);
+    let mut story = History::w2k();
+    story.seen(A, ClusterObservation::DiskHeld { disk, held: true });
+    story.seen(A, ClusterObservation::DiskHeld { disk, held: false });
+    story.seen(B, ClusterObservation::DiskHeld { disk, held: true });
+    story.emit(B, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
+    story.seen(A, ClusterObservation::DiskHeld { disk, held: true });
+    assert_eq!(story.violated(), [""; 0]);
+    story.seen(B, ClusterObservation::DiskHeld { disk, held: true });
+    assert_eq!(story.violated(), ["one-holder"]);
+}
+
+#[test]
+fn a_quorum_taken_by_a_node_that_boots_is_as_its_article_says() {
+    for (is_member, challenges, quirk) in
+        [(false, true, Some("Q248663")), (true, true, Some("Q289863")), (true, false, None)]
+    {
+        let disk = DiskId(0);
+        let mut story = History::new(ClusterProfile::nt40(6));
+        story.seen(A, ClusterObservation::DiskHeld { disk, held: true });
+        if is_member {
+            story.seen(B, ClusterObservation::Joined);
+        }
+        if challenges {
+            story.seen(B, ClusterObservation::ArbitrationBegan { challenge: true });
+        }
+        story.seen(B, ClusterObservation::DiskHeld { disk, held: true });
+        assert_eq!(story.quirks(), [quirk]);
+    }
+}
+
+#[test]
+fn a_bus_reset_in_the_middle_of_a_challenge_may_cost_a_live_holder_the_quorum() {
+    for (resets, broken) in [(1, vec!["one-holder"]), (2, vec![])] {
+        let disk = DiskId(0);
+        let mut story = History::w2k();
+        story.seen(A, ClusterObservation::DiskHeld { disk, held: true });
+        story.seen(B, ClusterObservation::ArbitrationBegan { challenge: true });
+        (0..resets).for_each(|_| story.emit(B, RESET));
+        story.seen(B, ClusterObservation::DiskHeld { disk, held: true });
+        assert_eq!(story.violated(), broken);
+    }
+}
+
+#[test]
+fn designated_holder_gets_the_disk_before_the_last_one_notices_a_bus_reset() {
+    let wait = ClusterProfile::w2k(4).reservation_renewal;
+    for (reset, waits, broken) in [
+        (true, SimDuration::ZERO, vec![]),
+        (true, wait, vec!["one-holder"]),
+        (false, SimDuration::ZERO, vec!["one-holder"]),
+    ] {
+        let disk = DiskId(0);
+        let mut story = History::w2k();
+        story.seen(A, ClusterObservation::DiskHeld { disk, held: true });
+        // A lost challenge has no bearing on the next one.
+        story.seen(B, ClusterObservation::ArbitrationBegan { challenge: true });
+        (0..2).for_each(|_| story.emit(B, RESET));
+        story.seen(B, ClusterObservation::ArbitrationEnded { won: false });
+        story.at += wait;
+        if reset {
+            story.emit(B, HostEventKind::BusReset { dropped: 1, is_fault: true });
+        }
+        story.at += waits;
+        story.seen(B, ClusterObservation::DiskHeld { disk, held: true });
+        assert_eq!(story.violated(), broken);
+    }
+}
+
+#[test]
+fn updates_that_differ_come_late_or_are_left_out_break_their_order() {
+    let mut story = History::w2k();
+    story.update(&[A, B, NodeId(3)], 1, 10);
+    story.update(&[B, A, NodeId(3)], 2, 20);
+    assert_eq!(story.violated(), [""; 0]);
+    story.seen(A, ClusterObservation::Applied { sequence: 3, digest: 30 });
+    story.seen(B, ClusterObservation::Applied { sequence: 3, digest: 31 });
+    assert_eq!(story.violated(), ["update-order"]);
+    story.seen(A, ClusterObservation::Applied { sequence: 2, digest: 20 });
+    assert_eq!(story.violated().len(), 2, "backwards");
+    story.seen(NodeId(3), ClusterObservation::Applied { sequence: 4, digest: 40 });
+    assert_eq!(story.violated().len(), 3, "one left out");
+    story.emit(
+        B,
+        HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(Some(
+            HaltReason::UpdateFailed,
+        ))),
+    );
+    assert_eq!(story.violated(), ["update-order"; 4]);
+}
+
+#[test]
+fn a_number_that_only_the_dead_have_used_is_given_out_again() {
+    let mut story = History::w2k();
+    story.update(&[A, B], 1, 10);
+    story.seen(A, ClusterObservation::Applied { sequence: 2, digest: 20 });
+    story.emit(A, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
+    story.members(B, [B]);
+    story.update(&[B], 2, 21);
+    assert_eq!(story.violated(), [""; 0]);
+}
+
+/// A resumed node may reuse a confirmed number before it learns of its removal. If it remains a
+/// member, the change is lost.
+#[test]
+fn a_sleeper_that_gives_a_confirmed_number_to_another_change_has_to_stop_in_time() {
+    for stops in [true, false] {
+        let mut story = History::w2k();
+        story.members(B, [B, NodeId(3)]);
+        story.update(&[B, NodeId(3)], 1, 10);
+        for node in [B, NodeId(3)] {
+            story.emit(node, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
+        }
+        story.members(A, [A]);
+        story.look.asleep.push(A);
+        story.seen(A, ClusterObservation::Applied { sequence: 1, digest: 11 });
+        story.look.asleep.clear();
+        if stops {
+            story.emit(A, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
+        }
+        story.at += removal_detection_time(&ClusterProfile::w2k(4));
+        story.members(A, [A]);
+        assert_eq!(story.violated().len(), usize::from(!stops), "{:?}", story.violated());
+    }
+}
+
+#[test]
+fn a_number_that_was_confirmed_is_not_given_to_another_change() {
+    for (confirmed, broken) in [(true, vec!["nothing-committed-lost"]), (false, vec![])] {
+        let mut story = History::w2k();
+        story.members(B, [B, NodeId(3)]);
+        for node in [B, NodeId(3)] {
+            story.seen(node, ClusterObservation::Applied { sequence: 1, digest: 10 });
+        }
+        if confirmed {
+            story.seen(B, ClusterObservation::Committed { sequence: 1, digest: 10 });
+        }
+        for node in [B, NodeId(3)] {
+            story.emit(node, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
+        }
+        story.members(A, [A]);
+        story.seen(A, ClusterObservation::Applied { sequence: 1, digest: 11 });
+        assert_eq!(story.violated(), broken);
+    }
+}
+
+/// Updates 1 to 3 are logged while node 3 is down. Then all nodes lose power, and node 2 forms.
+fn form(profile: ClusterProfile, has: u64, replayed: &[(u64, u64)]) -> History {
+    let mut story = History::new(profile);
+    for node in [A, B] {
+        story.members(node, [A, B]);
+    }
+    (1..=3).for_each(|n| story.update(&[A, B], n, n * 10));
+    for node in [A, B] {
+        story.emit(node, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
+    }
+    story.look.sequence = has;
+    story.seen(B, ClusterObservation::ReplayBegan { sequence: 1 });
+    for &(sequence, digest) in replayed {
+        story.seen(B, ClusterObservation::Replayed { sequence, digest });
+    }
+    story.seen(B, ClusterObservation::Formed);
+    story
+}
+
+#[test]
+fn a_confirmed_change_that_is_not_replayed_is_lost() {
+    let w2k = || ClusterProfile::w2k(4);
+    let lost = ["nothing-committed-lost"];
+    assert_eq!(form(w2k(), 3, &[(2, 20), (3, 30)]).violated(), [""; 0]);
+    assert_eq!(form(w2k(), 4, &[(2, 20), (3, 30), (4, 40)]).violated(), [""; 0], "never told");
+    assert_eq!(form(w2k(), 2, &[(2, 20)]).violated(), lost, "the end is cut off");
+    assert_eq!(form(w2k(), 3, &[(3, 30)]).violated(), lost, "one is left out");
+    assert_eq!(form(w2k(), 3, &[(2, 21), (3, 30)]).violated(), lost, "another with its number");
+    let story = form(ClusterProfile::nt40(6), 3, &[(3, 30)]);
+    assert_eq!(story.quirks(), [Some("Q225081")]);
+    let story = form(ClusterProfile::nt40(6), 2, &[(2, 20)]);
+    assert_eq!(story.quirks(), [Some("Q217147")]);
+}
+
+#[test]
+fn what_was_changed_while_all_were_up_need_not_be_in_the_log() {
+    let mut story = History::w2k();
+    story.update(&[A, B, NodeId(3)], 1, 10);
+    for node in [A, B, NodeId(3)] {
+        story.emit(node, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
+    }
+    story.seen(B, ClusterObservation::Formed);
+    assert_eq!(story.violated(), [""; 0]);
+}
+
+/// Oracle 1.
+#[test]
+fn a_planned_move_brings_what_was_saved_last() {
+    for (found, broken) in [(11, vec![]), (10, vec!["saved-is-restored"])] {
+        let mut story = History::w2k();
+        story.saving(A, 10);
+        story.saved(A, 10);
+        story.watched(A, false);
+        story.saving(A, 11);
+        story.saved(A, 11);
+        story.restored(B, Some(found));
+        assert_eq!(story.violated(), broken);
+    }
+}
+
+/// Oracle 1: a planned move saves pending changes even if the save delay has not elapsed.
+#[test]
+fn a_change_that_is_given_up_is_saved_unless_its_resource_had_failed() {
+    for (saves, fails, broken) in
+        [(true, false, vec![]), (false, true, vec![]), (false, false, vec!["saved-is-restored"])]
+    {
+        let mut story = History::w2k();
+        story.key(A, KeyEvent::Changed, 1);
+        story.key(A, KeyEvent::Changed, 2);
+        if fails {
+            story.state(A, ResourceState::Failed);
+        }
+        story.state(A, ResourceState::OfflinePending);
+        story.key(A, KeyEvent::Unwatched, 2);
+        if saves {
+            story.key(A, KeyEvent::Saved, 2);
+        }
+        story.state(A, ResourceState::Offline);
+        assert_eq!(story.violated(), broken);
+    }
+}
+
+/// Oracle 1: an earlier write completes after the key was released, and the node dies during the
+/// final write.
+#[test]
+fn node_that_dies_during_release_leaves_its_last_save_or_the_one_before() {
+    for (found, broken) in [(10, vec![]), (11, vec![]), (12, vec!["saved-is-restored"])] {
+        let mut story = History::w2k();
+        story.saving(NodeId(3), 12);
+        story.saving(A, 10);
+        story.watched(A, false);
+        story.saved(A, 10);
+        story.saving(A, 11);
+        story.emit(A, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
+        story.restored(B, Some(found));
+        assert_eq!(story.violated(), broken, "{found}");
+    }
+}
+
+/// Oracle 2: a crash leaves the last completed save or one that was in progress.
+#[test]
+fn a_crash_leaves_a_state_that_was_saved() {
+    for (found, broken) in [
+        (11, vec![]),
+        (12, vec![]),
+        (10, vec!["newest-is-restored"]),
+        (99, vec!["newest-is-restored"]),
+    ] {
+        let mut story = History::w2k();
+        for digest in [10, 11] {
+            story.saving(A, digest);
+            story.saved(A, digest);
+        }
+        story.saving(A, 12);
+        story.emit(A, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
+        story.restored(B, Some(found));
+        assert_eq!(story.violated(), broken, "{found}");
+    }
+}
+
+/// Oracle 2: a mixture of two states of the subtree, and the version that documents torn files.
+#[test]
+fn a_mixture_is_no_saved_state() {
+    for (profile, quirk) in
+        [(ClusterProfile::w2k(4), None), (ClusterProfile::nt40(6), Some("Q216064"))]
+    {
+        let mut story = History::new(profile);
+        story.key(A, KeyEvent::Saved, 10);
+        story.key(A, KeyEvent::Saved, 11);
+        story.key(B, KeyEvent::Restored, 10);
+        assert_eq!(story.violated(), [""; 0]);
+        story.key(B, KeyEvent::Restored, 12);
+        assert_eq!((story.violated(), story.quirks()), (vec!["restored-was-saved"], vec![quirk]));
+    }
+}
+
+/// Oracle 3.
+#[test]
+fn code_starts_after_its_keys_are_restored() {
+    for (how, broken) in
+        [(Some(Some(10)), vec![]), (Some(None), vec![]), (None, vec!["restored-before-start"])]
+    {
+        let mut story = History::w2k();
+        story.state(B, ResourceState::OnlinePending);
+        if let Some(digest) = how {
+            story.restored(B, digest);
+        }
+        story.runs(B, true);
+        assert_eq!(story.violated(), broken, "{how:?}");
+    }
+}
+
+/// Oracle 4.
+#[test]
+fn a_failed_restore_changes_nothing() {
+    let mut story = History::w2k();
+    story.key(B, KeyEvent::NotRestored, 5);
+    assert_eq!(story.violated(), [""; 0]);
+    story.key(B, KeyEvent::Spoilt, 6);
+    assert_eq!(story.violated(), ["failed-restore-changes-nothing"]);
+}
+
+/// Oracle 5.
+#[test]
+fn what_is_deleted_leaves_neither_an_entry_nor_a_file() {
+    let at = SimTime::ZERO;
+    let end = |change: &dyn Fn(&mut Fake)| {
+        let mut story = History::w2k();
+        change(&mut story.look);
+        let mut out = Vec::new();
+        CheckpointChecker::end(at, A, &story.look, &mut out);
+        out.len()
+    };
+    assert_eq!(end(&|_| ()), 0);
+    assert_eq!(end(&|look| look.resources.clear()), 1, "the entry");
+    assert_eq!(end(&|look| look.listed.clear()), 1, "the file");
+    assert_eq!(end(&|look| (look.listed.clear(), look.files.clear()).0), 0);
+}
+
+/// Oracle 6.
+#[test]
+fn two_nodes_that_watch_one_key_break_one_watcher() {
+    let mut story = History::w2k();
+    story.watched(A, true);
+    story.watched(A, false);
+    story.watched(B, true);
+    story.look.asleep.push(B);
+    story.watched(A, true);
+    story.emit(A, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
+    story.look.asleep.clear();
+    assert_eq!(story.violated(), [""; 0]);
+    story.watched(A, true);
+    assert_eq!(story.violated(), ["one-watcher"]);
+}
+
+/// Oracle 7.
+#[test]
+fn a_key_whose_file_is_lost_is_as_the_node_has_it() {
+    for (digest, told, broken) in
+        [(5, false, vec![]), (6, true, vec![]), (6, false, vec!["nothing-comes-from-nothing"])]
+    {
+        let mut story = History::w2k();
+        story.look.files.clear();
+        story.state(B, ResourceState::OnlinePending);
+        story.key(B, KeyEvent::Watched, 5);
+        if told {
+            story.key(B, KeyEvent::Changed, 6);
+        }
+        story.look.listed[0].digest = digest;
+        story.runs(B, true);
+        assert_eq!(story.violated(), broken);
+    }
+    let mut story = History::w2k();
+    story.look.files.clear();
+    story.restored(B, Some(10));
+    assert_eq!(story.violated(), ["nothing-comes-from-nothing"], "from a disk that was wiped");
+}
+
+#[test]
+fn a_change_during_a_save_is_saved_after_it() {
+    for is_told in [true, false] {
+        let mut story = History::w2k();
+        story.key(A, KeyEvent::Watched, 1);
+        story.key(A, KeyEvent::Changed, 2);
+        story.key(A, KeyEvent::Saved, 2);
+        story.saving(A, 20);
+        story.key(A, KeyEvent::Changed, 3);
+        // The change must be saved no matter how long the disk takes.
+        story.at += SimDuration::from_mins(2);
+        story.members(A, [A]);
+        story.saved(A, 20);
+        story.at += ClusterProfile::w2k(4).checkpoint_save_delay;
+        if is_told {
+            story.key(A, KeyEvent::Saved, 3);
+        }
+        story.at += SimDuration::from_secs(1);
+        story.members(A, [A]);
+        assert_eq!(story.violated().len(), usize::from(!is_told), "{:?}", story.violated());
+    }
+}
+
+#[test]
+fn a_disk_that_is_full_may_be_tried_again_later() {
+    let mut story = History::w2k();
+    story.key(A, KeyEvent::Watched, 1);
+    story.key(A, KeyEvent::Changed, 2);
+    story.key(A, KeyEvent::Saved, 2);
+    story.saving(A, 20);
+    story.key(A, KeyEvent::Changed, 3);
+    story.emit(A, HostEventKind::Logged(entry(1080)));
+    story.key(A, KeyEvent::Changed, 4);
+    story.at += SimDuration::from_secs(59);
+    story.members(A, [A]);
+    assert_eq!(story.violated(), [""; 0]);
+    story.at += SimDuration::from_secs(3);
+    story.members(A, [A]);
+    assert_eq!(story.violated(), ["changes-are-saved"]);
+}

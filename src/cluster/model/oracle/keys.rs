@@ -1,0 +1,501 @@
+//! Tracks checkpointed registry keys: which node changed which value and when, what each checkpoint
+//! saved and restored, and what was lost. Failure messages, the timeline and the loss metrics all
+//! draw on this.
+//!
+//! A change is lost when a node continues with content that lacks it:
+//!
+//! - A key is restored over an edit made while it was not watched (Q174070: its resource was
+//!   offline, or the node was not the owner), or over an unsaved write by a failed service.
+//! - A node takes over a resource, and the checkpoint lacks the previous owner's latest changes,
+//!   because that node crashed or made the change while the resource was offline.
+//!
+//! A change does not count as lost if it was reverted by hand, is in the restored content anyway,
+//! or was made while the key was not checkpointed. If a value was written many times, each lost
+//! write counts.
+
+use super::inspector::{ClusterInspector, ClusterStateView};
+use crate::model::events::{ClusterProtocolEvent, KeyEvent, key_number};
+use crate::model::metrics::ClusterFinding;
+use crate::{ClusterConfig, ClusterObservation, Database, NodeId, ResourceId, SaveCause};
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::SimTime;
+use winstorm_registry::{KeyPath, RegKey};
+use winstorm_sim::HostEventKind;
+
+use super::key_parts::{KeyPart, PartContent, PartPath, content_at, differences, display_value};
+use crate::model::current::{name_of, owner_of};
+
+/// The maximum number of unsaved changes tracked individually per key and node. Beyond it, a write
+/// is merged into the previous write of the same value, and both are counted.
+const CHANGES_MAX: usize = 16_384;
+/// The maximum number of saves of a constantly changing key that the timeline shows. Further saves
+/// are only counted.
+const SHOWN_MAX: u32 = 5;
+/// The maximum number of values named in a timeline line about a save.
+const NAMED_MAX: usize = 3;
+
+/// Identifies a checkpoint by its resource and its number within that resource.
+type CheckpointId = (ResourceId, u32);
+
+/// A change to one part of a key.
+#[derive(Clone, Debug)]
+struct PartChange {
+    place: PartPath,
+    /// The time of the first write that this entry represents. `at` is that of the last, and
+    /// `count` is their number.
+    from: SimTime,
+    at: SimTime,
+    count: u64,
+    after: PartContent,
+    /// The checkpoints whose resource the node owned at the time. The next owner continues from
+    /// their saved state.
+    owned: Vec<CheckpointId>,
+    saved: bool,
+}
+
+/// A node's copy of a key.
+#[derive(Debug, Default)]
+struct KeyCopy {
+    content: Option<RegKey>,
+    /// The changes since the key was last restored. Of the saved ones, only the last change to each
+    /// part is kept.
+    changes: Vec<PartChange>,
+}
+
+/// Lost changes to one part of a key.
+#[derive(Clone, Debug)]
+pub struct KeyLoss {
+    /// The time at which the changes were lost.
+    pub at: SimTime,
+    /// The resource that the checkpoint belongs to.
+    pub resource: ResourceId,
+    /// The number of lost writes.
+    pub count: u64,
+    /// The times of the first and the last lost write.
+    changed: (SimTime, SimTime),
+    /// The name of the node on which the changes were made.
+    node: String,
+    key: KeyPath,
+    place: PartPath,
+    lost_content: PartContent,
+    /// The content that the part has instead.
+    current_content: PartContent,
+    /// The time at which the checkpoint was last saved.
+    saved: Option<SimTime>,
+}
+
+/// The tracker of one cluster's checkpointed keys.
+#[derive(Debug, Default)]
+pub(super) struct KeyTracker {
+    listed: BTreeMap<CheckpointId, KeyPath>,
+    /// The database sequence number as of which `listed` was read.
+    sequence: u64,
+    copies: BTreeMap<(NodeId, KeyPath), KeyCopy>,
+    watched: BTreeSet<(NodeId, CheckpointId)>,
+    /// The time at which each node last read a key for a save, by key number.
+    read: BTreeMap<(NodeId, u64), SimTime>,
+    /// The checkpoint files being written, with the time their content was read and the cause of
+    /// the save.
+    saving: BTreeMap<(NodeId, CheckpointId), (SimTime, SaveCause)>,
+    saved: BTreeMap<CheckpointId, SimTime>,
+    /// The number of saves of each changing key since its last other timeline line.
+    saves: BTreeMap<CheckpointId, u32>,
+    /// The nodes whose registry has changed at the current instant.
+    touched: BTreeSet<NodeId>,
+    pub losses: Vec<KeyLoss>,
+    /// Findings about losses that have not been emitted yet.
+    pub pending_findings: Vec<ClusterFinding>,
+    /// Timeline lines that have not been emitted yet.
+    pub notes: Vec<String>,
+}
+
+impl KeyTracker {
+    /// Creates a tracker for a cluster's initial checkpoints.
+    pub fn new(config: &ClusterConfig) -> KeyTracker {
+        KeyTracker { listed: listed(&Database::initial(config)), ..KeyTracker::default() }
+    }
+
+    /// Processes one event from a node.
+    pub fn on_event(&mut self, node: NodeId, what: HostEventKind, now: &ClusterStateView) {
+        match (what, what.protocol_event()) {
+            (HostEventKind::Up, _) => self.reset_baseline(node, &KeyPath::root(), now),
+            (HostEventKind::Down(_), _) | (_, Some(&ClusterProtocolEvent::Down(_))) => {
+                self.watched.retain(|(of, _)| *of != node);
+                self.saving.retain(|(of, _), _| *of != node);
+            }
+            (HostEventKind::Registry, _) => drop(self.touched.insert(node)),
+            (_, Some(&ClusterProtocolEvent::Key { key, event, .. })) => {
+                self.key(node, key, event, now)
+            }
+            (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
+                self.observed(node, observation, now)
+            }
+            _ => {}
+        }
+    }
+
+    fn key(&mut self, node: NodeId, number: u64, event: KeyEvent, now: &ClusterStateView) {
+        if event == KeyEvent::Saved {
+            // Record this for unlisted keys too, because a new checkpoint is read before it is
+            // listed.
+            self.read.insert((node, number), now.at);
+        }
+        let mut listed = self.listed.iter().filter(|(_, key)| key_number(key) == number);
+        let Some((&id, key)) = listed.next() else { return };
+        let key = key.clone();
+        match event {
+            KeyEvent::Saved => {
+                if now.service(node).is_none() {
+                    // With no service running, this is the initial save made during cluster setup.
+                    self.saved.insert(id, now.at);
+                    self.saved.extend(listed.map(|(&id, _)| (id, now.at)));
+                }
+            }
+            KeyEvent::NotSaved => {
+                let there = content(node, &key, now).is_some();
+                let why = match there {
+                    true => "the cluster service has no right to it",
+                    false => "it is not there",
+                };
+                self.notes
+                    .push(format!("cannot save {key}: {why}; its checkpoint stays as it was"));
+            }
+            KeyEvent::Restored | KeyEvent::Spoilt => self.reset_baseline(node, &key, now),
+            KeyEvent::NotRestored | KeyEvent::Changed | KeyEvent::Watched | KeyEvent::Unwatched => {
+            }
+        }
+    }
+
+    fn observed(&mut self, node: NodeId, observation: ClusterObservation, now: &ClusterStateView) {
+        match observation {
+            ClusterObservation::Reloaded => self.reloaded(node, now),
+            ClusterObservation::CheckpointWatched { resource, number, watched } => {
+                let of = (node, (resource, number));
+                match watched {
+                    true => self.watched.insert(of),
+                    false => self.watched.remove(&of),
+                };
+            }
+            ClusterObservation::CheckpointSaving { resource, number, cause, .. } => {
+                let id = (resource, number);
+                let Some(key) = self.listed.get(&id) else { return };
+                let read = self.read.get(&(node, key_number(key))).copied().unwrap_or(now.at);
+                self.saving.insert((node, id), (read, cause));
+            }
+            ClusterObservation::CheckpointSaved { resource, number, .. } => {
+                let id = (resource, number);
+                let Some((read, cause)) = self.saving.remove(&(node, id)) else { return };
+                let name = name_of(resource, now.site, now.world);
+                let note = self.saved(node, id, (read, cause), &name);
+                self.notes.extend(note);
+                self.record_losses(node, id, false, now);
+            }
+            ClusterObservation::CheckpointRestored { resource, number, digest } => {
+                let id = (resource, number);
+                let Some(key) = self.listed.get(&id).cloned() else { return };
+                let name = name_of(resource, now.site, now.world);
+                let before = self.take_omitted_note(id);
+                self.notes.push(match (digest, self.saved.get(&id)) {
+                    (None, _) => format!(
+                        "cannot restore {key} for {name} (event 1024): the key stays as it is here"
+                    ),
+                    (_, None) => format!("restores {key} before {name} goes online{before}"),
+                    (_, Some(saved)) => format!(
+                        "restores {key} before {name} goes online, as saved at {saved}{before}"
+                    ),
+                });
+                if digest.is_some() {
+                    self.record_losses(node, id, true, now);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Rereads the checkpoint lists from the database. Edits made while a key was not listed do not
+    /// count as losses.
+    fn reloaded(&mut self, node: NodeId, now: &ClusterStateView) {
+        let Some(service) = now.service(node) else { return };
+        let database = service.database();
+        if self.sequence == database.sequence && self.sequence != 0 {
+            return;
+        }
+        self.sequence = database.sequence;
+        let listed = listed(database);
+        let stays =
+            |id: &CheckpointId| listed.get(id).is_some_and(|key| self.listed.get(id) == Some(key));
+        self.saved.retain(|id, _| stays(id));
+        self.saves.retain(|id, _| stays(id));
+        self.copies.retain(|(_, key), _| self.listed.values().any(|k| k == key));
+        self.copies.retain(|(_, key), _| listed.values().any(|listed| listed == key));
+        self.listed = listed;
+        for node in now.plan.config.node_ids() {
+            for key in self.keys() {
+                let has = || content(node, &key, now).cloned();
+                self.copies
+                    .entry((node, key.clone()))
+                    .or_insert_with(|| KeyCopy { content: has(), changes: Vec::new() });
+            }
+        }
+    }
+
+    /// Returns the distinct keys that have a checkpoint.
+    fn keys(&self) -> Vec<KeyPath> {
+        let mut keys = Vec::from_iter(self.listed.values().cloned());
+        keys.sort();
+        keys.dedup();
+        keys
+    }
+
+    /// Takes a node's current content as the baseline for all checkpointed keys at, below or above
+    /// `at`, without recording any edits.
+    fn reset_baseline(&mut self, node: NodeId, at: &KeyPath, now: &ClusterStateView) {
+        for key in self.keys() {
+            if key.is_within(at) || at.is_within(&key) {
+                let has = content(node, &key, now).cloned();
+                self.copies.entry((node, key)).or_default().content = has;
+            }
+        }
+    }
+
+    /// Records the registry changes made at the instant that has just ended.
+    pub fn record_changes(&mut self, now: &ClusterStateView) {
+        for node in std::mem::take(&mut self.touched) {
+            for key in self.keys() {
+                let has = content(node, &key, now);
+                let copy = self.copies.entry((node, key.clone())).or_default();
+                if copy.content.as_ref() == has {
+                    continue;
+                }
+                let is_owned = |id: &CheckpointId| {
+                    self.watched.contains(&(node, *id))
+                        || owner_of(id.0, now.site, now.world) == Some(node)
+                };
+                let ids =
+                    self.listed.iter().filter(|(_, listed)| **listed == key).map(|(id, _)| *id);
+                let owned: Vec<CheckpointId> = ids.filter(is_owned).collect();
+                let mut found = Vec::new();
+                differences(copy.content.as_ref(), has, &KeyPath::root(), &mut found);
+                let mut found = found.into_iter().peekable();
+                while let Some((place, after)) = found.next() {
+                    let filled =
+                        found.peek().is_some_and(|(next, _)| next.key.is_within(&place.key));
+                    copy.changed(now.at, place, after, &owned, filled);
+                }
+                copy.content = has.cloned();
+            }
+        }
+    }
+
+    /// Marks the changes read for a completed save as safe. Returns the timeline line, or `None` if
+    /// it is suppressed.
+    fn saved(
+        &mut self,
+        node: NodeId,
+        id: CheckpointId,
+        (read, cause): (SimTime, SaveCause),
+        resource: &str,
+    ) -> Option<String> {
+        let key = self.listed.get(&id)?.clone();
+        self.saved.insert(id, read);
+        let event = self.copies.get_mut(&(node, key.clone())).map(|copy| copy.saved_until(read));
+        let why = match cause {
+            SaveCause::Added => format!("it is new on the list of {resource}"),
+            SaveCause::Changed => format!("it has changed while {resource} is online"),
+            SaveCause::Offline => format!("{resource} goes offline"),
+            SaveCause::Recovered => "every checkpoint is made anew".to_string(),
+        };
+        let saves = self.saves.entry(id).or_default();
+        if cause == SaveCause::Changed {
+            *saves += 1;
+            if *saves > SHOWN_MAX {
+                return None;
+            }
+        }
+        let before =
+            if cause == SaveCause::Changed { String::new() } else { self.take_omitted_note(id) };
+        let event = event.filter(|event| !event.is_empty());
+        let event = event.map_or(String::new(), |event| format!(" ({event})"));
+        Some(format!("saves {key}: {why}{event}{before}"))
+    }
+
+    /// Returns a suffix that states how many saves the timeline omitted, and resets the count.
+    fn take_omitted_note(&mut self, id: CheckpointId) -> String {
+        match self.saves.remove(&id).unwrap_or(0).saturating_sub(SHOWN_MAX) {
+            0 => String::new(),
+            1 => "; one earlier save is not shown".to_string(),
+            times => format!("; {times} earlier saves are not shown"),
+        }
+    }
+
+    /// Records the losses when a node continues with its content of a checkpointed key, after
+    /// restoring it or saving its own copy.
+    ///
+    /// Changes that previous owners made are lost if that content lacks them. After a restore, the
+    /// same applies to the node's own changes.
+    fn record_losses(
+        &mut self,
+        node: NodeId,
+        id: CheckpointId,
+        restored: bool,
+        now: &ClusterStateView,
+    ) {
+        let Some(key) = self.listed.get(&id).cloned() else { return };
+        let Some(copy) = self.copies.get_mut(&(node, key.clone())) else { return };
+        let content = copy.content.take();
+        let known = self.losses.len();
+        for ((on, _), copy) in self.copies.iter_mut().filter(|((_, of), _)| *of == key) {
+            let (here, gave_up) = (*on == node, !self.watched.contains(&(*on, id)));
+            let ends = |change: &mut PartChange| match here {
+                true => restored,
+                false => gave_up && change.owned.contains(&id),
+            };
+            let mut parts: BTreeMap<PartPath, Vec<PartChange>> = BTreeMap::new();
+            for change in copy.changes.extract_if(.., ends) {
+                parts.entry(change.place.clone()).or_default().push(change);
+            }
+            for (place, line) in parts {
+                let is = content_at(content.as_ref(), &place);
+                let kept = line.iter().rposition(|change| change.after == is);
+                let lost = &line[kept.map_or(0, |kept| kept + 1)..];
+                let (Some(first), Some(last)) = (lost.first(), lost.last()) else { continue };
+                self.losses.push(KeyLoss {
+                    at: now.at,
+                    resource: id.0,
+                    count: lost.iter().map(|change| change.count).sum(),
+                    changed: (first.from, last.at),
+                    node: now.node(*on).into(),
+                    key: key.clone(),
+                    place,
+                    lost_content: last.after.clone(),
+                    current_content: is,
+                    saved: self.saved.get(&id).copied(),
+                });
+            }
+        }
+        if let Some(copy) = self.copies.get_mut(&(node, key)) {
+            copy.content = content;
+        }
+        let new = &self.losses[known..];
+        self.notes.extend(new.iter().map(|loss| format!("loses {}", loss.text())));
+        let first = new.iter().map(|loss| loss.changed.0).min();
+        if let Some((first, last)) = first.zip(new.iter().map(|loss| loss.changed.1).max()) {
+            let changes = new.iter().map(|loss| loss.count).sum();
+            self.pending_findings.push(ClusterFinding::Lost { changes, span: last.since(first) });
+        }
+    }
+
+    /// Records, at the end of the run, the losses of changes that former owners made after another
+    /// node took over.
+    pub fn end(&mut self, now: &ClusterStateView) {
+        for (node, id) in self.watched.clone() {
+            self.record_losses(node, id, false, now);
+        }
+    }
+}
+
+impl KeyCopy {
+    /// Records a change to one part. `filled` means that the part is a key whose contents are
+    /// reported next.
+    fn changed(
+        &mut self,
+        at: SimTime,
+        place: PartPath,
+        after: PartContent,
+        owned: &[CheckpointId],
+        filled: bool,
+    ) {
+        if place.part == KeyPart::Key {
+            // Deleting a key supersedes the changes within it, and recreating the key cancels the
+            // deletion.
+            let known = self.changes.len();
+            self.changes.retain(|change| match after {
+                PartContent::Nothing => !change.place.key.is_within(&place.key),
+                _ => change.place != place,
+            });
+            if after == PartContent::Key && (filled || self.changes.len() < known) {
+                return;
+            }
+        }
+        if self.changes.len() >= CHANGES_MAX
+            && let Some(last) = self.changes.iter_mut().rev().find(|c| !c.saved && c.place == place)
+        {
+            (last.at, last.after) = (at, after);
+            last.count += 1;
+            return;
+        }
+        let owned = owned.to_vec();
+        let change = PartChange { place, from: at, at, count: 1, after, owned, saved: false };
+        self.changes.push(change);
+    }
+
+    /// Marks the changes up to `read` as saved, and returns a description of the newly saved ones.
+    fn saved_until(&mut self, read: SimTime) -> String {
+        let (mut event, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut changes = std::mem::take(&mut self.changes);
+        changes.reverse();
+        changes.retain_mut(|change| {
+            if change.at > read {
+                return true;
+            }
+            let is_last = seen.insert(change.place.clone());
+            if is_last && !change.saved {
+                event.push(change.place.text(&change.after));
+            }
+            change.saved = true;
+            change.count = 1;
+            change.from = change.at;
+            is_last
+        });
+        changes.reverse();
+        self.changes = changes;
+        event.reverse();
+        let more = event.len().saturating_sub(NAMED_MAX);
+        event.truncate(NAMED_MAX);
+        match more {
+            0 => event.join(", "),
+            more => format!("{} and {more} more", event.join(", ")),
+        }
+    }
+}
+
+impl KeyLoss {
+    /// Describes the lost changes, when and where they were made, and the current content.
+    pub fn text(&self) -> String {
+        let KeyLoss { count, node, key, place, .. } = self;
+        let (first, last) = self.changed;
+        let name = place.full_name(key);
+        let what = match (count, &self.lost_content) {
+            (1, PartContent::Value(_)) => {
+                format!("{} in {key}, changed on {node} at {last}", place.text(&self.lost_content))
+            }
+            (1, PartContent::Nothing) => format!("the deletion of {name} on {node} at {last}"),
+            (1, PartContent::Key) => format!("the new key {name}, made on {node} at {last}"),
+            (1, PartContent::Rights(_)) => format!("{name}, changed on {node} at {last}"),
+            _ => format!(
+                "{count} changes of {name} on {node} from {first} to {last}, the last: {}",
+                place.text(&self.lost_content)
+            ),
+        };
+        let is = match &self.current_content {
+            PartContent::Value(value) => format!("it is {}", display_value(value)),
+            PartContent::Nothing => "it is not there".to_string(),
+            PartContent::Key => "it is there".to_string(),
+            PartContent::Rights(_) => "they are others".to_string(),
+        };
+        match self.saved {
+            Some(saved) => format!("{what}; {is}, as saved at {saved}"),
+            None => format!("{what}; {is}"),
+        }
+    }
+}
+
+/// Returns the current content of a key in a node's registry.
+fn content<'a>(node: NodeId, key: &KeyPath, now: &'a ClusterStateView) -> Option<&'a RegKey> {
+    now.registry(node)?.key(key)
+}
+
+fn listed(database: &Database) -> BTreeMap<CheckpointId, KeyPath> {
+    let all = database.all_checkpoints().into_iter();
+    all.map(|(resource, number, key)| ((resource, number), key)).collect()
+}

@@ -1,0 +1,401 @@
+//! The oracle for clusters. It tracks group ownership, the causes of outages, checkpoint losses and
+//! invariant violations. The metrics derived from these are in [`super::metrics`].
+
+mod checkpoint_invariants;
+mod describe;
+mod exports;
+mod formatter;
+mod inspector;
+mod invariants;
+mod key_parts;
+mod keys;
+mod state;
+
+use super::conditions::ExpectedQuirks;
+use crate::model::events::ClusterProtocolEvent;
+use crate::model::plan::{ClusterPlan, ClusterPlanExt};
+use describe::{describe_give_up, describe_halt, describe_overwrite};
+use inspector::{ClusterInspector, ClusterStateView, ClusterViolation};
+use invariants::Invariants;
+use keys::KeyTracker;
+
+pub(super) use formatter::formatter;
+pub use keys::KeyLoss;
+pub(super) use state::{lane, state};
+
+use crate::model::ClusterWorld;
+use crate::model::current::{group_online, is_wanted, name_of, resource};
+use crate::model::metrics::{ClusterFinding, nodes_of};
+use crate::{ClusterError, ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::ExpectationResult;
+use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
+use winstorm_sim::shared::BusViolation;
+use winstorm_sim::{HostEvent, HostEventKind, World};
+
+/// The maximum number of outages recorded per group.
+const OUTAGES_MAX: usize = 65_536;
+
+/// The observed state of a group.
+#[derive(Clone, Default, Debug)]
+struct ObservedGroup {
+    name: String,
+    online: bool,
+    /// The current outage. `None` if the group is online or never was.
+    down: Option<GroupOutage>,
+    outages: Vec<GroupOutage>,
+}
+
+/// A period during which a previously online group was not online.
+#[derive(Clone, Debug)]
+pub struct GroupOutage {
+    pub from: SimTime,
+    until: SimTime,
+    /// The event that started the outage.
+    pub why: String,
+    /// A description of the resource that a node gave up on during the outage, and why.
+    pub gave_up: Option<String>,
+}
+
+impl GroupOutage {
+    /// Returns the length of the overlap between the outage and an interval.
+    fn within(&self, (from, until): (SimTime, SimTime)) -> SimDuration {
+        let (from, until) = (self.from.max(from), self.until.min(until));
+        if until > from { until.since(from) } else { SimDuration::ZERO }
+    }
+}
+
+/// The observed state of one cluster.
+#[derive(Debug, Default)]
+pub struct ObservedCluster {
+    groups: Vec<ObservedGroup>,
+    keys: KeyTracker,
+    /// Timeline lines that have not been emitted yet.
+    notes: Vec<String>,
+    pending_findings: Vec<ClusterFinding>,
+    invariants: Invariants,
+}
+
+/// The oracle that observes all clusters of a run.
+#[derive(Debug)]
+pub struct ClusterOracle {
+    plan: Arc<Plan>,
+    /// The cluster index and node ID of each host that is a node, indexed by host.
+    nodes: Vec<Option<(usize, NodeId)>>,
+    /// The node names of each cluster.
+    names: Vec<Vec<String>>,
+    pub sites: Vec<ObservedCluster>,
+}
+
+pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
+    let (sites, names) = (
+        plan.clusters().iter().map(ObservedCluster::new).collect(),
+        inspector::names_of_nodes(plan),
+    );
+    Some(Box::new(ClusterOracle { plan: plan.clone(), nodes: nodes_of(plan)?, names, sites }))
+}
+
+impl Oracle for ClusterOracle {
+    fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
+        let host = HostRef(host_event.host.0);
+        let Some((site, node)) = self.nodes[host.index()] else { return };
+        if let Some(&ClusterProtocolEvent::Answer { request, error }) =
+            host_event.kind.protocol_event()
+        {
+            return out.request_completed(request, &|| {
+                Some(format!("refused: {}", ClusterError(error?)))
+            });
+        }
+        let (watch, now) = self.site(site, host_event.at, world);
+        watch.invariants.on_event(now.at, host_event.kind, node, now.plan, &now);
+        watch.on_event(host_event.kind, node, &now);
+        watch.keys.on_event(node, host_event.kind, &now);
+        for text in watch.notes.drain(..).chain(watch.keys.notes.drain(..)) {
+            out.note(host, text);
+        }
+        watch.emit_findings(host, out);
+    }
+
+    fn settled(&mut self, at: SimTime, _: Option<HostRef>, world: &World, _: &mut dyn OracleSink) {
+        for site in 0..self.sites.len() {
+            let (watch, now) = self.site(site, at, world);
+            watch.keys.record_changes(&now);
+        }
+    }
+
+    fn end(
+        &mut self,
+        at: SimTime,
+        world: &World,
+        out: &mut dyn OracleSink,
+    ) -> Vec<ExpectationResult> {
+        for site in 0..self.sites.len() {
+            let (watch, now) = self.site(site, at, world);
+            watch.invariants.end(at, now.plan, &now);
+            watch.keys.end(&now);
+            let groups = (0..watch.groups.len() as u16).map(GroupId);
+            let wanted = groups.filter(|&group| is_wanted(group, now.site, world));
+            watch.pending_findings.extend(wanted.map(ClusterFinding::StillWanted));
+            let violations = watch.invariants.violations.iter();
+            watch
+                .pending_findings
+                .extend(violations.map(|one| ClusterFinding::Violation(one.name, one.quirk)));
+            watch.emit_findings(now.plan.hosts[0], out);
+        }
+        self.unexpected_violations()
+    }
+
+    fn cause(&self, host_event: &HostEvent<'_>, host: &str) -> Option<String> {
+        let (site, _) = self.nodes[host_event.host.0 as usize]?;
+        Some(describe::cause(
+            host_event.kind.protocol_event()?,
+            host,
+            &self.plan.clusters()[site].config,
+        ))
+    }
+
+    fn shows_registry(&self, host: HostRef) -> bool {
+        self.nodes[host.index()].is_some()
+    }
+
+    fn exports(&self, world: &World) -> Vec<(&'static str, String, Vec<u8>)> {
+        let mut files = Vec::new();
+        (0..self.sites.len()).for_each(|n| exports::checkpoints(&self.plan, world, n, &mut files));
+        files.into_iter().map(|(name, bytes)| ("checkpoints", name, bytes)).collect()
+    }
+}
+
+impl ClusterOracle {
+    fn site<'a>(
+        &'a mut self,
+        n: usize,
+        at: SimTime,
+        world: &'a World,
+    ) -> (&'a mut ObservedCluster, ClusterStateView<'a>) {
+        let (plan, site) = (&self.plan.clusters()[n], &world.clusters()[n]);
+        (&mut self.sites[n], ClusterStateView { at, plan, names: &self.names[n], site, world })
+    }
+
+    /// Returns the violations that the scenario does not expect, as failed expectations.
+    fn unexpected_violations(&self) -> Vec<ExpectationResult> {
+        let mut results: Vec<ExpectationResult> = Vec::new();
+        for (index, watch) in self.sites.iter().enumerate() {
+            for violation in &watch.invariants.violations {
+                if violation.quirk.is_some_and(|quirk| self.is_expected(index, quirk)) {
+                    continue;
+                }
+                let name = format!("{}: {}", self.plan.clusters()[index].name, violation.name);
+                if results.iter().any(|result| result.name == name) {
+                    continue;
+                }
+                let quirk = violation.quirk.map_or(String::new(), |quirk| format!(" ({quirk})"));
+                let what = format!("{}{quirk}", violation.detail);
+                results.push(ExpectationResult::violated(name, violation.name, violation.at, what));
+            }
+        }
+        results
+    }
+
+    fn is_expected(&self, site: usize, quirk: &str) -> bool {
+        let mut all = self.plan.expects.iter().flat_map(|expect| expect.condition.facts.of());
+        all.any(|ExpectedQuirks(cluster, quirks)| {
+            cluster.index() == site && quirks.iter().any(|known| known == quirk)
+        })
+    }
+}
+
+impl ObservedCluster {
+    fn new(plan: &ClusterPlan) -> ObservedCluster {
+        let group = |name: &str| ObservedGroup { name: name.into(), ..ObservedGroup::default() };
+        let groups = plan.config.groups.iter().map(|config| group(&config.name)).collect();
+        ObservedCluster {
+            groups,
+            keys: KeyTracker::new(&plan.config),
+            ..ObservedCluster::default()
+        }
+    }
+
+    /// Returns a group's longest continuous outage within an interval, together with its length in
+    /// that interval.
+    pub fn longest_outage(
+        &self,
+        group: GroupId,
+        stretch: (SimTime, SimTime),
+    ) -> Option<(SimDuration, &GroupOutage)> {
+        let group = self.groups.get(usize::from(group.0))?;
+        let all = group.outages.iter().chain(&group.down);
+        let lengths = all.map(|absence| (absence.within(stretch), absence));
+        lengths.filter(|(length, _)| !length.is_zero()).max_by_key(|(length, _)| *length)
+    }
+
+    /// Returns `true` if the group has ever been online.
+    pub fn was_online(&self, group: GroupId) -> bool {
+        let watch = self.groups.get(usize::from(group.0));
+        watch.is_some_and(|group| group.online || group.down.is_some())
+    }
+
+    /// Returns the invariant violations within an interval.
+    pub fn violations(
+        &self,
+        (from, until): (SimTime, SimTime),
+    ) -> impl Iterator<Item = &ClusterViolation> {
+        let all = self.invariants.violations.iter();
+        all.filter(move |violation| violation.at >= from && violation.at <= until)
+    }
+
+    /// Returns the losses of checkpointed key changes within an interval, for the resource `of` or
+    /// for all resources.
+    pub fn lost(
+        &self,
+        of: Option<ResourceId>,
+        (from, until): (SimTime, SimTime),
+    ) -> impl Iterator<Item = &KeyLoss> {
+        let within = move |loss: &&KeyLoss| {
+            loss.at >= from && loss.at <= until && of.is_none_or(|of| loss.resource == of)
+        };
+        self.keys.losses.iter().filter(within)
+    }
+
+    fn on_event(&mut self, what: HostEventKind, node: NodeId, now: &ClusterStateView) {
+        match (what, what.protocol_event()) {
+            (_, Some(&ClusterProtocolEvent::Down(why))) => {
+                self.notes
+                    .extend(why.map(|why| format!("cluster service ends: {}", describe_halt(why))));
+                self.update_groups(what, node, now);
+            }
+            (HostEventKind::Down(how), _) => {
+                self.update_groups(what, node, now);
+                // The host's service ended just before this event, so record the host going down as
+                // the real cause.
+                for absence in self.groups.iter_mut().filter_map(|group| group.down.as_mut()) {
+                    if absence.from == now.at {
+                        absence.why = format!("{} {}", now.node(node), how.description());
+                    }
+                }
+            }
+            (HostEventKind::VolumeChecked { status }, _) => {
+                self.notes.push(format!("volume checked: chkdsk ends with {status}"));
+            }
+            (HostEventKind::ReservationLost, _) => self.notes.push("loses a reservation".into()),
+            (HostEventKind::Violated(BusViolation::TwoWriters { disk, nodes: [last, _] }), _) => {
+                self.notes.push(describe_overwrite(disk, now.node(NodeId(last.0 + 1))));
+            }
+            (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
+                self.observed(what, node, observation, now)
+            }
+            _ => {}
+        }
+    }
+
+    fn emit_findings(&mut self, host: HostRef, out: &mut dyn OracleSink) {
+        for found in self.pending_findings.drain(..).chain(self.keys.pending_findings.drain(..)) {
+            out.emit(host, HostEventKind::from_protocol_event(&found));
+        }
+    }
+
+    fn observed(
+        &mut self,
+        what: HostEventKind,
+        node: NodeId,
+        observation: ClusterObservation,
+        now: &ClusterStateView,
+    ) {
+        let &ClusterStateView { at, site, world, .. } = now;
+        match observation {
+            ClusterObservation::Formed => self.notes.push("forms the cluster".into()),
+            ClusterObservation::Joined => self.notes.push("joins the cluster".into()),
+            ClusterObservation::ArbitrationEnded { won } => {
+                let how = if won { "wins" } else { "loses" };
+                self.notes.push(format!("{how} the arbitration for the quorum"));
+            }
+            ClusterObservation::GroupTaken(group) => {
+                let Some(watch) = self.groups.get_mut(usize::from(group.0)) else { return };
+                let awaited = !watch.online && is_wanted(group, site, world);
+                self.pending_findings.push(ClusterFinding::Taken { group, awaited });
+                self.notes.push(format!("owns {}", watch.name));
+                self.update_group(what, node, group, now);
+            }
+            ClusterObservation::GroupGiven(group) => self.update_group(what, node, group, now),
+            // The groups' resources may have been deleted, created or moved between groups.
+            ClusterObservation::Reloaded => self.update_groups(what, node, now),
+            ClusterObservation::Resource { resource: id, state } => {
+                if state == ResourceState::Failed {
+                    self.notes.push(format!("{} has failed", name_of(id, site, world)));
+                }
+                if let Some(config) = resource(id, site, world) {
+                    self.update_group(what, node, config.group, now);
+                }
+            }
+            ClusterObservation::GaveUp { resource: id, why } => {
+                let text = format!("{}: {}", name_of(id, site, world), describe_give_up(why));
+                let group = resource(id, site, world).map(|config| usize::from(config.group.0));
+                let group = group.and_then(|group| self.groups.get_mut(group));
+                if let Some(absence) = group.and_then(|group| group.down.as_mut()) {
+                    let node = now.node(node);
+                    absence.gave_up = Some(format!("{node} gave up {text} (at {at})"));
+                }
+                self.notes.push(format!("gives up {text}"));
+            }
+            _ => {}
+        }
+    }
+
+    fn update_groups(&mut self, what: HostEventKind, node: NodeId, now: &ClusterStateView) {
+        for group in 0..self.groups.len() as u16 {
+            self.update_group(what, node, GroupId(group), now);
+        }
+    }
+
+    /// Updates a group's online state, and records the start or end of an outage.
+    fn update_group(
+        &mut self,
+        what: HostEventKind,
+        node: NodeId,
+        group: GroupId,
+        now: &ClusterStateView,
+    ) {
+        let &ClusterStateView { at, site, world, .. } = now;
+        let online = group_online(group, site, world);
+        let owner = site.owner(group);
+        let Some(watch) = self.groups.get_mut(usize::from(group.0)) else { return };
+        self.pending_findings.push(ClusterFinding::Owner(group, owner));
+        if online == watch.online {
+            return;
+        }
+        watch.online = online;
+        self.pending_findings.push(ClusterFinding::Online(group, online));
+        if !online {
+            let node = now.node(node);
+            let why = match (what, what.protocol_event()) {
+                (HostEventKind::Down(how), _) => format!("{node} {}", how.description()),
+                (_, Some(&ClusterProtocolEvent::Down(_))) => {
+                    format!("the cluster service of {node} ends")
+                }
+                (
+                    _,
+                    Some(&ClusterProtocolEvent::Observed(ClusterObservation::Resource {
+                        resource,
+                        state,
+                    })),
+                ) => {
+                    let resource = name_of(resource, site, world);
+                    match state {
+                        ResourceState::Failed => format!("{resource} has failed on {node}"),
+                        _ => format!("{resource} goes offline on {node}"),
+                    }
+                }
+                (_, Some(&ClusterProtocolEvent::Observed(ClusterObservation::GroupGiven(_)))) => {
+                    format!("{node} gives it away")
+                }
+                _ => "it has other resources".into(),
+            };
+            self.notes.push(format!("{} is not online any more", watch.name));
+            watch.down = Some(GroupOutage { from: at, until: SimTime::MAX, why, gave_up: None });
+            return;
+        }
+        self.notes.push(format!("{} is online", watch.name));
+        let over = watch.down.take().filter(|_| watch.outages.len() < OUTAGES_MAX);
+        watch.outages.extend(over.map(|absence| GroupOutage { until: at, ..absence }));
+    }
+}

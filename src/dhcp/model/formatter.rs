@@ -1,0 +1,102 @@
+//! Formats the events of DHCP servers and clients as trace text.
+
+use super::client::ClientProtocolEvent;
+use super::server::server_of;
+use crate::{HardwareAddress, LeaseOrigin, ServerEvent};
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
+use winstorm_scenario::{Annotation, EventFormatter, Plan, host_name_at};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
+
+struct DhcpFormatter {
+    plan: Arc<Plan>,
+    /// The client to which each server last leased each address, until the address is freed.
+    leased: BTreeMap<(HostId, Ipv4Addr), HardwareAddress>,
+}
+
+pub(super) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
+    Some(Box::new(DhcpFormatter { plan: plan.clone(), leased: BTreeMap::new() }))
+}
+
+impl EventFormatter for DhcpFormatter {
+    fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation> {
+        let host = host_event.host;
+        if let HostEventKind::Up = host_event.kind {
+            let kept = BTreeMap::from_iter(server_of(world.host(host))?.leases());
+            let lost = self
+                .leased
+                .extract_if(.., |(by, address), _| *by == host && !kept.contains_key(address));
+            let lost = Vec::from_iter(lost.map(|((_, address), _)| address.to_string()));
+            let description = format!(
+                "starts DHCP; the leases of {} are not among those saved on its disk",
+                abbreviate_list(&lost)
+            );
+            return (!lost.is_empty()).then_some((Decision, description, lost));
+        }
+        if let Some(&ClientProtocolEvent::Has(address, server, how)) =
+            host_event.kind.protocol_event()
+        {
+            let server = host_name_at(&self.plan, world, server);
+            let (kind, description) = match how {
+                LeaseOrigin::New => (Change, format!("has a lease of {address} from {server}")),
+                LeaseOrigin::Renewed => {
+                    (Change, format!("has its lease of {address} renewed by {server}"))
+                }
+                LeaseOrigin::Kept => return None,
+            };
+            return Some((kind, description, vec![address.to_string()]));
+        }
+        let who = |client: HardwareAddress| {
+            super::owner_of(client.as_bytes(), &self.plan).unwrap_or(client.to_string())
+        };
+        let (kind, description, address) = match *host_event.kind.protocol_event()? {
+            ServerEvent::Offered { address, client } => {
+                (Routine, format!("offers {address} to {}", who(client)), address)
+            }
+            ServerEvent::Leased { address, client, renewed } => {
+                let description = format!("leases {address} to {}", who(client));
+                match self.leased.insert((host, address), client).filter(|last| *last != client) {
+                    Some(last) => (
+                        Decision,
+                        format!("{description}; it was leased to {} and not freed", who(last)),
+                        address,
+                    ),
+                    None => (if renewed { Routine } else { Change }, description, address),
+                }
+            }
+            ServerEvent::Refused { address, client, .. } => {
+                (Decision, format!("refuses {} the address {address}", who(client)), address)
+            }
+            ServerEvent::NotKnown { address, client } => (
+                Decision,
+                format!("knows no lease of {address}, and does not answer {}", who(client)),
+                address,
+            ),
+            ServerEvent::Released { address } => {
+                self.leased.remove(&(host, address));
+                (Change, format!("takes {address} back: it was released"), address)
+            }
+            ServerEvent::Freed { address } => {
+                let why =
+                    self.leased.remove(&(host, address)).map_or("", |_| ": its lease has expired");
+                (Decision, format!("frees {address}{why}"), address)
+            }
+            ServerEvent::InUse { address, .. } => {
+                self.leased.remove(&(host, address));
+                (Decision, format!("finds {address} in use"), address)
+            }
+            // The timeline already shows these events.
+            ServerEvent::ChoseOther { .. }
+            | ServerEvent::Exhausted { .. }
+            | ServerEvent::NearlyFull { .. }
+            | ServerEvent::NoScope { .. }
+            | ServerEvent::Damaged(_)
+            | ServerEvent::TornFile { .. }
+            | ServerEvent::WriteFailed => return None,
+        };
+        Some((kind, description, vec![address.to_string()]))
+    }
+}

@@ -1,0 +1,218 @@
+//! Invariants that DHCP servers and clients must maintain under any faults, checked by
+//! `rules_hold`.
+
+use super::checks::DhcpSetup;
+use super::client::{ClientProtocolEvent, lease_of};
+use super::owner_of;
+use super::server::{LeasesRead, ServerService, server_of};
+use crate::{ClientId, DhcpServer, HardwareAddress, Lease, ServerEvent};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use winstorm_base::{SimDuration, SimTime, WallTime};
+use winstorm_scenario::{
+    HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, Setup,
+};
+use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId};
+
+/// Source: RFC 2131 section 3.1.
+const LEASE_KEPT: Invariant = Invariant {
+    name: "lease-kept",
+    description: "a DHCP server starts with every lease that it has given",
+};
+/// Source: RFC 2131 sections 1.6 and 4.3.2.
+const ONE_LEASE: Invariant = Invariant {
+    name: "one-lease",
+    description: "a DHCP server leases an address to one client at a time",
+};
+/// Source: RFC 2131 section 4.3.3.
+const BAD_ADDRESS_RESTS: Invariant = Invariant {
+    name: "bad-address-rests",
+    description: "a DHCP server offers no address that it has just found in use",
+};
+/// Source: RFC 2131 section 4.4.5.
+const LEASED_ONLY: Invariant = Invariant {
+    name: "leased-only",
+    description: "no host uses an address beyond the end of its lease",
+};
+
+/// The tolerance for time comparisons, since leases are counted in whole seconds and clocks drift.
+const SLACK: SimDuration = SimDuration::from_secs(5);
+
+pub(super) static INVARIANT_SETS: &[InvariantSet] = &[
+    InvariantSet {
+        invariants: &[LEASE_KEPT, ONE_LEASE, BAD_ADDRESS_RESTS],
+        apply_to: |plan| DhcpSetup.is_used_by(plan),
+        new_checker: || Box::<LeaseChecker>::default(),
+    },
+    InvariantSet {
+        invariants: &[LEASED_ONLY],
+        apply_to: |plan| DhcpSetup.is_used_by(plan),
+        new_checker: || Box::<ExpiryChecker>::default(),
+    },
+];
+
+/// A checker of the server invariants. It keeps a ledger per server host, or per first node for a
+/// clustered server.
+#[derive(Default)]
+struct LeaseChecker(BTreeMap<HostRef, LeaseLedger>);
+
+/// The leases and bad addresses that a server has reported and not withdrawn.
+#[derive(Default)]
+struct LeaseLedger {
+    /// The client to which each address was leased, and when.
+    leased: BTreeMap<Ipv4Addr, (HardwareAddress, SimTime)>,
+    /// The latest address of each client.
+    latest: BTreeMap<HardwareAddress, Ipv4Addr>,
+    /// For each bad address, when it was found in use and until when it is withheld, by the
+    /// server's clock.
+    bad: BTreeMap<Ipv4Addr, (SimTime, WallTime)>,
+}
+
+impl InvariantChecker for LeaseChecker {
+    fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+        let &HostEvent { at, host, kind: what } = host_event;
+        let Some(service) = run.world.host(host).service::<ServerService>() else { return };
+        let cluster = run.plan.failover_set_of(HostRef(host.0)).filter(|_| service.is_clustered);
+        let ledger = self.0.entry(cluster.map_or(HostRef(host.0), |of| of.hosts[0])).or_default();
+        if what.protocol_event::<DiskWiped>().is_some() && cluster.is_none() {
+            *ledger = LeaseLedger::default();
+        }
+        let Some(server) = server_of(run.world.host(host)) else { return };
+        let (name, wall) = (run.name_of(host), run.world.host(host).wall(at));
+        if let Some(LeasesRead) = what.protocol_event() {
+            // Bad addresses may be lost in a restart, because the server does not wait for them to
+            // become durable.
+            ledger.bad.clear();
+            for (address, (to, then)) in
+                ledger.leased.extract_if(.., |&of, to| !is_leased_to(server, of, to.0))
+            {
+                let to = client_name(to, run);
+                (run.report_violation)(
+                    LEASE_KEPT,
+                    at,
+                    format!("{name} has lost {address}, which it gave to {to} at {then}"),
+                );
+            }
+        }
+        match what.protocol_event().copied() {
+            Some(ServerEvent::Leased { address, client, .. }) => {
+                if let Some((first, then)) = ledger.lease(server, address, client, at) {
+                    let [first, second] = [first, client].map(|one| client_name(one, run));
+                    let what =
+                        format!("{name} has given {address} to {second}, and at {then} to {first}");
+                    (run.report_violation)(ONE_LEASE, at, what);
+                }
+            }
+            Some(ServerEvent::Offered { address, client }) => {
+                if let Some((then, _)) =
+                    ledger.bad.remove(&address).filter(|bad| wall + SLACK < bad.1)
+                {
+                    let to = client_name(client, run);
+                    let what =
+                        format!("{name} offers {to} {address}, known to be bad since {then}");
+                    (run.report_violation)(BAD_ADDRESS_RESTS, at, what);
+                }
+            }
+            Some(ServerEvent::InUse { address, .. }) => {
+                ledger.leased.remove(&address);
+                ledger.bad.insert(address, (at, wall + service.config.profile.bad_for));
+            }
+            Some(
+                ServerEvent::Freed { address }
+                | ServerEvent::Released { address }
+                | ServerEvent::Refused { address, .. },
+            ) => ledger.may_have_ended(server, address),
+            _ => {}
+        }
+    }
+}
+
+impl LeaseLedger {
+    /// Records a lease. If another client already holds the address, returns that client and the
+    /// time of its lease.
+    fn lease(
+        &mut self,
+        server: &DhcpServer,
+        address: Ipv4Addr,
+        client: HardwareAddress,
+        at: SimTime,
+    ) -> Option<(HardwareAddress, SimTime)> {
+        if let Some(former) =
+            self.latest.insert(client, address).filter(|&former| former != address)
+        {
+            self.may_have_ended(server, former);
+        }
+        // The lease may have ended while its reply was waiting for the disk.
+        if !is_leased_to(server, address, client) {
+            return None;
+        }
+        self.leased.insert(address, (client, at)).filter(|before| before.0 != client)
+    }
+
+    fn may_have_ended(&mut self, server: &DhcpServer, address: Ipv4Addr) {
+        if self.leased.get(&address).is_some_and(|to| !is_leased_to(server, address, to.0)) {
+            self.leased.remove(&address);
+        }
+    }
+}
+
+fn is_leased_to(server: &DhcpServer, address: Ipv4Addr, client: HardwareAddress) -> bool {
+    let holder = server.lease_at(address).and_then(|lease| lease.holder.as_ref());
+    holder.is_some_and(|holder| holder.client == ClientId::from_hardware(client))
+}
+
+fn client_name(client: HardwareAddress, run: &InvariantContext<'_>) -> String {
+    owner_of(client.as_bytes(), run.plan).unwrap_or_else(|| "a client".into())
+}
+
+#[derive(Default)]
+struct ExpiryChecker {
+    /// For each running host with a lease: the address, and its expiry in simulated time and by the
+    /// host's clock.
+    leases: BTreeMap<HostId, (Ipv4Addr, SimTime, WallTime)>,
+    /// The hosts in `leases`, ordered by expiry.
+    ends: BTreeSet<(SimTime, HostId)>,
+}
+
+impl InvariantChecker for ExpiryChecker {
+    fn on_event(
+        &mut self,
+        &HostEvent { at, host, kind: what }: &HostEvent<'_>,
+        run: &mut InvariantContext<'_>,
+    ) {
+        let goes_on = match (what, what.protocol_event()) {
+            (HostEventKind::Paused(false), _)
+            | (_, Some(ClientProtocolEvent::Has(..) | ClientProtocolEvent::Carried(true))) => true,
+            (HostEventKind::Paused(true) | HostEventKind::Down(_), _) | (_, Some(_)) => false,
+            _ => return,
+        };
+        if let Some((_, end, _)) = self.leases.remove(&host) {
+            self.ends.remove(&(end, host));
+        }
+        let machine = run.world.host(host);
+        if let Some(lease) =
+            lease_of(machine).filter(|lease| goes_on && lease.duration_secs != Lease::INFINITE)
+        {
+            let by_clock = lease.obtained + SimDuration::from_secs(lease.duration_secs.into());
+            let end = at + SimDuration(by_clock.0.saturating_sub(machine.wall(at).0));
+            self.leases.insert(host, (lease.address, end, by_clock));
+            self.ends.insert((end, host));
+        }
+    }
+
+    fn time_passed(&mut self, now: SimTime, run: &mut InvariantContext<'_>) {
+        while let Some(&(end, host)) = self.ends.first().filter(|first| first.0 + SLACK < now) {
+            self.ends.pop_first();
+            // Setting the host's clock back legitimately extends its lease.
+            if let Some((address, _, by_clock)) = self.leases.remove(&host)
+                && run.world.host(host).wall(now) >= by_clock + now.since(end)
+            {
+                let what = format!(
+                    "{} still uses {address}, which was its own until {end}",
+                    run.name_of(host)
+                );
+                (run.report_violation)(LEASED_ONLY, end + SLACK, what);
+            }
+        }
+    }
+}

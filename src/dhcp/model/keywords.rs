@@ -1,0 +1,415 @@
+//! The DHCP keywords of scenario files.
+
+use super::checks::{ClientFact, RelayFact, ServerFact, locate_error};
+use super::client::install_client;
+use super::relay::relay;
+use super::server::{ServerService, change_server_options, install_server};
+use crate::{
+    AddressRange, DhcpClientInjectedBug, DhcpConfig, DhcpProfile, DhcpServerInjectedBug,
+    OptionCode, Options, Reservation, ScopeConfig, ScopeSubnet,
+};
+use std::net::Ipv4Addr;
+use winstorm_scenario::diagnose::Diagnostic;
+use winstorm_scenario::document::{Entry, Item, Table, Toml};
+use winstorm_scenario::grammar::Kind::*;
+use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
+use winstorm_scenario::parameters::{EnumKind, keyword_enum};
+use winstorm_scenario::{
+    HostProfile, InstalledService, Keyword, PlanBuilder, PropagationDelay, Step, keyword, values,
+};
+use winstorm_sim::HostContext;
+use winstorm_wire::name_service::NodeType;
+
+keyword_enum! { DhcpServerInjectedBug {
+    "lease-not-written" => LeaseNotWritten,
+    "acks-before-write" => AcksBeforeWrite,
+    "acks-taken-address" => AcksTakenAddress,
+    "forgets-decline" => ForgetsDecline,
+} }
+keyword_enum! { DhcpClientInjectedBug {
+    "keeps-expired-address" => KeepsExpiredAddress,
+} }
+
+const INJECTED_BUGS_HELP: &str = "Mistakes no version made, for `rules_hold` to find.";
+
+/// The DHCP keywords of a host entry.
+pub(super) static HOSTS: &[Keyword<InstalledService>] = &[
+    keyword(
+        key(
+            "dhcp",
+            Either(&[Switch, Table(&CLIENT)]),
+            "Whether its address, WINS servers and node type come by DHCP. Default false.",
+        ),
+        "In the network settings of the machine \"Obtain an IP address automatically\" is chosen.",
+        |_, entry| {
+            let table = entry.node.table();
+            let releases = table.and_then(|table| table.switch("release_at_shutdown"));
+            let injected = table.and_then(|table| table.value("planted")).unwrap_or_default();
+            let mut installed =
+                is_on(&entry.node).then(|| install_client(releases.unwrap_or(false), injected))?;
+            installed.facts.add(ClientFact(entry.key_span));
+            Some(installed)
+        },
+    ),
+    keyword(
+        key("dhcp_server", Table(&SERVER), "The DHCP service, with its scopes."),
+        "The machine that gives all others their addresses, and tells them where WINS is.",
+        server,
+    ),
+    RELAY,
+];
+
+fn is_on(dhcp: &Item) -> bool {
+    matches!(dhcp.value, Toml::Table(_) | Toml::Switch(true))
+}
+
+/// Returns `true` if a host entry obtains its address by DHCP.
+pub(super) fn is_client(host: &Table) -> bool {
+    host.get("dhcp").is_some_and(is_on)
+}
+
+/// Returns the first and last address of each range that a host entry leases.
+pub(super) fn ranges(host: &Table) -> Vec<(Ipv4Addr, Ipv4Addr)> {
+    let server = host.get("dhcp_server").and_then(Item::table);
+    let scopes = server.into_iter().flat_map(|server| server.items("scopes"));
+    let ranges = scopes.filter_map(|scope| range_of(scope.table()?.text("range")?));
+    ranges.map(|range| (range.first, range.last)).collect()
+}
+
+/// The DHCP keywords of a router entry.
+pub(super) static ROUTERS: &[Keyword<InstalledService>] = &[RELAY];
+
+const RELAY: Keyword<InstalledService> = keyword(
+    key(
+        "dhcp_relay",
+        List(&HostOrAddress),
+        "DHCP servers to which it relays what clients broadcast.",
+    ),
+    "Broadcasts end at routers: an agent (\"IP helper\") carries the questions of a branch to the server at the head \
+     office, and its answers back.",
+    |builder, entry| {
+        let servers = builder.addresses_of(entry.node.items());
+        if servers.is_empty() {
+            builder.report_error(entry.node.span, "a relay agent needs a server");
+            return None;
+        }
+        let texts: Vec<String> = servers.iter().map(Ipv4Addr::to_string).collect();
+        let mut installed = relay(format!("relays DHCP to {}", texts.join(", ")), servers.clone());
+        installed.facts.add(RelayFact { span: entry.node.span, servers });
+        Some(installed)
+    },
+);
+
+/// The steps for administrator actions on DHCP servers.
+pub(super) static STEPS: &[Keyword<Step>] = &[keyword(
+    key("set_dhcp_options", Table(&CHANGE), "Changes what a DHCP server tells its clients."),
+    "An administrator opens DHCP Manager and changes option 44 or 46; clients learn of it when they renew.",
+    |builder, entry| {
+        let table = entry.node.table()?;
+        let host = builder.host(table.get("server")?)?;
+        let options = options(builder, table);
+        let name = builder.plan.hosts[host.index()].name.clone();
+        let Some(serves) = ServerFact::on(&builder.plan, host) else {
+            let diagnostic =
+                Diagnostic::new(table.get("server")?.span, format!("`{name}` is no DHCP server"));
+            builder.out.add(diagnostic.hint("give it `dhcp_server`, or name another host"));
+            return None;
+        };
+        let cluster = serves.clustered.and(builder.plan.failover_set_of(host));
+        let is_clustered = cluster.is_some();
+        let hosts = cluster.map_or(vec![host], |cluster| cluster.hosts.clone());
+        let scopes =
+            Vec::from_iter(serves.scopes.iter().map(|(_, scope)| (scope.subnet, scope.lease)));
+        let scope = table
+            .get("subnet")
+            .and_then(|node| builder.subnet(node))
+            .map(|on| scope_subnet(builder, on));
+        let changed = scopes.iter().filter(|(own, _)| scope.is_none_or(|scope| scope == *own));
+        let renewal = changed.clone().filter_map(|(_, lease)| *lease).max().unwrap_or_default() / 2;
+        if scope.is_some() && changed.count() == 0 {
+            builder.report_error(
+                table.span("subnet"),
+                format!("`{name}` has no scope for this subnet"),
+            );
+        } else if scope.is_some() && is_clustered {
+            builder.report_error(
+                table.span("subnet"),
+                "the options of a clustered server change for all scopes at once",
+            );
+        }
+        let there = table.text("subnet").map_or(String::new(), |subnet| format!(" on {subnet}"));
+        if options.is_empty() {
+            builder.out.refuse(
+                entry.key_span,
+                "this changes no option",
+                "add `wins` or `node_type`",
+            );
+            return None;
+        }
+        let mut alone = DhcpConfig {
+            options: Options::default(),
+            scopes: Vec::new(),
+            profile: DhcpProfile::w2k(),
+        };
+        change_server_options(&mut alone, &options);
+        if let Some(error) = alone.check().first() {
+            builder.report_error(entry.key_span, error.to_string());
+            return None;
+        }
+        Some(
+            Step::new(
+                format!("{name}: DHCP says{there} {}", describe_options(table)),
+                move |context| {
+                    let set = |server: &mut ServerService, cx: &mut HostContext<'_>| {
+                        server.set_options(&options, scope, cx)
+                    };
+                    if !hosts
+                        .iter()
+                        .any(|on| context.world.with(on.id(), context.sched, set) == Some(true))
+                    {
+                        context.note("no server takes it");
+                    }
+                },
+            )
+            .with_fact(PropagationDelay(renewal)),
+        )
+    },
+)];
+
+static CLIENT: Spec = spec(
+    "a DHCP client",
+    &[
+        key(
+            "release_at_shutdown",
+            Switch,
+            "Whether it gives its address back when it is shut down (Q271455). Default false.",
+        ),
+        key("planted", List(&DhcpClientInjectedBug::KIND), INJECTED_BUGS_HELP),
+    ],
+);
+
+const OPTIONS: &[Key] = &[
+    key("wins", List(&HostOrAddress), "WINS servers, the primary first (option 44); [] for none."),
+    key("node_type", NodeType::KIND, "How names are resolved (option 46)."),
+    key("dns", List(&HostOrAddress), "DNS servers (option 6)."),
+    key("domain", Text, "The DNS domain (option 15)."),
+    key("netbios_scope", Text, "The NetBIOS scope (option 47)."),
+    key(
+        "netbios",
+        Switch,
+        "False switches NetBIOS off, from Windows 2000 on (vendor option 1, KB313314).",
+    ),
+];
+
+static CHANGE: Spec = Spec {
+    more: OPTIONS,
+    ..spec(
+        "a change of options",
+        &[
+            required_key("server", Ref("host"), "Which server; of a clustered one, any node."),
+            key("subnet", Ref("subnet"), "Only in the scope of this subnet. Default: in all."),
+        ],
+    )
+};
+
+static SERVER: Spec = Spec {
+    more: OPTIONS,
+    ..spec(
+        "a DHCP server",
+        &[
+            required_key("scopes", List(&Table(&SCOPE)), "The ranges of addresses it gives out."),
+            key(
+                "lease",
+                Interval,
+                "How long a lease lasts. Default: that of the version, 3 or 8 days.",
+            ),
+            key(
+                "conflict_detection",
+                Number(0, 5),
+                "Pings before an address is offered. Default 0.",
+            ),
+            key(
+                "clustered",
+                Switch,
+                "Whether it runs as a resource of its cluster. Default false.",
+            ),
+            key("planted", List(&DhcpServerInjectedBug::KIND), INJECTED_BUGS_HELP),
+        ],
+    )
+};
+
+static SCOPE: Spec = Spec {
+    more: OPTIONS,
+    ..spec(
+        "a scope",
+        &[
+            required_key("subnet", Ref("subnet"), "For whom."),
+            required_key("range", Text, "The first and the last address: 10.1.0.100..10.1.0.200."),
+            key("exclude", List(&Text), "Addresses or ranges in it that are not given out."),
+            key(
+                "reserve",
+                Named("host", &Either(&[Address, List(&Text)])),
+                "Addresses that always go to these hosts; for a template as in its `address`.",
+            ),
+            key("router", HostOrAddress, "The default router (option 3). Default: the subnet's."),
+            key("lease", Interval, "How long a lease lasts. Default: that of the server."),
+            key("active", Switch, "Whether it gives out addresses. Default true."),
+        ],
+    )
+};
+
+fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledService> {
+    let table = entry.node.table()?;
+    let host = *builder.installing.first()?;
+    let mut profile = match builder.plan.group_of(host).profile {
+        HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => DhcpProfile::nt351(),
+        HostProfile::Nt40 { sp } => DhcpProfile::nt40_sp(sp),
+        HostProfile::W2k => DhcpProfile::w2k(),
+        HostProfile::W2k3 => DhcpProfile::w2k3(),
+        HostProfile::Later(later) if later.is_server() => DhcpProfile::w2k3(),
+        other => {
+            builder.report_error(entry.key_span, other.why_unsupported("DHCP server")?);
+            return None;
+        }
+    };
+    profile.lease = table.parse("lease", values::interval).unwrap_or(profile.lease);
+    profile.planted = table.value("planted").unwrap_or_default();
+    profile.probes = table.count("conflict_detection").map_or(profile.probes, |n| n as u8);
+    let mut config = DhcpConfig { options: Options::default(), scopes: Vec::new(), profile };
+    change_server_options(&mut config, &options(builder, table));
+    let (mut description, mut spans) = (Vec::new(), Vec::new());
+    for node in table.items("scopes") {
+        let Some(table) = node.table() else { continue };
+        let Some(scope) = scope(builder, table, &config) else { continue };
+        let AddressRange { first, last } = scope.range;
+        description.push(format!("{first} to {last}"));
+        config.scopes.push(scope);
+        // Earlier scopes were valid, so any error comes from the new one.
+        let errors = config.check();
+        for error in &errors {
+            let (span, hint) = locate_error(error, node.span, table);
+            let diagnostic = Diagnostic::new(span, error.to_string());
+            builder
+                .out
+                .add(hint.iter().fold(diagnostic, |diagnostic, hint| diagnostic.hint(*hint)));
+        }
+        match errors.is_empty() {
+            true => spans.push(table.span_or("range", node.span)),
+            false => drop(config.scopes.pop()),
+        }
+    }
+    let clustered = table.is_on("clustered").then(|| table.span_or("clustered", entry.key_span));
+    let scopes = spans.into_iter().zip(config.scopes.clone()).collect();
+    let description = format!("gives out {} by DHCP", description.join(" and "));
+    let description = if config.options.is_empty() {
+        description
+    } else {
+        format!("{description}, with {}", describe_options(table))
+    };
+    let mut installed = install_server(description, config, clustered.is_some());
+    installed.facts.add(ServerFact { span: entry.key_span, clustered, scopes });
+    Some(installed)
+}
+
+fn scope(builder: &mut PlanBuilder<'_>, table: &Table, config: &DhcpConfig) -> Option<ScopeConfig> {
+    let subnet = builder.subnet(table.get("subnet")?)?;
+    let own = scope_subnet(builder, subnet);
+    let range = range(builder, table.get("range")?)?;
+    let mut scope = ScopeConfig::new(own, range, &config.profile);
+    scope.exclusions =
+        table.items("exclude").iter().filter_map(|n| self::range(builder, n)).collect();
+    scope.options = options(builder, table);
+    if scope.options.iter().any(|(_, value)| value.is_empty()) {
+        let hint = "leave it out here and at the server, and write it in the scopes that have it";
+        builder.out.refuse(table.get("subnet")?.span, "this scope has an empty option", hint);
+        return None;
+    }
+    scope.lease = table.parse("lease", values::interval).or(scope.lease);
+    scope.is_active = table.switch("active").unwrap_or(true);
+    let routers = builder.plan.routers.iter().flat_map(|router| &router.attached);
+    let usual = routers.into_iter().find(|(on, _)| *on == subnet).map(|(_, address)| *address);
+    let router = match table.get("router") {
+        Some(node) => builder.address_of(node).map(|(address, _)| address),
+        None => usual,
+    };
+    if let Some(router) = router {
+        scope.options.set_addresses(OptionCode::Router, &[router]);
+    }
+    for entry in &table.inner("reserve").entries {
+        let Some(hosts) = builder.select(&entry.key, entry.key_span) else { continue };
+        for (host, address) in
+            hosts.iter().zip(builder.addresses_for_hosts(&entry.node, hosts.len(), false))
+        {
+            if own.contains(address) && !range.contains(address) {
+                let message = format!("the reserved address {address} is not in the range {range}");
+                builder.out.refuse(entry.node.span, message, "widen the range");
+                break;
+            }
+            let hardware = crate::HardwareAddress::ethernet(super::adapter_of(host.0));
+            scope.reservations.push(Reservation::new(address, hardware));
+        }
+    }
+    Some(scope)
+}
+
+fn scope_subnet(builder: &PlanBuilder<'_>, subnet: winstorm_sim::net::SubnetId) -> ScopeSubnet {
+    let prefix = builder.plan.subnets[subnet.index()].prefix;
+    ScopeSubnet::new(prefix.network(), prefix.bits())
+}
+
+fn range(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<AddressRange> {
+    let text = node.text()?;
+    let range = range_of(text);
+    if range.is_none() {
+        let message = format!("`{text}` is no range of addresses");
+        builder.out.refuse(node.span, message, "write 10.1.0.100..10.1.0.200");
+    }
+    range
+}
+
+fn range_of(text: &str) -> Option<AddressRange> {
+    values::address_range(text).map(|(first, last)| AddressRange::new(first, last))
+}
+
+fn options(builder: &mut PlanBuilder<'_>, table: &Table) -> Options {
+    let mut options = Options::default();
+    for (key, code) in
+        [("wins", OptionCode::NetBiosNameServers), ("dns", OptionCode::DomainNameServer)]
+    {
+        let addresses = builder.addresses_of(table.items(key));
+        // Unknown servers have already been reported as errors.
+        if table.get(key).is_some() && addresses.len() == table.items(key).len() {
+            options.set_addresses(code, &addresses);
+        }
+    }
+    let is_meant = |&number: &u8| NodeType::from_number(number.into()) == table.value("node_type");
+    if let Some(number) = [1, 2, 4, 8].into_iter().find(is_meant) {
+        options.set(OptionCode::NetBiosNodeType, &[number]);
+    }
+    for (key, code) in
+        [("domain", OptionCode::DomainName), ("netbios_scope", OptionCode::NetBiosScope)]
+    {
+        if let Some(text) = table.text(key) {
+            options.set(code, text.as_bytes());
+        }
+    }
+    if let Some(on) = table.switch("netbios") {
+        options.set_netbios(on);
+    }
+    if let Some(node) = table.get("netbios_scope") {
+        builder.netbios_scope(node, false);
+    }
+    options
+}
+
+/// Describes the options in `table`, as in `wins = a and b, node_type = H`.
+fn describe_options(table: &Table) -> String {
+    let one = |key: &Key| {
+        let values: Vec<&str> =
+            table.get(key.name)?.items().iter().filter_map(Item::text).collect();
+        let values = if values.is_empty() { "none".into() } else { values.join(" and ") };
+        let values = table.switch(key.name).map_or(values, |on| on.to_string());
+        Some(format!("{} = {values}", key.name))
+    };
+    OPTIONS.iter().filter_map(one).collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,203 @@
+//! DHCP metrics: how long hosts go without an address, and counts of server events.
+
+use super::checks::DhcpSetup;
+use super::client::ClientProtocolEvent;
+use super::server::ServerStartFailed;
+use crate::{LeaseOrigin, LossReason, Refusal, ServerEvent};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::definition::metrics;
+use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::{Collector, Heading, Readings};
+use winstorm_scenario::{Plan, Setup};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, ProtocolEvent};
+
+metrics! {
+    ADDRESS_TIME = each "dhcp.address_time", "s", Less, Nothing,
+        "From the start of a host, or the loss of its address, until it had one that a server gave; if it never \
+         got one, until it went down or the run ended.";
+    WITHOUT = latest "dhcp.hosts_without_address", "hosts", Less, Nothing,
+        "Hosts that were on at the end of the run and had no address from a server.";
+    LEASES = "dhcp.leases", "1", Neither, Nothing,
+        "Leases that servers gave to clients that had none.";
+    RENEWALS = "dhcp.renewals", "1", Neither, Nothing,
+        "Leases that servers renewed.";
+    LOST = "dhcp.addresses_lost", "1", Less, Nothing,
+        "Addresses that hosts lost while they were on: expired, refused, or found in use.";
+    REFUSED = "dhcp.requests_refused", "1", Less, Nothing,
+        "Requests that servers refused (DHCPNAK).";
+    EXHAUSTED = "dhcp.requests_without_free_address", "1", Less, Nothing,
+        "Requests that a server left unanswered because its scope had no free address.";
+    CONFLICTS = "dhcp.conflicts", "1", Less, Nothing,
+        "Addresses that somebody was found to use whom no server had given them.";
+}
+
+impl ProtocolEvent for ClientProtocolEvent {}
+impl ProtocolEvent for ServerEvent {}
+impl ProtocolEvent for ServerStartFailed {}
+
+/// Creates the DHCP collector, or returns `None` if the plan does not use DHCP.
+pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
+    DhcpSetup.is_used_by(plan).then(|| Box::<DhcpCollector>::default() as _)
+}
+
+#[derive(Default)]
+struct DhcpCollector {
+    /// The running hosts without an address, and when each began to wait.
+    waiting: BTreeMap<HostId, SimTime>,
+    times: Distribution,
+    counts: BTreeMap<&'static str, u64>,
+    /// The waiting hosts that have already been reported as finding no server.
+    reported_no_server: BTreeSet<HostId>,
+    /// The hosts that have a leased address.
+    served: BTreeSet<HostId>,
+    line: Vec<(f64, f64)>,
+    /// The kinds of event that have already been reported for each server.
+    reported: BTreeSet<(HostId, &'static str)>,
+    /// Whether any DHCP event has occurred in this run.
+    seen: bool,
+}
+
+impl DhcpCollector {
+    fn address_acquired(&mut self, host: HostId, at: SimTime) {
+        self.reported_no_server.remove(&host);
+        self.times.record_since(self.waiting.remove(&host), at);
+        if self.served.insert(host) {
+            self.draw(at);
+        }
+    }
+
+    fn address_lost(&mut self, host: HostId, at: SimTime) {
+        if self.served.remove(&host) {
+            self.draw(at);
+        }
+    }
+
+    fn draw(&mut self, at: SimTime) {
+        self.line.push((at.as_secs_f64(), self.served.len() as f64));
+    }
+}
+
+fn describe_loss(why: LossReason) -> &'static str {
+    match why {
+        LossReason::Expired => "the lease is over",
+        LossReason::Refused => "a server refuses it",
+        LossReason::InUse => "somebody else uses it",
+        LossReason::Released => "it is given back",
+        LossReason::Moved => "the host has moved",
+    }
+}
+
+impl Collector for DhcpCollector {
+    fn on_event(
+        &mut self,
+        &HostEvent { at, host, kind: ref what }: &HostEvent<'_>,
+    ) -> Option<String> {
+        if let HostEventKind::Down(_) = what {
+            self.address_lost(host, at);
+            self.reported_no_server.remove(&host);
+            self.times.record_since(self.waiting.remove(&host), at);
+        }
+        if let Some(protocol_event) = what.protocol_event::<ClientProtocolEvent>() {
+            self.seen = true;
+            return match *protocol_event {
+                ClientProtocolEvent::Carried(true) => {
+                    self.address_acquired(host, at);
+                    None
+                }
+                ClientProtocolEvent::Starts | ClientProtocolEvent::Carried(false) => {
+                    self.address_lost(host, at);
+                    self.waiting.entry(host).or_insert(at);
+                    None
+                }
+                ClientProtocolEvent::Has(address, server, how) => {
+                    self.address_acquired(host, at);
+                    *self.counts.entry(LEASES.name).or_default() +=
+                        u64::from(how == LeaseOrigin::New);
+                    (how == LeaseOrigin::Kept)
+                        .then(|| format!("keeps {address} of {server}, which does not answer"))
+                }
+                ClientProtocolEvent::Private(address) => Some(format!("gives itself {address}")),
+                ClientProtocolEvent::Lost(address, LossReason::Released) => {
+                    self.address_lost(host, at);
+                    Some(format!("gives {address} back"))
+                }
+                ClientProtocolEvent::Lost(address, why) => {
+                    self.address_lost(host, at);
+                    self.waiting.entry(host).or_insert(at);
+                    *self.counts.entry(LOST.name).or_default() += 1;
+                    Some(format!("loses {address}: {}", describe_loss(why)))
+                }
+                // Report this only once, since the client retries every few minutes.
+                ClientProtocolEvent::NoServer => {
+                    self.reported_no_server.insert(host).then(|| "finds no DHCP server".to_string())
+                }
+            };
+        }
+        if what.protocol_event::<ServerStartFailed>().is_some() {
+            return Some("does not start DHCP: its lease file cannot be read".into());
+        }
+        let event = what.protocol_event::<ServerEvent>()?;
+        self.seen = true;
+        let (kind, text) = match event {
+            ServerEvent::Leased { renewed: true, .. } => (RENEWALS.name, None),
+            ServerEvent::Refused { address, reason: why, .. } => {
+                let why = match why {
+                    Refusal::WrongSubnet => "it is of another subnet",
+                    Refusal::Taken => "it is somebody else's",
+                    Refusal::NotGivenOut => "it is not given out here",
+                };
+                (REFUSED.name, Some(format!("refuses {address}: {why}")))
+            }
+            ServerEvent::Exhausted { scope } => {
+                (EXHAUSTED.name, Some(format!("has no free address left in {}", scope.address)))
+            }
+            ServerEvent::InUse { address, .. } => {
+                (CONFLICTS.name, Some(format!("finds {address} in use")))
+            }
+            ServerEvent::NearlyFull { scope, used, size } => {
+                let text = format!("has given out {used} of {size} addresses of {}", scope.address);
+                ("nearly full", Some(text))
+            }
+            ServerEvent::NoScope { at } => ("no scope", Some(format!("has no scope for {at}"))),
+            ServerEvent::TornFile { bytes } => {
+                ("torn", Some(format!("finds its lease file torn: {bytes} bytes are lost")))
+            }
+            ServerEvent::WriteFailed => (
+                "write failed",
+                Some("cannot write its lease file: that client gets no answer".into()),
+            ),
+            // New leases are counted at the client, because a server repeats the event if its reply
+            // is lost.
+            ServerEvent::Leased { renewed: false, .. }
+            | ServerEvent::Offered { .. }
+            | ServerEvent::NotKnown { .. }
+            | ServerEvent::ChoseOther { .. }
+            | ServerEvent::Released { .. }
+            | ServerEvent::Freed { .. }
+            | ServerEvent::Damaged(_) => return None,
+        };
+        *self.counts.entry(kind).or_default() += 1;
+        // Report each kind of event once per server, since it recurs for every client.
+        text.filter(|_| self.reported.insert((host, kind)))
+    }
+
+    fn end(&mut self, end: SimTime, out: &mut Readings) {
+        if !self.seen {
+            return;
+        }
+        out.steps("addresses", "hosts with a leased address", "hosts", self.line.clone());
+        let out = out.under(Heading::Names);
+        let without = self.waiting.len();
+        for since in std::mem::take(&mut self.waiting).into_values() {
+            self.times.record_duration(end.since(since));
+        }
+        out.extend(ADDRESS_TIME.summarize(&[], &self.times));
+        out.push(WITHOUT.count(&[], without as f64));
+        for metric in [&LEASES, &RENEWALS, &LOST, &REFUSED, &EXHAUSTED, &CONFLICTS] {
+            let counted = self.counts.get(metric.name).copied().unwrap_or(0);
+            out.push(metric.count(&[], counted as f64));
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! Metrics for DNS servers.
+
+use super::plan::DnsPlanExt;
+use super::server::DnsProtocolEvent;
+use crate::{DnsServerEvent, DnsStatus};
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
+use winstorm_scenario::metrics::{Collector, Counts, Heading, Readings};
+use winstorm_sim::HostEvent;
+
+metrics! {
+    YES = "dns.answered_yes", "1", Neither, Zones, "Queries that DNS servers answered with an address.";
+    NO = "dns.answered_no", "1", Neither, Zones, "Queries that they answered without one.";
+    FROM_WINS = "dns.found_in_wins", "1", Neither, Zones,
+        "Addresses that DNS servers got from WINS, by the WINS record of a zone: a hidden dependence.";
+    WINS_SILENT = "dns.wins_silent", "1", Less, Zones, "How often they asked WINS so and no server answered.";
+    UPDATES = "dns.updates", "1", Neither, Zones, "Dynamic updates of hosts that they took.";
+    REFUSED = "dns.updates_refused", "1", Less, Zones, "Those that they refused.";
+}
+
+struct DnsCollector(Counts);
+
+pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
+    plan.dns_servers().next()?;
+    Some(Box::new(DnsCollector(Counts::of(METRICS, MetricDefinition::is_counter))))
+}
+
+impl Collector for DnsCollector {
+    fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String> {
+        let counted = match host_event.kind.protocol_event::<DnsProtocolEvent>()?.1 {
+            DnsServerEvent::Answered(DnsStatus::Done) => &YES,
+            DnsServerEvent::Answered(_) => &NO,
+            DnsServerEvent::WinsAnswered(address) => address.map(|_| &FROM_WINS)?,
+            DnsServerEvent::WinsSilent => &WINS_SILENT,
+            DnsServerEvent::Updated => &UPDATES,
+            DnsServerEvent::UpdateRefused(_) => &REFUSED,
+        };
+        self.0.add(counted, 1);
+        None
+    }
+
+    fn end(&mut self, _: SimTime, out: &mut Readings) {
+        out.under(Heading::Servers).extend(self.0.metrics(&[]));
+    }
+}

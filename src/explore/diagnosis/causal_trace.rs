@@ -1,0 +1,212 @@
+//! A causal trace of a run: every action as text, linked to the message that triggered it.
+
+use crate::formatting::describe_packet;
+use crate::tracer::{TraceLine, Tracer};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use winstorm_base::{ActorId, SimTime};
+use winstorm_scenario::metrics::{Excerpt, Incident, IncidentKind, MessageDelivery};
+use winstorm_scenario::{Plan, StepRef};
+use winstorm_sim::kind;
+use winstorm_sim::net::PacketEvent;
+
+/// The maximum number of actions kept. Beyond it, the older half is discarded, except for faults
+/// and steps.
+const ACTIONS_MAX: usize = 1_000_000;
+
+/// A fault occurrence or step that can be disabled to test whether it caused a failure.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Suspect {
+    /// A fault occurrence, by its index in the run.
+    Fault(usize),
+    Step(StepRef),
+}
+
+/// An entry in a causal trace: an incident, or the sending of a message.
+#[derive(Debug)]
+pub(super) struct TracedAction {
+    /// The incident. For a message, its description is a noun phrase.
+    pub incident: Incident,
+    pub message: Option<MessageDelivery>,
+    pub suspect: Option<Suspect>,
+    pub trigger: ActionTrigger,
+}
+
+/// The stimulus that made a host act.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum ActionTrigger {
+    /// The receipt of the message with this number.
+    Message(u64),
+    Deadline,
+    /// A fault that affected the host.
+    Fault,
+    Other,
+}
+
+pub(super) struct CausalTrace {
+    plan: Arc<Plan>,
+    actors: Vec<String>,
+    /// The start of the full trace. Before this time, only faults and steps are kept.
+    pub from: SimTime,
+    /// The times of the steps, and of the start and end of each fault.
+    pub marked: BTreeSet<SimTime>,
+    /// The recorded actions, in chronological order.
+    pub actions: Vec<TracedAction>,
+    /// The index in `deeds` of each message, by message number.
+    message_indices: BTreeMap<u64, usize>,
+}
+
+impl CausalTrace {
+    pub fn new(plan: Arc<Plan>, from: SimTime) -> CausalTrace {
+        let marked = plan.steps.iter().map(|step| step.at).collect();
+        CausalTrace {
+            plan,
+            actors: Vec::new(),
+            from,
+            marked,
+            actions: Vec::new(),
+            message_indices: BTreeMap::new(),
+        }
+    }
+
+    /// Returns the name of `actor`.
+    pub fn name(&self, actor: ActorId) -> &str {
+        &self.actors[actor.0 as usize]
+    }
+
+    /// Returns the name under which an explanation shows the actor of `action`.
+    pub fn actor_label(&self, action: &TracedAction) -> &str {
+        match action.incident.kind {
+            IncidentKind::Fault | IncidentKind::Heal => "fault",
+            _ => self.name(action.incident.actor),
+        }
+    }
+
+    /// Returns the sending of the message that triggered `action`, if it was recorded.
+    pub fn triggered_by(&self, action: &TracedAction) -> Option<&TracedAction> {
+        let ActionTrigger::Message(number) = action.trigger else { return None };
+        self.message_indices.get(&number).map(|&place| &self.actions[place])
+    }
+
+    /// Returns an excerpt covering the times from `before` actions before the index `place` to
+    /// `after` actions after it.
+    pub fn excerpt(&self, place: usize, before: usize, after: usize) -> Option<Excerpt> {
+        let at = |place: usize| {
+            self.actions.get(place).or(self.actions.last()).map(|action| action.incident.at)
+        };
+        let (from, until) = (at(place.saturating_sub(before))?.max(self.from), at(place + after)?);
+        let first = self.actions.partition_point(|action| action.incident.at < from);
+        let within = self.actions[first..].iter().take_while(|action| action.incident.at <= until);
+        // Limit the rows, because a storm can have any number of actions at one instant.
+        let rows = within
+            .take(2 * (before + after))
+            .map(|action| (action.incident.clone(), action.message.clone()));
+        (from <= until).then(|| Excerpt { from, until, rows: rows.collect() })
+    }
+
+    /// Removes and returns all recorded actions.
+    pub fn take(&mut self) -> Vec<TracedAction> {
+        self.message_indices.clear();
+        std::mem::take(&mut self.actions)
+    }
+
+    /// Records the incidents and packet events of a dispatched event.
+    pub fn add(&mut self, line: &TraceLine<'_>) {
+        let (at, payload) = (line.dispatched.event.time, line.dispatched.event.payload);
+        let (index, of) = (payload & kind::INDEX, payload & !kind::INDEX);
+        let prompt = |actor| match (line.received_by(actor), of) {
+            (Some(number), _) => ActionTrigger::Message(number),
+            (None, kind::TIMER) => ActionTrigger::Deadline,
+            (None, kind::BEGIN) => ActionTrigger::Fault,
+            (None, _) => ActionTrigger::Other,
+        };
+        // A fault or step is always the first incident of its event.
+        let mut suspect = match of {
+            kind::BEGIN => Some(Suspect::Fault(index as usize)),
+            kind::STEP => Some(Suspect::Step(StepRef(index))),
+            _ => None,
+        };
+        for incident in line.incidents.iter().cloned() {
+            let prompt = prompt(incident.actor);
+            self.actions.push(TracedAction {
+                incident,
+                message: None,
+                suspect: suspect.take(),
+                trigger: prompt,
+            });
+        }
+        for mark in line.packet_events {
+            match *mark {
+                PacketEvent::Sent { message: number, by, to, ref header, ref payload } => {
+                    let words = describe_packet(&self.plan, header, payload);
+                    let kind =
+                        if words.is_routine { IncidentKind::Routine } else { IncidentKind::Change };
+                    let incident = Incident {
+                        at,
+                        actor: by,
+                        kind,
+                        description: words.description,
+                        about: words.about,
+                    };
+                    let letter = MessageDelivery {
+                        number,
+                        label: words.label,
+                        transaction: words.transaction,
+                        to,
+                        taken: Vec::new(),
+                        lost: Vec::new(),
+                    };
+                    self.message_indices.insert(number, self.actions.len());
+                    self.actions.push(TracedAction {
+                        incident,
+                        message: Some(letter),
+                        suspect: None,
+                        trigger: prompt(by),
+                    });
+                }
+                PacketEvent::Taken { message, by } => {
+                    self.message_mut(message).into_iter().for_each(|it| it.taken.push((by, at)));
+                }
+                PacketEvent::Lost { message, cause, missed_by } => {
+                    self.message_mut(message)
+                        .into_iter()
+                        .for_each(|it| it.lost.push((cause, missed_by)));
+                }
+            }
+        }
+    }
+
+    fn message_mut(&mut self, number: u64) -> Option<&mut MessageDelivery> {
+        self.actions[*self.message_indices.get(&number)?].message.as_mut()
+    }
+
+    fn forget_half(&mut self) {
+        self.from = self.actions[ACTIONS_MAX / 2].incident.at;
+        self.actions
+            .extract_if(..ACTIONS_MAX / 2, |action| action.suspect.is_none())
+            .for_each(drop);
+        let places = self.actions.iter().enumerate();
+        self.message_indices = places
+            .filter_map(|(place, action)| Some((action.message.as_ref()?.number, place)))
+            .collect();
+    }
+}
+
+impl Tracer for CausalTrace {
+    fn begin(&mut self, actors: &[String], faults: &[(SimTime, Option<SimTime>)]) {
+        self.actors = actors.to_vec();
+        self.marked
+            .extend(faults.iter().flat_map(|&(from, until)| until.into_iter().chain([from])));
+    }
+
+    fn wants(&mut self, now: SimTime) -> bool {
+        now >= self.from || self.marked.contains(&now)
+    }
+
+    fn line(&mut self, line: &TraceLine<'_>) {
+        self.add(line);
+        if self.actions.len() > ACTIONS_MAX {
+            self.forget_half();
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! A failed run, and the means to replay it with changes.
+
+use super::causal_trace::{CausalTrace, Suspect};
+use crate::run::{RunOptions, run};
+use crate::world_builder::BuildError;
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::{ExpectationResult, RunResult, Violation};
+use winstorm_scenario::{EntryRef, ExpectPlan, Plan};
+
+/// The approximate number of events before a failure that are traced.
+const TRACED_EVENTS: u64 = 600_000;
+
+/// A failed run under diagnosis.
+pub struct Diagnosis<'a> {
+    pub(super) plan: &'a Arc<Plan>,
+    pub(super) result: &'a RunResult,
+    pub(super) failure: &'a ExpectationResult,
+    pub(super) violation: &'a Violation,
+    stopped: &'a (dyn Fn() -> bool + Sync),
+}
+
+/// An error that prevents a failure from being diagnosed.
+#[derive(Debug, thiserror::Error)]
+pub enum DiagnosisError {
+    /// The user interrupted the program.
+    #[error("interrupted")]
+    Stopped,
+    /// The plan is inconsistent.
+    #[error(transparent)]
+    Build(#[from] BuildError),
+    /// A run panicked with this message.
+    #[error("{0}")]
+    Panicked(String),
+}
+
+impl<'a> Diagnosis<'a> {
+    /// Creates a diagnosis of `failure`, one of the expectations of `result`. Returns `None` if
+    /// that expectation did not fail.
+    ///
+    /// `stopped` is polled periodically to decide whether to give up.
+    pub fn new(
+        plan: &'a Arc<Plan>,
+        result: &'a RunResult,
+        failure: &'a ExpectationResult,
+        stopped: &'a (dyn Fn() -> bool + Sync),
+    ) -> Option<Diagnosis<'a>> {
+        Some(Diagnosis { plan, result, failure, violation: failure.violation.as_ref()?, stopped })
+    }
+
+    /// Returns the failed expectation, or `None` if a built-in invariant failed.
+    pub(super) fn expectation(&self) -> Option<&ExpectPlan> {
+        self.plan.expects.get(self.failure_index()?).map(|expect| &**expect)
+    }
+
+    fn failure_index(&self) -> Option<usize> {
+        self.result.expectations.iter().position(|one| one == self.failure)
+    }
+
+    /// Replays the run with the same seed and end time, unless `options` overrides them.
+    pub(super) fn rerun(&self, options: RunOptions<'_>) -> Result<RunResult, DiagnosisError> {
+        let mut goes_on = |_| !(self.stopped)();
+        let options = RunOptions {
+            seed: options.seed.or(Some(self.result.seed)),
+            until: options.until.or(Some(SimTime::ZERO + self.result.sim_time)),
+            progress: Some(&mut goes_on),
+            tracers: options.tracers.into_iter().map(|tracer| tracer as _).collect(),
+            without: options.without,
+            skipped: options.skipped,
+            fork: options.fork,
+            ..RunOptions::default()
+        };
+        let result = run(&self.result.scenario, self.plan, options)?;
+        if (self.stopped)() { Err(DiagnosisError::Stopped) } else { Ok(result) }
+    }
+
+    /// Returns the violation of the same expectation or invariant in the run `other`, if any.
+    pub(super) fn violation_in<'r>(&self, other: &'r RunResult) -> Option<&'r Violation> {
+        self.outcome_in(other)?
+            .violation
+            .as_ref()
+            .filter(|it| it.invariant == self.violation.invariant)
+    }
+
+    /// Returns the result of the same expectation or invariants in the run `other`.
+    pub(super) fn outcome_in<'r>(&self, other: &'r RunResult) -> Option<&'r ExpectationResult> {
+        match self.violation.invariant {
+            None => other.expectations.get(self.failure_index()?),
+            Some(_) => other.expectations.iter().rfind(|one| one.name == self.failure.name),
+        }
+    }
+
+    /// Returns how many runs like this one fit in a budget of `events` events. Work is limited by
+    /// count rather than time, so that the results are the same on every computer.
+    pub(super) fn runs_within(&self, events: u64) -> usize {
+        (events / self.result.events.max(1)) as usize
+    }
+
+    /// Replays the run with `options` and returns its causal trace up to `until`.
+    pub(super) fn causal_trace(
+        &self,
+        until: SimTime,
+        options: RunOptions<'_>,
+    ) -> Result<CausalTrace, DiagnosisError> {
+        let share = u128::from(self.result.sim_time.0) * u128::from(TRACED_EVENTS);
+        let reported = SimDuration(
+            u64::try_from(share / u128::from(self.result.events.max(1))).unwrap_or(u64::MAX),
+        );
+        let mut trace =
+            CausalTrace::new(self.plan.clone(), SimTime(until.0.saturating_sub(reported.0)));
+        let RunOptions { seed, without, skipped, .. } = options;
+        let tracers = vec![&mut trace as _];
+        self.rerun(RunOptions {
+            seed,
+            without,
+            skipped,
+            until: Some(until),
+            tracers,
+            ..RunOptions::default()
+        })?;
+        Ok(trace)
+    }
+}
+
+/// Returns the options for a run in which `suspect` is disabled.
+pub(super) fn without(suspect: Suspect) -> RunOptions<'static> {
+    match suspect {
+        Suspect::Fault(occurrence) => {
+            RunOptions { skipped: vec![occurrence], ..RunOptions::default() }
+        }
+        Suspect::Step(step) => {
+            RunOptions { without: Some(EntryRef::Step(step)), ..RunOptions::default() }
+        }
+    }
+}

@@ -1,0 +1,519 @@
+//! Evaluates expectations. Each condition is tracked during the run and gets its verdict at the
+//! end.
+
+use super::faults::{stretches_of, times_of};
+use super::formatting::describe_lookup;
+use super::signal::{Mode, Signal, Truth, VerdictWithDetail};
+use super::tallies::{
+    CountedLookups, account_for_empty_windows, count, evaluate_metric, evaluate_stretches,
+    evaluate_tallies, metric_is_final, stretch_violation_time, windows_of,
+};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use winstorm_base::figures::pluralize;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
+use winstorm_scenario::{
+    CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan, HostRef, Moment,
+    Occurrence, Plan, StepRef, Tally, View, hosts_by_name,
+};
+use winstorm_sim::{HostEvent, HostEventKind, World};
+
+/// The way in which a condition is tracked during a run.
+enum Tracking {
+    Signal(Signal),
+    /// Lookups are counted per interval and evaluated at the end.
+    Tally(Vec<(SimTime, SimTime)>, Vec<CountedLookups>),
+    /// The condition is evaluated at the end, from the metrics alone.
+    Metric,
+    /// The condition is evaluated at the end, from what was observed in these intervals.
+    Stretches(Vec<(SimTime, SimTime)>),
+}
+
+struct Expectation {
+    plan: Arc<ExpectPlan>,
+    mode: Mode,
+    tracking: Tracking,
+    /// For a condition on each of many hosts: whether it holds, by host (`None` for other hosts).
+    /// With the count in `good`, a change on one host costs a single check, however many hosts
+    /// there are.
+    members: Vec<Option<bool>>,
+    good: usize,
+    /// For a goal after an executed step: the effects that must complete before the goal's clock
+    /// starts.
+    awaits: Vec<EffectCheck>,
+    /// Descriptions of the lookups that may turn out to have violated the expectation: the first
+    /// ones and the latest.
+    suspect_lookups: Vec<(SimTime, String)>,
+}
+
+/// Tracks and evaluates the expectations of a run.
+pub(super) struct Evaluator {
+    plan: Arc<Plan>,
+    expectations: Vec<Expectation>,
+    /// The number of goals whose step has been executed but whose clock has not started.
+    awaiting: usize,
+    /// The times at which to record the observed state, with the index of the expectation. These
+    /// are the edges of its intervals, where it can fail without any change.
+    observations: BTreeSet<(SimTime, usize)>,
+}
+
+/// The maximum number of observations scheduled per expectation, which is enough for a fault that
+/// recurs more often.
+const OBSERVATIONS_MAX: usize = 1000;
+
+impl Evaluator {
+    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Evaluator {
+        let expectations: Vec<Expectation> =
+            plan.expects.iter().map(|expect| track(expect, &plan, occurrences)).collect();
+        let mut looks = BTreeSet::new();
+        for (index, expectation) in expectations.iter().enumerate() {
+            let edges = expectation.tracking.edges();
+            looks.extend(edges.into_iter().take(OBSERVATIONS_MAX).map(|at| (at, index)));
+        }
+        Evaluator { plan, expectations, awaiting: 0, observations: looks }
+    }
+
+    /// Returns when [`Evaluator::observe`] is next due.
+    #[inline]
+    pub(super) fn next_observation(&self) -> SimTime {
+        self.observations.first().map_or(SimTime::MAX, |&(at, _)| at)
+    }
+
+    /// Records the observed state for the interval edges before `now`. Nothing has changed since
+    /// the last event, so the current state is also the state at those times.
+    pub(super) fn observe(&mut self, now: SimTime, view: &View<'_>) {
+        while let Some(&(at, index)) = self.observations.first().filter(|(at, _)| *at < now) {
+            self.observations.pop_first();
+            let Expectation { plan, tracking: follow, .. } = &mut self.expectations[index];
+            if let Tracking::Signal(signal) = follow {
+                signal.note(at, || observed_state(&plan.condition.evaluation, view));
+            }
+        }
+    }
+
+    /// Records a completed lookup.
+    pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
+        let (at, host) = (ended.lookup.ended, HostRef(ended.lookup.client));
+        for Expectation { plan, tracking: follow, suspect_lookups: telling, .. } in
+            &mut self.expectations
+        {
+            let may_break = match (follow, &plan.condition.evaluation) {
+                (Tracking::Tally(stretches, counted), ConditionEvaluation::Tally(tally)) => {
+                    count(tally, (host, at), ended.lookup.answer, stretches, counted)
+                }
+                (Tracking::Signal(signal), ConditionEvaluation::Lookup(speaks)) => {
+                    speaks(ended).into_iter().for_each(|good| signal.pulse(at, good));
+                    signal.may_cite(at)
+                }
+                _ => false,
+            };
+            if may_break && telling.last().is_none_or(|last| last.0 < at) {
+                telling.truncate(OBSERVATIONS_MAX);
+                telling.push((
+                    at,
+                    format!("{} {}", self.plan.name_of(host), describe_lookup(ended).1),
+                ));
+            }
+        }
+    }
+
+    /// Updates the conditions that a host event affects.
+    pub(super) fn on_event(&mut self, host_event: &HostEvent<'_>, view: &View<'_>) {
+        let (at, host) = (host_event.at, HostRef(host_event.host.0));
+        for Expectation { plan, tracking: follow, members, good, .. } in &mut self.expectations {
+            let (Tracking::Signal(signal), how) = (follow, &plan.condition.evaluation) else {
+                continue;
+            };
+            match (how, &host_event.kind) {
+                (ConditionEvaluation::Event(hosts, wanted), HostEventKind::Logged(entry))
+                    if u32::from(entry.id) == *wanted && hosts.binary_search(&host).is_ok() =>
+                {
+                    signal.pulse(at, true);
+                }
+                (ConditionEvaluation::Each(each), what) if (each.concerns)(what) => {
+                    let Some(Some(member)) = members.get_mut(host.index()) else { continue };
+                    let holds = (each.holds)(host, view);
+                    let was = std::mem::replace(member, holds);
+                    *good = *good + usize::from(holds) - usize::from(was);
+                    let value = each.at_least.is_reached(*good as u64, each.hosts.len() as u64);
+                    signal.set_by(at, value, || cause(host_event, view));
+                    signal.note_change(at, || observed_state(how, view));
+                }
+                (ConditionEvaluation::Level(level), what) if (level.concerns)(what) => {
+                    match (level.now)(view) {
+                        Some(value) => {
+                            signal.set_by(at, value, || cause(host_event, view));
+                            signal.note_change(at, || observed_state(how, view));
+                        }
+                        None => signal.set_no_subject(at),
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Called just before a step is executed. Goals that follow the step, by label or by time,
+    /// cannot be reached until whatever it removes is gone.
+    pub(super) fn before_step(&mut self, index: usize, world: &World) {
+        let step = &self.plan.steps[index];
+        let same = [Moment::Step(StepRef(index as u32)), Moment::At(step.at)];
+        let Some(gone) = step.action.completion_check(world) else { return };
+        for expectation in &mut self.expectations {
+            if let ExpectKind::Goal { after, .. } = expectation.plan.kind
+                && same.contains(&after)
+                && expectation.tracking.can_hold_before()
+            {
+                self.awaiting += usize::from(expectation.awaits.is_empty());
+                expectation.awaits.push(gone.clone());
+            }
+        }
+    }
+
+    /// Starts the clocks of goals whose step has taken effect.
+    pub(super) fn start_goal_clocks(&mut self, now: SimTime, world: &World) {
+        if self.awaiting == 0 {
+            return;
+        }
+        let end = SimTime::ZERO + self.plan.duration;
+        for (index, expectation) in self.expectations.iter_mut().enumerate() {
+            let waited = !expectation.awaits.is_empty();
+            expectation.awaits.retain(|gone| !gone(world));
+            if waited && expectation.awaits.is_empty() {
+                self.awaiting -= 1;
+                if let ExpectKind::Goal { within, stays, .. } = expectation.plan.kind {
+                    // The deadline was within the run when the step was executed; keep it there.
+                    let last = SimTime(end.0.saturating_sub(stays.map_or(0, |stays| stays.0)));
+                    let until = (now + within).min(last).max(now);
+                    expectation
+                        .tracking
+                        .restart(&expectation.plan.condition.evaluation, (now, until));
+                    self.observations.insert((until, index));
+                }
+            }
+        }
+    }
+
+    /// Records the initial value of every level condition.
+    pub(super) fn begin(&mut self, view: &View<'_>) {
+        for expectation in &mut self.expectations {
+            if let Tracking::Signal(signal) = &mut expectation.tracking {
+                signal.set_first(match &expectation.plan.condition.evaluation {
+                    ConditionEvaluation::Level(level) => (level.now)(view),
+                    ConditionEvaluation::Each(each) => {
+                        for &host in &each.hosts {
+                            let holds = (each.holds)(host, view);
+                            expectation.members[host.index()] = Some(holds);
+                            expectation.good += usize::from(holds);
+                        }
+                        Some(
+                            each.at_least
+                                .is_reached(expectation.good as u64, each.hosts.len() as u64),
+                        )
+                    }
+                    _ => None,
+                });
+            }
+        }
+    }
+
+    /// Returns the verdict of each expectation.
+    pub(super) fn verdicts(
+        &self,
+        end: SimTime,
+        metrics: &[Metric],
+        view: &View<'_>,
+        on: &[Option<bool>],
+    ) -> Vec<ExpectationResult> {
+        let result = |one: &Expectation| {
+            let (condition, until) = (&one.plan.condition, one.until(&self.plan));
+            let mut evaluated = one.evaluate(end, metrics, view, |_, _| true);
+            if let (Tracking::Tally(_, counted), ConditionEvaluation::Tally(tally)) =
+                (&one.tracking, &condition.evaluation)
+                && tally.window.is_some()
+            {
+                evaluated = account_for_empty_windows(evaluated, one.mode, counted);
+            }
+            if until > end {
+                evaluated = one.cut_short(evaluated, (end, until), metrics, view);
+            }
+            let about = &condition.about;
+            let never_on = !about.is_empty() && about.iter().all(|host| on[host.index()].is_none());
+            if evaluated.0 == Verdict::Pass && !one.awaits.is_empty() {
+                // The state before the step says nothing about the time after it.
+                evaluated = (Verdict::Inconclusive, "the step never took effect".into());
+            } else if evaluated.0 == Verdict::Pass && never_on {
+                let hosts = hosts_by_name(&self.plan, about);
+                evaluated = (Verdict::Inconclusive, format!("never on: {hosts}"));
+            }
+            let seen = one.tracking.lookups();
+            if let Some(least) = one.plan.lookups_min.filter(|&least| seen < least) {
+                let few =
+                    format!("{}, and {least} at least were expected", pluralize(seen, "look-up"));
+                evaluated = match (until > end, evaluated.0) {
+                    (true, Verdict::Fail) => evaluated,
+                    (true, _) => (Verdict::Inconclusive, format!("{few} by {until}")),
+                    (false, _) => (Verdict::Fail, few),
+                };
+            }
+            let (verdict, mut detail) = evaluated;
+            if let (Some(look), Verdict::Fail) = (&condition.final_state, verdict) {
+                detail += &format!("; {}", look(view));
+            }
+            let (name, kind) = (one.plan.name.clone(), one.plan.kind.keyword());
+            let violation = (verdict == Verdict::Fail).then(|| one.violation(end, view, &detail));
+            ExpectationResult { name, kind, verdict, detail, violation }
+        };
+        self.expectations.iter().map(result).collect()
+    }
+}
+
+/// Describes the event that made a condition true or false.
+fn cause(host_event: &HostEvent<'_>, View { plan, oracles, world, .. }: &View<'_>) -> String {
+    let me = HostRef(host_event.host.0);
+    let host = plan.hosts[me.index()].name.as_str();
+    match host_event.kind {
+        HostEventKind::Up => format!("{host} is up"),
+        HostEventKind::Down(how) => format!("{host} {}", how.description()),
+        HostEventKind::Paused(true) => format!("{host} stands still"),
+        HostEventKind::Paused(false) => format!("{host} goes on"),
+        HostEventKind::Moved if world.host(me.id()).address().is_unspecified() => {
+            format!("{host} has lost its address")
+        }
+        HostEventKind::Moved => format!("{host} has another address"),
+        HostEventKind::Program { program, runs } => {
+            let programs = &plan.group_of(me).programs;
+            let name = programs.get(usize::from(program)).map_or("a program", |p| p.name.as_str());
+            format!("{name} {} on {host}", if runs { "runs" } else { "ends" })
+        }
+        HostEventKind::Registry => format!("the registry of {host} was changed"),
+        _ => {
+            let reported = oracles.iter().find_map(|oracle| oracle.cause(host_event, host));
+            reported.unwrap_or_else(|| format!("something on {host}"))
+        }
+    }
+}
+
+/// Describes the current state of the subject of a condition.
+fn observed_state(how: &ConditionEvaluation, view: &View<'_>) -> Option<String> {
+    match how {
+        ConditionEvaluation::Level(level) => (level.found)(view),
+        ConditionEvaluation::Each(each) => (each.found)(view),
+        _ => None,
+    }
+}
+
+fn track(expect: &Arc<ExpectPlan>, plan: &Plan, occurrences: &[Occurrence]) -> Expectation {
+    let (mode, stretches) = match &expect.kind {
+        ExpectKind::Never(period) => (Mode::Never, stretches_of(period, plan, occurrences)),
+        ExpectKind::Always(period) => (Mode::Always, stretches_of(period, plan, occurrences)),
+        ExpectKind::Reach(period) => (Mode::Reach, stretches_of(period, plan, occurrences)),
+        ExpectKind::Goal { after, within, stays } => {
+            let stays = stays.unwrap_or(SimDuration::ZERO);
+            let starts = times_of(*after, plan, occurrences);
+            let stretches = starts.into_iter().map(|at| (at, at + *within)).collect();
+            (Mode::Goal { stays }, stretches)
+        }
+    };
+    let how = &expect.condition.evaluation;
+    let follow = match how {
+        ConditionEvaluation::Metric(_) => Tracking::Metric,
+        ConditionEvaluation::Interval(_) => Tracking::Stretches(stretches),
+        ConditionEvaluation::Tally(tally) => Tracking::tally(tally, &stretches),
+        ConditionEvaluation::Lookup(_) => Tracking::Signal(Signal::pulses(mode, stretches)),
+        ConditionEvaluation::Event(..) => Tracking::Signal(Signal::events(mode, stretches)),
+        ConditionEvaluation::Level(_) | ConditionEvaluation::Each(_) => {
+            Tracking::Signal(Signal::level(mode, stretches))
+        }
+    };
+    let members =
+        vec![None; if let ConditionEvaluation::Each(_) = how { plan.hosts.len() } else { 0 }];
+    Expectation {
+        plan: expect.clone(),
+        mode,
+        tracking: follow,
+        members,
+        good: 0,
+        awaits: Vec::new(),
+        suspect_lookups: Vec::new(),
+    }
+}
+
+impl Expectation {
+    /// Returns the verdict over the intervals that `counts` accepts. `counts` receives each
+    /// interval and whether the condition holds in it.
+    fn evaluate(
+        &self,
+        end: SimTime,
+        metrics: &[Metric],
+        view: &View<'_>,
+        counts: impl Fn((SimTime, SimTime), bool) -> bool,
+    ) -> VerdictWithDetail {
+        let (verdict, detail) = match (&self.tracking, &self.plan.condition.evaluation) {
+            // A signal handles incomplete intervals itself.
+            (Tracking::Signal(signal), _) => return signal.evaluate(end),
+            (Tracking::Tally(stretches, counted), ConditionEvaluation::Tally(tally)) => {
+                let all = stretches.iter().copied().zip(counted.iter().copied());
+                let seen: Vec<_> = all.filter(|(s, c)| counts(*s, c.holds(tally))).collect();
+                evaluate_tallies(tally, self.mode, &seen, end)
+            }
+            (Tracking::Metric, ConditionEvaluation::Metric(measured)) => {
+                let (verdict, detail) = evaluate_metric(measured, self.mode, metrics);
+                match counts((SimTime::ZERO, SimTime::MAX), verdict == Verdict::Pass) {
+                    true => (verdict, detail),
+                    false => (Verdict::Inconclusive, detail),
+                }
+            }
+            (Tracking::Stretches(stretches), ConditionEvaluation::Interval(stretch)) => {
+                let holds = |&(from, until): &(SimTime, SimTime)| {
+                    counts((from, until), (stretch.evaluate)(view, (from, until.min(end))).0)
+                };
+                let stretches: Vec<_> = stretches.iter().copied().filter(holds).collect();
+                evaluate_stretches(stretch, self.mode, &stretches, view, end)
+            }
+            _ => return (Verdict::Inconclusive, String::new()),
+        };
+        // `never` on a counted or measured condition means that the condition must not hold.
+        let verdict = match (self.mode, verdict) {
+            (Mode::Never, Verdict::Pass) => Verdict::Fail,
+            (Mode::Never, Verdict::Fail) => Verdict::Pass,
+            (_, verdict) => verdict,
+        };
+        (verdict, detail)
+    }
+
+    /// Returns when and how the expectation failed.
+    fn violation(&self, end: SimTime, view: &View<'_>, detail: &str) -> Violation {
+        let wanted = self.mode != Mode::Never;
+        let (at, found) = match (&self.tracking, &self.plan.condition.evaluation) {
+            (Tracking::Signal(signal), _) => signal.first_violation(end).unzip(),
+            (Tracking::Tally(_, counted), ConditionEvaluation::Tally(tally)) => {
+                let failed = counted.iter().find(|one| one.all > 0 && one.holds(tally) != wanted);
+                (failed.and_then(|one| one.changed_at), None)
+            }
+            (Tracking::Stretches(stretches), ConditionEvaluation::Interval(stretch)) => {
+                if let Some(look) = self.plan.condition.first_violation.as_ref().filter(|_| wanted)
+                    && let Some(violation) = stretches.iter().find_map(|&within| look(view, within))
+                {
+                    return violation;
+                }
+                (stretch_violation_time(stretch, wanted, stretches, view, end), None)
+            }
+            _ => (None, None),
+        };
+        let lookup =
+            self.suspect_lookups.iter().find(|one| Some(one.0) == at).map(|one| one.1.clone());
+        Violation {
+            at: at.unwrap_or(end),
+            invariant: None,
+            description: found.flatten().or(lookup).unwrap_or(detail.into()),
+        }
+    }
+
+    /// Returns the last time that is relevant to the expectation.
+    fn until(&self, plan: &Plan) -> SimTime {
+        let end = SimTime::ZERO + plan.duration;
+        let stretches = match &self.tracking {
+            Tracking::Signal(signal) => &signal.stretches,
+            Tracking::Tally(stretches, _) | Tracking::Stretches(stretches) => stretches,
+            Tracking::Metric => return end,
+        };
+        stretches.iter().map(|stretch| stretch.1).max().unwrap_or(SimTime::ZERO)
+    }
+
+    /// Returns the verdict for a run that ended before the last relevant time. The verdict is
+    /// inconclusive unless the rest of the run could not have changed it.
+    fn cut_short(
+        &self,
+        (verdict, detail): VerdictWithDetail,
+        (end, until): (SimTime, SimTime),
+        metrics: &[Metric],
+        view: &View<'_>,
+    ) -> VerdictWithDetail {
+        if matches!(self.tracking, Tracking::Signal(_)) || verdict == Verdict::Inconclusive {
+            return (verdict, detail);
+        }
+        let settled = |stretch: (SimTime, SimTime), holds: bool| {
+            stretch.1 <= end
+                || match &self.plan.condition.evaluation {
+                    ConditionEvaluation::Tally(tally) => !holds && tally.is_final,
+                    ConditionEvaluation::Metric(measured) => metric_is_final(measured, holds),
+                    ConditionEvaluation::Interval(stretch) => (stretch.is_final)(holds),
+                    _ => false,
+                }
+        };
+        let for_good = match self.mode {
+            Mode::Always | Mode::Never => Verdict::Fail,
+            Mode::Reach | Mode::Goal { .. } => Verdict::Pass,
+        };
+        let evaluated = self.evaluate(end, metrics, view, settled);
+        match evaluated.0 == for_good {
+            true => evaluated,
+            false => (
+                Verdict::Inconclusive,
+                format!("{detail}, but the run ended at {end}, before {until}"),
+            ),
+        }
+    }
+}
+
+impl Tracking {
+    /// Returns the times at which the observed state may be needed without any change: the start of
+    /// an interval, or the deadline of a goal.
+    fn edges(&self) -> Vec<SimTime> {
+        let Tracking::Signal(signal) = self else { return Vec::new() };
+        match (&signal.truth, signal.mode) {
+            (Truth::Pulses(_), _) => Vec::new(),
+            (_, Mode::Always | Mode::Never) => signal.stretches.iter().map(|s| s.0).collect(),
+            (_, Mode::Reach | Mode::Goal { .. }) => signal.stretches.iter().map(|s| s.1).collect(),
+        }
+    }
+
+    /// Creates the tracking that counts lookups in `stretches`, or in the windows into which they
+    /// are divided.
+    fn tally(tally: &Tally, stretches: &[(SimTime, SimTime)]) -> Tracking {
+        let mut stretches: Vec<_> = match tally.window {
+            Some(window) => stretches.iter().flat_map(|&s| windows_of(s, window)).collect(),
+            None => stretches.to_vec(),
+        };
+        stretches.sort();
+        let counted = vec![CountedLookups::default(); stretches.len()];
+        Tracking::Tally(stretches, counted)
+    }
+
+    /// Returns whether the condition can already hold before the step that it follows. Log entries,
+    /// losses and violations occur while the step takes effect, so they count from the start.
+    fn can_hold_before(&self) -> bool {
+        match self {
+            Tracking::Signal(signal) => !signal.silence_counts,
+            Tracking::Tally(..) => true,
+            Tracking::Stretches(_) | Tracking::Metric => false,
+        }
+    }
+
+    /// Restricts the tracking to the interval `stretch`.
+    fn restart(&mut self, how: &ConditionEvaluation, stretch: (SimTime, SimTime)) {
+        match (&mut *self, how) {
+            (Tracking::Signal(signal), _) => signal.restart(stretch),
+            (Tracking::Tally(..), ConditionEvaluation::Tally(tally)) => {
+                *self = Tracking::tally(tally, &[stretch])
+            }
+            // Such conditions are observed while the step takes effect, so they count from the
+            // start.
+            _ => {}
+        }
+    }
+
+    /// Returns the number of lookups evaluated.
+    fn lookups(&self) -> u64 {
+        match self {
+            Tracking::Signal(signal) => match &signal.truth {
+                Truth::Pulses(pulses) => pulses.iter().map(|p| p.good + p.bad).sum(),
+                Truth::Level(_) => 0,
+            },
+            Tracking::Tally(_, tallies) => tallies.iter().map(|tally| tally.all).sum(),
+            Tracking::Metric | Tracking::Stretches(_) => 0,
+        }
+    }
+}

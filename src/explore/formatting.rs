@@ -1,0 +1,115 @@
+//! Describes the events common to all hosts, and dispatches other events and packets to the
+//! protocols' formatters.
+
+use std::sync::Arc;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::hash_bytes;
+use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Routine};
+use winstorm_scenario::metrics::PacketDescription;
+use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::{Annotation, CompletedLookup, EventFormatter, HostRef, Plan};
+use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
+use winstorm_sim::{HostEvent, HostEventKind, World};
+
+/// Returns the event formatters for a run of `plan`.
+pub(super) fn formatters(plan: &Arc<Plan>) -> Vec<Box<dyn EventFormatter>> {
+    let own = plan.plugins().iter().filter_map(|plugin| (plugin.instrumentation.formatter)(plan));
+    own.chain([Box::new(HostFormatter(plan.clone())) as _]).collect()
+}
+
+/// Describes a packet in the terms of its protocol.
+pub fn describe_packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> PacketDescription {
+    let port = header.source.port().min(header.destination.port());
+    let of_protocol = || {
+        let known = plan
+            .plugins()
+            .iter()
+            .find_map(|plugin| (plugin.instrumentation.packet)(plan, header, payload));
+        known.unwrap_or_else(|| {
+            PacketDescription::new("unknown", format!("{} bytes of port {port}", payload.len()))
+        })
+    };
+    let Transport::Tcp(segment) = header.transport else { return of_protocol() };
+    let words = match [TcpSegment::RST, TcpSegment::SYN, TcpSegment::ACK]
+        .map(|flag| segment.has(flag))
+    {
+        _ if !payload.is_empty() => of_protocol(),
+        [true, ..] => {
+            PacketDescription::new("reset", format!("a reset of the connection to port {port}"))
+        }
+        [_, true, false] => {
+            PacketDescription::new("connect", format!("a request to connect to port {port}"))
+        }
+        [_, true, true] => PacketDescription::routine("connected", "its consent to the connection"),
+        _ if segment.has(TcpSegment::FIN) => {
+            PacketDescription::routine("close", "the end of its side of the connection")
+        }
+        _ => PacketDescription::routine("ack", "an acknowledgement"),
+    };
+    // A connection is one transaction.
+    let ends = format!(
+        "{} {}",
+        header.source.min(header.destination),
+        header.source.max(header.destination)
+    );
+    PacketDescription { transaction: Some(hash_bytes(ends.as_bytes())), ..words }
+}
+
+struct HostFormatter(Arc<Plan>);
+
+impl EventFormatter for HostFormatter {
+    fn describe(&mut self, host_event: &HostEvent<'_>, _: &World) -> Option<Annotation> {
+        let (kind, description) = match host_event.kind {
+            HostEventKind::Up => (Lifecycle, "is up"),
+            HostEventKind::Down(how) => (Lifecycle, how.description()),
+            HostEventKind::Paused(true) => (Lifecycle, "stands still"),
+            HostEventKind::Paused(false) => (Lifecycle, "goes on"),
+            HostEventKind::QueueFull => (Decision, "drops a request: its queue is full"),
+            HostEventKind::BusReset { is_fault: false, dropped: 0 } => {
+                (Change, "resets the shared bus")
+            }
+            HostEventKind::BusReset { is_fault: false, .. } => {
+                (Decision, "resets the shared bus, which breaks the reservations of its disks")
+            }
+            HostEventKind::Program { program, runs } => {
+                let programs = &self.0.group_of(HostRef(host_event.host.0)).programs;
+                let name = programs.get(usize::from(program))?.name.to_string();
+                let description =
+                    if runs { format!("runs {name}") } else { format!("runs {name} no more") };
+                return Some((Lifecycle, description, vec![name]));
+            }
+            // The timeline or the affected protocol describes these events.
+            HostEventKind::Moved
+            | HostEventKind::Logged(_)
+            | HostEventKind::Registry
+            | HostEventKind::BusReset { is_fault: true, .. }
+            | HostEventKind::ReservationLost
+            | HostEventKind::VolumeChecked { .. }
+            | HostEventKind::Violated(_)
+            | HostEventKind::Protocol(..) => return None,
+        };
+        Some((kind, description.into(), Vec::new()))
+    }
+}
+
+/// Describes a completed lookup.
+pub(super) fn describe_lookup(
+    CompletedLookup { lookup, name, found, .. }: &CompletedLookup<'_>,
+) -> Annotation {
+    let took = lookup.ended.since(lookup.started);
+    let flaw = match lookup.answer {
+        LookupResult::Stale => ": a stale answer, it is there no more",
+        LookupResult::Wrong => ": a wrong answer",
+        LookupResult::Ghost => ": that machine is down",
+        _ => "",
+    };
+    let description = match found {
+        [] => format!("gives up its look-up of {name} after {took}"),
+        all => format!(
+            "finds {name} at {} after {took}{flaw}",
+            abbreviate_list(all.iter().map(ToString::to_string))
+        ),
+    };
+    let kind = if found.is_empty() || !flaw.is_empty() { Decision } else { Routine };
+    (kind, description, vec![name.to_string()])
+}

@@ -1,0 +1,165 @@
+//! Dispatches the events of a run, and the findings of the oracles, to the observers. Observers
+//! never affect the run.
+
+use super::driver::Driver;
+use super::evaluator::Evaluator;
+use super::formatting::describe_lookup;
+use super::lanes::LaneRecorder;
+use super::probes::Probes;
+use super::run_metrics::RunMetrics;
+use super::timeline::Timeline;
+use std::sync::Arc;
+use winstorm_base::{ActorId, SimTime};
+use winstorm_scenario::metrics::ExpectationResult;
+use winstorm_scenario::{
+    CompletedLookup, EventFormatter, HostRef, Occurrence, Oracle, OracleSink, Plan, View,
+};
+use winstorm_sim::{HostEvent, HostEventKind, World};
+
+/// The maximum number of fault occurrences searched, from the latest backwards, for one that is
+/// still active.
+const OVERLAPS_MAX: usize = 64;
+
+/// All observers of a run.
+pub(super) struct RunObservers {
+    plan: Arc<Plan>,
+    oracles: Vec<Box<dyn Oracle>>,
+    /// The event formatters; empty unless tracing is on.
+    pub(super) formatters: Vec<Box<dyn EventFormatter>>,
+    pub(super) metrics: RunMetrics,
+    pub(super) timeline: Timeline,
+    pub(super) probes: Probes,
+    /// The lane recorder; empty unless lanes were requested.
+    pub(super) lanes: LaneRecorder,
+    pub(super) evaluator: Evaluator,
+}
+
+/// Creates the oracles that `plan` needs.
+pub(super) fn oracles(plan: &Arc<Plan>) -> Vec<Box<dyn Oracle>> {
+    plan.plugins().iter().filter_map(|plugin| (plugin.instrumentation.oracle)(plan)).collect()
+}
+
+impl RunObservers {
+    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence], is_alone: bool) -> RunObservers {
+        RunObservers {
+            oracles: oracles(&plan),
+            formatters: Vec::new(),
+            lanes: LaneRecorder::default(),
+            metrics: RunMetrics::new(plan.clone(), occurrences, is_alone),
+            timeline: Timeline::new(plan.clone()),
+            probes: Probes::new(plan.clone()),
+            evaluator: Evaluator::new(plan.clone(), occurrences),
+            plan,
+        }
+    }
+
+    /// Calls `act` with the evaluator and a view of the current state.
+    pub(super) fn with_evaluator<T>(
+        &mut self,
+        world: &World,
+        act: impl FnOnce(&mut Evaluator, &View<'_>) -> T,
+    ) -> T {
+        let (oracles, collectors) = (&self.oracles, &self.metrics.collectors);
+        let collectors = &|| &collectors.sync().all[..];
+        act(&mut self.evaluator, &View { plan: &self.plan, world, oracles, collectors })
+    }
+
+    /// Dispatches the host events of one kernel event. `worked` is the host, if the kernel event
+    /// came from its processor.
+    pub(super) fn dispatch_events(
+        &mut self,
+        now: SimTime,
+        worked: Option<HostRef>,
+        driver: &mut Driver,
+        world: &World,
+    ) {
+        for host_event in world.events.iter() {
+            let (at, host) = (host_event.at, HostRef(host_event.host.0));
+            for annotation in
+                self.formatters.iter_mut().filter_map(|one| one.describe(&host_event, world))
+            {
+                self.timeline.trace(at, ActorId(host.0), || annotation);
+            }
+            self.metrics.on_event(&host_event, &mut self.timeline);
+            self.lanes.on_event(&host_event, &self.plan, world);
+            self.timeline.on_event(&host_event, &self.oracles, world);
+            self.for_each_oracle(at, driver, |oracle, out| {
+                oracle.on_event(&host_event, world, out)
+            });
+            self.with_evaluator(world, |evaluator, view| evaluator.on_event(&host_event, view));
+        }
+        self.for_each_oracle(now, driver, |oracle, out| oracle.settled(now, worked, world, out));
+    }
+
+    /// Ends the run and returns the invariant violations that the oracles found.
+    pub(super) fn end(
+        &mut self,
+        end: SimTime,
+        driver: &mut Driver,
+        world: &World,
+    ) -> Vec<ExpectationResult> {
+        let mut broken = Vec::new();
+        self.for_each_oracle(end, driver, |oracle, out| broken.extend(oracle.end(end, world, out)));
+        broken
+    }
+
+    fn for_each_oracle(
+        &mut self,
+        at: SimTime,
+        driver: &mut Driver,
+        mut ask: impl FnMut(&mut dyn Oracle, &mut dyn OracleSink),
+    ) {
+        let RunObservers { oracles, metrics: measuring, timeline, probes, evaluator, .. } = self;
+        let mut hearing =
+            ObserverSink { at, driver, metrics: measuring, timeline, probes, evaluator };
+        oracles.iter_mut().for_each(|oracle| ask(&mut **oracle, &mut hearing));
+    }
+}
+
+/// Forwards the findings of the oracles to the other observers.
+struct ObserverSink<'a> {
+    at: SimTime,
+    driver: &'a mut Driver,
+    metrics: &'a mut RunMetrics,
+    timeline: &'a mut Timeline,
+    probes: &'a mut Probes,
+    evaluator: &'a mut Evaluator,
+}
+
+impl OracleSink for ObserverSink<'_> {
+    fn emit(&mut self, host: HostRef, what: HostEventKind<'_>) {
+        let host_event = HostEvent { at: self.at, host: host.id(), kind: what };
+        self.metrics.on_event(&host_event, self.timeline);
+    }
+
+    fn note(&mut self, host: HostRef, text: String) {
+        self.timeline.note(self.at, host, text);
+    }
+
+    fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>) {
+        if let Some(step) = self.driver.action_state.take_step_of(request)
+            && let Some(outcome) = outcome()
+        {
+            self.timeline.record_step_outcome(self.at, step, &outcome);
+        }
+    }
+
+    fn lookup_completed(&mut self, ended: &CompletedLookup<'_>) {
+        self.metrics.looked_up(ended);
+        self.timeline.trace(self.at, ActorId(ended.lookup.client), || describe_lookup(ended));
+        self.probes.looked_up(ended);
+        self.evaluator.looked_up(ended);
+    }
+
+    fn detected(&mut self, is_gone: &dyn Fn(HostRef) -> bool) {
+        let (at, occurrences) = (self.at, &self.driver.occurrences);
+        let begun = occurrences.partition_point(|o| o.from <= at);
+        let recent = begun.saturating_sub(OVERLAPS_MAX)..begun;
+        let hit = |o: &Occurrence| {
+            o.until.is_none_or(|until| at <= until) && o.hosts.iter().copied().any(is_gone)
+        };
+        if let Some(index) = recent.rev().find(|&index| hit(&occurrences[index])) {
+            self.metrics.damage.detected(index, at);
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! Computes the metrics and charts of a run from its host events, without access to the world.
+
+use super::collectors::Collectors;
+use super::damage::{Damages, labels};
+use super::impact::ImpactCollector;
+use super::timeline::Timeline;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::lookups::{LookupResult, Lookups};
+use winstorm_scenario::metrics::losses::Losses;
+use winstorm_scenario::metrics::{
+    Collector, Heading, Readings, catalogue, faults, impact, network,
+};
+use winstorm_scenario::{CompletedLookup, HostRef, Occurrence, Plan};
+use winstorm_sim::net::MediumCounters;
+use winstorm_sim::{HostEvent, HostEventKind, LogEntry};
+
+/// The latency above which a correct answer counts as slow, because a user had to wait for it.
+const SLOW_AFTER: SimDuration = SimDuration::from_secs(1);
+
+/// The metrics common to all protocols, and the protocols' own collectors.
+pub(super) struct RunMetrics {
+    plan: Arc<Plan>,
+    lookups: Lookups,
+    losses: Losses,
+    impact: Option<ImpactCollector>,
+    pub(super) damage: Damages,
+    /// Whether each host is on, or `None` if it has never been on.
+    pub(super) on: Vec<Option<bool>>,
+    /// For each event ID, the number of log entries and one sample of each distinct message.
+    logged: BTreeMap<u16, (u64, Vec<LogEntry>)>,
+    pub(super) collectors: Collectors,
+}
+
+impl RunMetrics {
+    /// Creates the metrics of a run. `is_alone` allows the collectors to run on their own thread.
+    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence], is_alone: bool) -> RunMetrics {
+        let collectors = plan
+            .plugins()
+            .iter()
+            .filter_map(|one| (one.instrumentation.collector)(&plan))
+            .collect();
+        let sites = plan.subnets.iter().map(|subnet| subnet.name.clone()).collect();
+        RunMetrics {
+            lookups: Lookups::new(sites, window_of(plan.duration), SLOW_AFTER),
+            losses: Losses::default(),
+            impact: ImpactCollector::new(&plan),
+            damage: Damages::new(occurrences),
+            on: vec![None; plan.hosts.len()],
+            logged: BTreeMap::new(),
+            collectors: Collectors::new(collectors, is_alone),
+            plan,
+        }
+    }
+
+    /// Records a host event. The collectors' notes on it go to the timeline at the end of the run,
+    /// and to a trace immediately.
+    pub(super) fn on_event(&mut self, host_event: &HostEvent<'_>, timeline: &mut Timeline) {
+        let host = host_event.host.0;
+        match host_event.kind {
+            HostEventKind::Up => self.on[host as usize] = Some(true),
+            HostEventKind::Down(_) => {
+                self.on[host as usize] = Some(false);
+                self.losses.client_down(host, host_event.at);
+            }
+            HostEventKind::Logged(entry) => {
+                let (count, meanings) = self.logged.entry(entry.id).or_default();
+                *count += 1;
+                if meanings.iter().all(|known| known.message != entry.message) {
+                    meanings.push(entry);
+                }
+            }
+            _ => {}
+        }
+        if timeline.incidents.is_some() {
+            self.collectors.sync();
+        }
+        let place = timeline.notable.len();
+        self.collectors.on_event(host_event, place, |text| {
+            timeline.trace_note(host_event.at, HostRef(host), text)
+        });
+    }
+
+    pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
+        let lookup = &ended.lookup;
+        if let Some(impact) = &mut self.impact {
+            impact.looked_up(&self.plan, ended);
+        }
+        self.losses.record_lookup(lookup, SLOW_AFTER);
+        self.damage.answered(lookup.started, lookup.answer);
+        if let Some(outage) = self.lookups.record(lookup) {
+            self.damage.outage(outage);
+        }
+    }
+
+    /// Finishes the metrics at the end of the run; anything still in progress counts up to `end`.
+    /// `net` holds the network's traffic totals.
+    pub(super) fn end(
+        &mut self,
+        end: SimTime,
+        occurrences: &[Occurrence],
+        net: &MediumCounters,
+        collectors: &mut [Box<dyn Collector>],
+    ) -> Readings {
+        for outage in self.lookups.end(end, |client| self.on[client as usize] == Some(true)) {
+            self.damage.outage(outage);
+        }
+        let mut out = Readings {
+            impact: self.impact.take().map(|it| it.end(&self.plan, end)),
+            ..Readings::default()
+        };
+        if let Some(it) = out.impact.as_ref().filter(|it| it.lookups > 0) {
+            let hosts = [
+                impact::CUT_OFF.count(&[], it.cut_off as f64),
+                impact::SLOWED.count(&[], it.slowed as f64),
+            ];
+            out.under(Heading::Names).extend(hosts);
+        }
+        if self.plan.has_lookups() {
+            self.lookups.metrics(out.under(Heading::Names));
+        }
+        self.lookups.charts(&mut out.series, &mut out.histograms);
+        if self.lookups.count() > 0 {
+            let astray = [LookupResult::Stale, LookupResult::Wrong, LookupResult::Ghost];
+            let stale = astray.iter().map(|&answer| self.lookups.total(answer)).sum();
+            out.under(Heading::Names).extend(self.losses.metrics(end, stale));
+        }
+        self.fault_metrics(end, occurrences, net.sent, collectors, &mut out);
+        for (&id, (count, meanings)) in &self.logged {
+            let metric = network::EVENTS.count(&[&id.to_string()], *count as f64);
+            out.labels.insert(metric.name.clone(), catalogue::describe_event(id.into(), meanings));
+            out.under(Heading::Events).push(metric);
+        }
+        let all = out.under(Heading::Network);
+        all.push(network::PACKETS.count(&[], net.sent as f64));
+        all.push(network::BYTES.count(&[], net.bytes as f64));
+        all.push(network::DROPPED.count(&[], net.dropped_total() as f64));
+        collectors.iter_mut().for_each(|collector| collector.end(end, &mut out));
+        out
+    }
+
+    fn fault_metrics(
+        &self,
+        end: SimTime,
+        occurrences: &[Occurrence],
+        sent: u64,
+        collectors: &[Box<dyn Collector>],
+        out: &mut Readings,
+    ) {
+        let out = out.under(Heading::Faults);
+        let labels = labels(&self.plan, occurrences);
+        for (index, occurrence) in occurrences.iter().enumerate().take(self.damage.measured()) {
+            if occurrence.from > end {
+                break; // it never began
+            }
+            let of = [labels[index].as_str()];
+            self.damage.metrics(index, of[0], self.lookups.count() > 0, out);
+            if let Some(healed) = occurrence.until.filter(|&until| until <= end) {
+                out.extend(collectors.iter().filter_map(|one| one.after_fault(of[0], healed)));
+            }
+            let fault = &self.plan.faults[occurrence.fault.index()];
+            let is_over_at_once = occurrence.until.is_none() && fault.what.is_instantaneous;
+            if let Some((before, after)) = occurrence.packets.filter(|_| !is_over_at_once) {
+                let spent = after.unwrap_or(sent).saturating_sub(before);
+                out.push(faults::MESSAGES_SPENT.count(&of, spent as f64));
+            }
+        }
+    }
+}
+
+/// Returns a round window length that divides the run into about two hundred windows.
+fn window_of(duration: SimDuration) -> SimDuration {
+    const LENGTHS_S: [u64; 12] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
+    let wanted = duration.secs() / 200;
+    let length = LENGTHS_S.iter().copied().find(|&s| s >= wanted);
+    SimDuration::from_secs(length.unwrap_or(wanted.div_ceil(3600) * 3600))
+}

@@ -1,0 +1,264 @@
+//! Replaces randomness with what actually happened.
+//!
+//! Faults, workloads and boots are written out as they were drawn. A range or probability that is
+//! drawn repeatedly is replaced by one value that preserves the failure.
+
+use super::candidate::{BACKGROUND_LOSS_LABEL, Candidate, Counterexample, PropertyKind};
+use super::cuts::hosts_of;
+use super::layout::inline;
+use super::node::{EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
+use super::times::{ends_of, exactly, grain_within, shift, time_at, time_form};
+use std::sync::Arc;
+use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime};
+use winstorm_scenario::document::override_value;
+use winstorm_scenario::grammar::Kind;
+use winstorm_scenario::metrics::definition::slug;
+use winstorm_scenario::{Boot, DrawnFault, Selection, WorkloadAction, WorkloadRef};
+
+/// The maximum number of fault occurrences written out. With more, it is their number that matters.
+const FAULTS_MAX: usize = 2000;
+/// The maximum number of hosts whose boots are written out.
+const BOOTS_MAX: usize = 12;
+/// For a fault that an expectation names, the number of its last occurrences that are tried as the
+/// one referred to.
+const REFERENTS_MAX: usize = 4;
+/// The lead times to try, in seconds, between the loss of packets and the failure that it causes.
+const LOSS_LEADS_S: [u64; 4] = [10, 60, 600, 3600];
+/// The number of variants tried before any that adds lines or intensifies faults.
+const PLAIN_VARIANTS: u64 = 24;
+const CERTAIN: &str = "100%";
+
+/// Returns candidates in which every fault occurrence is an entry with its own time, duration and
+/// targets.
+pub(super) fn faults_as_drawn(best: &Counterexample) -> Vec<Candidate> {
+    let hits_hosts = |it: &DrawnFault| best.plan.faults[it.fault.index()].what.hosts.is_some();
+    let happened = best.drawn.faults.iter().filter(|it| !it.hosts.is_empty() || !hits_hosts(it));
+    let happened = Vec::from_iter(happened);
+    let expected = best.scenario.get(EXPECT).map(inline).unwrap_or_default();
+    let candidate = |later: usize| {
+        let mut entries = Vec::from_iter(happened.iter().map(|drawn| fault_entry(best, drawn)));
+        for (index, fault) in best.plan.faults.iter().enumerate() {
+            let names = [format!("{}\"", fault.label), format!(".{}.", slug(&fault.label))];
+            let own = (0..happened.len()).filter(|&at| happened[at].fault.index() == index);
+            let before = own.clone().filter(|&at| happened[at].from <= best.violated_at).count();
+            let meant = own.clone().nth(before.saturating_sub(later + 1));
+            if let Some(at) = meant.filter(|_| names.iter().any(|name| expected.contains(name))) {
+                entries[at].set("label", NodeForm::Text(fault.label.clone()));
+            }
+        }
+        let heal = best.scenario.get(SWARM).and_then(|swarm| time_at(swarm, "heal_at"));
+        Candidate::new("faults as they happened", move |scenario| {
+            scenario.set("fault", NodeForm::List).children.clone_from(&entries);
+            scenario.unset(if entries.is_empty() { &[SWARM, "fault"] } else { &[SWARM] });
+            // In a swarm, `heal` is a fixed time, whichever faults occur.
+            scenario.change_all(&mut |it| {
+                if let (Some(heal), Kind::Moment, Some("heal")) = (heal, it.kind, it.text()) {
+                    it.form = time_form(heal);
+                }
+            });
+        })
+    };
+    (0..REFERENTS_MAX).filter(|_| happened.len() <= FAULTS_MAX).map(candidate).collect()
+}
+
+fn fault_entry(best: &Counterexample, drawn: &DrawnFault) -> ScenarioNode {
+    let fault = &best.plan.faults[drawn.fault.index()];
+    let mut entry = best.scenario.children_of("fault")[drawn.fault.index()].clone();
+    entry.unset(&["label", "family", "between", "every", "until"]);
+    entry.set("at", time_form(drawn.from.0));
+    let lasts = drawn.until.map(|until| until.since(drawn.from));
+    if let Some(lasts) =
+        lasts.filter(|&it| fault.lasts.is_some() || Some(it) != fault.what.default_duration)
+    {
+        entry.set("lasts", time_form(lasts.0));
+    }
+    entry.children.sort_by_key(|part| (part.key != "at", part.key != "lasts"));
+    let is_chosen = fault.what.hosts.as_ref().is_some_and(|it| it.selection != Selection::All);
+    let victims = entry.paths(|it| matches!(it.kind, Kind::Hosts)).into_iter().next();
+    if let Some(path) = victims.filter(|_| is_chosen) {
+        let names = drawn.hosts.iter().map(|&host| NodeForm::Text(best.plan.name_of(host).into()));
+        let victims = entry.at_mut(&path);
+        victims.children = names
+            .map(|name| ScenarioNode::new(&victims.vocabulary, "", name, Kind::Hosts))
+            .collect();
+        victims.form =
+            if drawn.hosts.len() == 1 { victims.children.remove(0).form } else { NodeForm::List };
+    }
+    entry
+}
+
+/// Returns candidates that each replace a workload with the steps that it performed.
+pub(super) fn workloads_as_drawn(best: &Counterexample) -> Vec<Candidate> {
+    let list = best.scenario.index_of("workload");
+    let workloads =
+        best.plan.workloads.iter().enumerate().filter(|(_, it)| it.workload.work.is_some());
+    let candidates = workloads.filter_map(|(index, workload)| {
+        let path = vec![list?, index];
+        let actions = best.drawn.actions_of(WorkloadRef(index as u32))?.to_vec();
+        Some(Candidate::new(format!("workload {} as it happened", workload.name), move |it| {
+            it.cut(&[&path]);
+            add_actions(it, &actions);
+        }))
+    });
+    candidates.collect()
+}
+
+fn add_action<'a>(scenario: &'a mut ScenarioNode, action: &WorkloadAction) -> &'a mut ScenarioNode {
+    let list = scenario.set(action.list, NodeForm::List);
+    let entry = format!("[{{ at = '{}', {} }}]", exactly(action.at.0), action.keys);
+    list.children.extend(
+        ScenarioNode::read(&list.vocabulary, "", &override_value(0, 0, &entry), list.kind).children,
+    );
+    list.children.last_mut().expect("the keys of a deed are TOML")
+}
+
+fn add_actions(scenario: &mut ScenarioNode, actions: &[WorkloadAction]) {
+    let end = time_at(scenario, "duration").unwrap_or_default();
+    for action in actions.iter().filter(|action| action.at.0 < end) {
+        add_action(scenario, action);
+    }
+    for list in
+        scenario.children.iter_mut().filter(|list| actions.iter().any(|it| it.list == list.key))
+    {
+        list.children.sort_by_cached_key(|entry| time_at(entry, "at"));
+    }
+}
+
+/// Returns a candidate that fixes the boot times as they were drawn. Hosts that share an entry are
+/// booted by steps.
+pub(super) fn boots_as_drawn(best: &Counterexample) -> Vec<Candidate> {
+    let is_fixed = |boot| matches!(boot, Boot::Between { low, high } if low == high);
+    let boots = best.drawn.boots.iter().map(|(host, at)| (&best.plan.hosts[host.index()], *at));
+    let boots = boots.filter(|(host, _)| !is_fixed(host.boot));
+    let boots = Vec::from_iter(boots.map(|(host, at)| (host.name.clone(), at)));
+    if !(1..=BOOTS_MAX).contains(&boots.len()) {
+        return Vec::new();
+    }
+    let storms =
+        best.plan.workloads.iter().enumerate().filter(|(_, it)| it.workload.work.is_none());
+    let list = best.scenario.index_of("workload");
+    let storms = Vec::from_iter(storms.filter_map(|(index, _)| Some([list?, index])));
+    vec![Candidate::new("boots as they happened", move |scenario| {
+        let mut steps = Vec::new();
+        for entry in scenario.get_mut("host").into_iter().flat_map(|all| &mut all.children) {
+            let names = hosts_of(entry);
+            for (name, at) in boots.iter().filter(|(name, _)| names.contains(name)) {
+                if names.len() == 1 {
+                    entry.set("boot", time_form(at.0)).kind = Kind::TimeRange;
+                } else {
+                    entry.set("boot", NodeForm::Text("off".to_string()));
+                    steps.push(WorkloadAction {
+                        at: *at,
+                        list: "step",
+                        keys: format!("boot = {name:?}"),
+                    });
+                }
+            }
+        }
+        scenario.cut(&storms);
+        add_actions(scenario, &steps);
+    })]
+}
+
+/// Returns candidates that replace the background loss of a link or subnet with total loss from
+/// shortly before the failure.
+pub(super) fn losses_as_faults(best: &Counterexample) -> Vec<Candidate> {
+    let mut all = Vec::new();
+    for path in best.scenario.paths(|it| it.key == "loss" && matches!(it.kind, Kind::Odds)) {
+        let on = &best.scenario.at(&path[..path.len() - 1]).key;
+        for lead in LOSS_LEADS_S.map(SimDuration::from_secs) {
+            let (at, path) = (SimTime(best.violated_at.0.saturating_sub(lead.0)), path.clone());
+            let label = format!("{BACKGROUND_LOSS_LABEL} {on}");
+            let keys = format!("loss = {{ on = {on:?}, odds = '{CERTAIN}' }}, label = {label:?}");
+            let action = WorkloadAction { at, list: "fault", keys };
+            all.push(Candidate::new(format!("{on} loses everything from {at} on"), move |it| {
+                let is_suspect = it.at(&path).is_suspect;
+                it.cut(&[&path]);
+                add_action(it, &action).is_suspect = is_suspect;
+            }));
+        }
+    }
+    all
+}
+
+/// Returns the fixed values that can replace a range or probability, or nothing for any other
+/// value.
+fn fixed_values(node: &ScenarioNode) -> Vec<String> {
+    let text = node.text().unwrap_or_default();
+    match (node.kind, text.split_once("..")) {
+        (Kind::Range | Kind::TimeRange, Some(_)) => {
+            let (low, high) = ends_of(node).unwrap_or_default();
+            let middle = low.midpoint(high);
+            [middle - middle % grain_within((high - low) / 2), low, high].map(exactly).into()
+        }
+        (Kind::SignedRange | Kind::Drift, Some((low, high))) => vec![low.into(), high.into()],
+        (Kind::Odds, _) if text != CERTAIN => vec![CERTAIN.into()],
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the paths of a scenario's ranges and probabilities.
+pub(super) fn random_values(scenario: &ScenarioNode) -> Vec<NodePath> {
+    let paths = scenario.paths(|node| !fixed_values(node).is_empty());
+    paths.into_iter().filter(|path| ![EXPECT, SWARM].contains(&scenario.section(path))).collect()
+}
+
+/// Returns candidates that each replace one range with its midpoint or an end, or one probability
+/// with 100%.
+pub(super) fn fixed_ranges(best: &Counterexample) -> Vec<Candidate> {
+    let mut all = Vec::new();
+    for path in random_values(&best.scenario) {
+        for value in fixed_values(best.scenario.at(&path)) {
+            let description = format!("{} = {value}", best.scenario.name_of(&path));
+            let (path, form) = (path.clone(), NodeForm::Text(value));
+            all.push(Candidate::new(description, move |it| it.at_mut(&path).form = form.clone()));
+        }
+    }
+    all
+}
+
+/// Returns the variant `number` of a counterexample, which may fail with more seeds. Ranges are
+/// fixed and times are shifted.
+pub(super) fn variant(of: Arc<Counterexample>, number: u64) -> Candidate {
+    Candidate::new(format!("less left to the seed, variant {number}"), move |scenario| {
+        let mut stream = RngFactory::new(number).stream("shrink/variant");
+        scenario.clone_from(&of.scenario);
+        if number > PLAIN_VARIANTS && stream.below(2) == 0 {
+            boots_as_drawn(&of).iter().for_each(|boots| (boots.change)(scenario));
+        }
+        if number > PLAIN_VARIANTS && of.demand == PropertyKind::Invariant && stream.below(4) == 0 {
+            double_faults(scenario);
+        }
+        if stream.below(4) != 0 {
+            fix_all(scenario, &mut stream);
+        }
+        (0..stream.below(4)).for_each(|_| shift(scenario, of.demand, &mut stream));
+    })
+}
+
+/// Doubles the numeric parameters of faults. A disk that is twice as slow gives a fault twice as
+/// long to interrupt a write.
+fn double_faults(scenario: &mut ScenarioNode) {
+    let Some(faults) = scenario.get_mut("fault") else { return };
+    faults.change_all(&mut |node| {
+        if let (Kind::Number(_, most), Ok(number)) = (node.kind, inline(node).parse::<u64>()) {
+            node.form = NodeForm::Bare(number.saturating_mul(2).min(most).to_string());
+        }
+    });
+}
+
+/// Fixes every range at one of its values, and some probabilities at 100%. A race reproduces only
+/// if all of them are fixed.
+fn fix_all(scenario: &mut ScenarioNode, stream: &mut RngStream) {
+    for path in random_values(scenario) {
+        let mut values = fixed_values(scenario.at(&path));
+        if let Some((low, high)) = ends_of(scenario.at(&path)) {
+            let mut any = || stream.between(0, high - low) >> stream.below(3);
+            let round = |more: u64| exactly(low + more - more % grain_within(more / 16));
+            values.extend([any(), any(), any()].map(round));
+        }
+        if let Some(value) = values.get(stream.below(values.len().max(2) as u64) as usize) {
+            scenario.at_mut(&path).form = NodeForm::Text(value.clone());
+        }
+    }
+}

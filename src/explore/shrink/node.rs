@@ -1,0 +1,277 @@
+//! A scenario as an editable tree. Each node has its kind from the grammar, and records how the
+//! control scenario differs there.
+
+use std::sync::Arc;
+use winstorm_scenario::document::{Item, Table, Toml, write_value};
+use winstorm_scenario::grammar::{Kind, Vocabulary};
+use winstorm_scenario::language::{EACH_OF, SCENARIO};
+use winstorm_scenario::{Span, bundle_members};
+
+/// The keys of the lists of timed actions.
+pub(super) const ACTION_LISTS: [&str; 2] = ["fault", "step"];
+/// The key of the expectations, which are never made harder to satisfy.
+pub(super) const EXPECT: &str = "expect";
+/// The key of the swarm table. The table is never reduced, and is removed when its faults are
+/// written out.
+pub(super) const SWARM: &str = "swarm";
+
+/// The path to a node: its index among its siblings at each level.
+pub(super) type NodePath = Vec<usize>;
+
+/// A key with its value, an item of a list, or the whole scenario.
+#[derive(Clone)]
+pub(super) struct ScenarioNode {
+    /// The keys that the plugins define, by which new children get their kinds.
+    pub vocabulary: Arc<Vocabulary>,
+    /// The key, or an empty string for a list item.
+    pub key: String,
+    pub form: NodeForm,
+    /// The children of a list or table.
+    pub children: Vec<ScenarioNode>,
+    /// The kind in the grammar. `Either` is resolved to the alternative that matches.
+    pub kind: Kind,
+    /// Whether the enclosing table is meaningless without this node.
+    pub is_required: bool,
+    /// Whether the control scenario lacks this node.
+    pub is_suspect: bool,
+    /// The keys that only the control scenario has, or that have another value there.
+    pub control_overrides: Vec<ScenarioNode>,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+pub(super) enum NodeForm {
+    Text(String),
+    /// A number or boolean, as written.
+    Bare(String),
+    List,
+    Table,
+}
+
+impl ScenarioNode {
+    /// Converts a valid document to a tree, with a separate entry for each fault and step, in plan
+    /// order.
+    pub fn from_document(vocabulary: &Arc<Vocabulary>, document: &Table) -> ScenarioNode {
+        let mut document = document.clone();
+        for list in document.entries.iter_mut().filter(|it| ACTION_LISTS.contains(&it.key.as_str()))
+        {
+            let alone = |item: &Item| match item.keys().get(EACH_OF) {
+                Some(_) => bundle_members(item.keys()).collect(),
+                None => vec![item.clone()],
+            };
+            list.node.value = Toml::List(list.node.items().iter().flat_map(alone).collect());
+        }
+        let whole = Item { span: Span::default(), value: Toml::Table(document) };
+        ScenarioNode::read(vocabulary, "", &whole, Kind::Table(&SCENARIO))
+    }
+
+    pub fn new(
+        vocabulary: &Arc<Vocabulary>,
+        key: &str,
+        form: NodeForm,
+        kind: Kind,
+    ) -> ScenarioNode {
+        let (key, parts, of_control) = (key.to_string(), Vec::new(), Vec::new());
+        ScenarioNode {
+            vocabulary: vocabulary.clone(),
+            key,
+            form,
+            children: parts,
+            kind,
+            is_required: false,
+            is_suspect: false,
+            control_overrides: of_control,
+        }
+    }
+
+    pub fn read(vocabulary: &Arc<Vocabulary>, key: &str, item: &Item, kind: Kind) -> ScenarioNode {
+        let kind = resolve_kind(kind, item);
+        let (form, parts) = match &item.value {
+            Toml::Text(text) => (NodeForm::Text(text.clone()), Vec::new()),
+            Toml::List(items) => {
+                let each = if let Kind::List(each) = kind { *each } else { kind };
+                (
+                    NodeForm::List,
+                    items.iter().map(|it| ScenarioNode::read(vocabulary, "", it, each)).collect(),
+                )
+            }
+            Toml::Table(table) => {
+                let parts = table.entries.iter().map(|entry| {
+                    let (kind, is_needed) = kind_below(vocabulary, kind, &entry.key);
+                    ScenarioNode {
+                        is_required: is_needed,
+                        ..ScenarioNode::read(vocabulary, &entry.key, &entry.node, kind)
+                    }
+                });
+                (NodeForm::Table, parts.collect())
+            }
+            _ => (NodeForm::Bare(write_value(item)), Vec::new()),
+        };
+        ScenarioNode { children: parts, ..ScenarioNode::new(vocabulary, key, form, kind) }
+    }
+
+    pub fn text(&self) -> Option<&str> {
+        if let NodeForm::Text(text) = &self.form { Some(text) } else { None }
+    }
+
+    pub fn index_of(&self, key: &str) -> Option<usize> {
+        self.children.iter().position(|part| part.key == key)
+    }
+
+    pub fn get(&self, key: &str) -> Option<&ScenarioNode> {
+        self.children.iter().find(|part| part.key == key)
+    }
+
+    pub fn get_mut(&mut self, key: &str) -> Option<&mut ScenarioNode> {
+        self.children.iter_mut().find(|part| part.key == key)
+    }
+
+    /// Returns the children of `key`, or an empty slice if the key is absent.
+    pub fn children_of(&self, key: &str) -> &[ScenarioNode] {
+        self.get(key).map_or(&[], |it| &it.children)
+    }
+
+    /// Sets the form of `key` in this table, appending the key if it is absent.
+    pub fn set(&mut self, key: &str, form: NodeForm) -> &mut ScenarioNode {
+        let place = self.index_of(key).unwrap_or_else(|| {
+            let (kind, _) = kind_below(&self.vocabulary, self.kind, key);
+            self.children.push(ScenarioNode::new(&self.vocabulary, key, form.clone(), kind));
+            self.children.len() - 1
+        });
+        self.children[place].form = form;
+        &mut self.children[place]
+    }
+
+    pub fn unset(&mut self, keys: &[&str]) {
+        self.children.retain(|part| !keys.contains(&part.key.as_str()));
+    }
+
+    pub fn at(&self, path: &[usize]) -> &ScenarioNode {
+        path.iter().fold(self, |node, &place| &node.children[place])
+    }
+
+    pub fn at_mut(&mut self, path: &[usize]) -> &mut ScenarioNode {
+        path.iter().fold(self, |node, &place| &mut node.children[place])
+    }
+
+    /// Returns the paths of all descendants that satisfy `wanted`, in breadth-first order.
+    pub fn paths(&self, wanted: impl Fn(&ScenarioNode) -> bool) -> Vec<NodePath> {
+        let (mut all, mut next) = (vec![NodePath::new()], 0);
+        while let Some(path) = all.get(next).cloned() {
+            all.extend((0..self.at(&path).children.len()).map(|at| [&path[..], &[at]].concat()));
+            next += 1;
+        }
+        all.into_iter().skip(1).filter(|path| wanted(self.at(path))).collect()
+    }
+
+    /// Returns the top-level key at which `path` starts.
+    pub fn section(&self, path: &[usize]) -> &str {
+        &self.children[path[0]].key
+    }
+
+    /// Formats a path for users, such as `host.desk.boot` or `fault.2.lasts`.
+    pub fn name_of(&self, path: &[usize]) -> String {
+        let names = (0..path.len()).map(|level| match self.at(&path[..=level]).key.as_str() {
+            "" => (path[level] + 1).to_string(),
+            key => key.to_string(),
+        });
+        Vec::from_iter(names).join(".")
+    }
+
+    /// Applies `change` to this node and all descendants, including those that only the control
+    /// scenario has.
+    pub fn change_all(&mut self, change: &mut impl FnMut(&mut ScenarioNode)) {
+        change(self);
+        self.children
+            .iter_mut()
+            .chain(&mut self.control_overrides)
+            .for_each(|it| it.change_all(change));
+    }
+
+    /// Removes the nodes at `paths`, and any node that becomes meaningless as a result. Returns
+    /// whether this node has become meaningless.
+    pub fn cut(&mut self, paths: &[impl AsRef<[usize]>]) -> bool {
+        let (mut place, mut is_void) = (0, false);
+        self.children.retain_mut(|part| {
+            let inner = paths.iter().filter_map(|path| path.as_ref().strip_prefix(&[place]));
+            let inner: Vec<&[usize]> = inner.collect();
+            let goes = inner.contains(&&[][..]) || !inner.is_empty() && part.cut(&inner);
+            is_void |= goes && part.is_required;
+            place += 1;
+            !goes
+        });
+        // A table of settings still installs its service when it is empty.
+        is_void || self.children.is_empty() && !matches!(self.kind, Kind::Table(_))
+    }
+
+    /// Marks the nodes in which this scenario differs from `control`.
+    pub fn contrast(&mut self, control: &ScenarioNode) {
+        if self.form == NodeForm::List {
+            return self
+                .children
+                .iter_mut()
+                .zip(&control.children)
+                .for_each(|(a, b)| a.contrast(b));
+        }
+        let has_tables =
+            |it: &ScenarioNode| it.children.iter().all(|it| it.form == NodeForm::Table);
+        for part in &mut self.children {
+            let other = control.get(&part.key).filter(|other| other.form == part.form);
+            let is_pair =
+                |it: &ScenarioNode| it.children.len() == part.children.len() && has_tables(it);
+            match other {
+                Some(other) if other.has_same_content(part) => {}
+                Some(it) if it.form == NodeForm::Table || is_pair(it) => part.contrast(it),
+                _ => part.is_suspect = true,
+            }
+        }
+        let differs = |it: &&ScenarioNode| self.get(&it.key).is_none_or(|own| own.is_suspect);
+        self.control_overrides = control.children.iter().filter(differs).cloned().collect();
+    }
+
+    /// Returns the control scenario, which lacks the suspect nodes.
+    pub fn control(&self) -> ScenarioNode {
+        let mut control = self.clone();
+        control.change_all(&mut |node| {
+            for other in std::mem::take(&mut node.control_overrides) {
+                match node.get_mut(&other.key) {
+                    Some(own) => *own = other,
+                    None => node.children.push(other),
+                }
+            }
+            node.children.retain(|part| !part.is_suspect);
+        });
+        control
+    }
+
+    pub fn has_same_content(&self, other: &ScenarioNode) -> bool {
+        (&self.key, &self.form, self.children.len())
+            == (&other.key, &other.form, other.children.len())
+            && self.children.iter().zip(&other.children).all(|(a, b)| a.has_same_content(b))
+    }
+}
+
+/// Resolves `Kind::Either` to the first alternative that has the shape of `item`.
+fn resolve_kind(kind: Kind, item: &Item) -> Kind {
+    let Kind::Either(kinds) = kind else { return kind };
+    let fits = |kind: &Kind| match (kind, &item.value) {
+        (Kind::Table(_) | Kind::Named(..), value) => matches!(value, Toml::Table(_)),
+        (Kind::List(_), value) => matches!(value, Toml::List(_)),
+        (Kind::Switch, value) => matches!(value, Toml::Switch(_)),
+        (Kind::Keyword(words), _) => item.text().is_some_and(|text| words.contains(&text)),
+        (Kind::Hosts | Kind::Refs(_), Toml::List(_)) => true,
+        (_, value) => !matches!(value, Toml::List(_) | Toml::Table(_)),
+    };
+    kinds.iter().map(|kind| resolve_kind(*kind, item)).find(fits).unwrap_or(Kind::Any)
+}
+
+/// Returns the kind of the key `name` in `table`, and whether the key is required.
+fn kind_below(vocabulary: &Vocabulary, table: Kind, name: &str) -> (Kind, bool) {
+    match table {
+        Kind::Named(_, each) => (*each, false),
+        Kind::Table(spec) => spec.find(vocabulary, name).map_or((Kind::Any, false), |key| {
+            let mut chosen = spec.choices.iter().flat_map(|choice| choice.keys(vocabulary));
+            (key.kind, key.required || chosen.any(|key| key.name == name))
+        }),
+        _ => (Kind::Any, false),
+    }
+}

@@ -1,0 +1,259 @@
+//! The order of the shrinker's phases.
+//!
+//! First the scenario is minimized, using any seed that shows the failure. Then it is made to fail
+//! with every seed. Finally it is tidied, as far as it keeps failing.
+
+use super::candidate::{Counterexample, PropertyKind};
+use super::cuts::{
+    far_fewer_actions, fewer_actions, fewer_hosts, fewer_keys, fewer_observers, fewer_subnets,
+    fewer_tables, fewer_workloads, merged_hosts, plainer_names, shorter_texts,
+};
+use super::derandomize::{
+    boots_as_drawn, faults_as_drawn, fixed_ranges, losses_as_faults, random_values,
+    workloads_as_drawn,
+};
+use super::layout::COLUMNS_MAX;
+use super::node::NodeForm;
+use super::original::{controls_of, original};
+use super::outcome::{ScenarioSize, ShrinkError, ShrunkScenario, TriedChange};
+use super::search::{PANEL, Reduction, Shrinker};
+use super::times::{earlier_ends, rounder_times, shorter_pauses};
+use super::trial::{ControlRun, OTHER_SEEDS, Trial};
+use crate::pool::in_order;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::{ExpectationResult, RunResult};
+
+/// The share of the budget, in percent, at which each phase must end. Cheap reductions that are
+/// sure to help may use nearly all of it.
+const SMALL_UNTIL: u32 = 60;
+const STEADY_UNTIL: u32 = 80;
+const TIDY_UNTIL: u32 = 95;
+const ALL: u32 = 100;
+/// The number of tries of a candidate after a first try did not reproduce the failure.
+const SOME_TRIES: u64 = 8;
+const MANY_TRIES: u64 = 64;
+/// The number of faults above which a scenario is hard to understand at a glance, and worth more
+/// effort.
+const FEW_FAULTS: usize = 3;
+/// The number of variants searched for one that fails with every seed.
+const VARIANTS: u64 = 1000;
+/// The seeds for the final test of the result. The search uses none of them.
+const FRESH_SEEDS: std::ops::Range<u64> = 10_001..10_051;
+
+const TIME: &[Reduction] = &[fewer_observers, earlier_ends, shorter_pauses];
+const WORLD: &[Reduction] =
+    &[fewer_workloads, fewer_hosts, fewer_subnets, fewer_tables, merged_hosts];
+const DETAILS: &[Reduction] = &[fewer_keys, shorter_texts, plainer_names];
+
+/// The options of the shrinker.
+pub struct ShrinkOptions<'a> {
+    /// The number of candidates tried in parallel.
+    pub threads: usize,
+    /// Returns the share of the budget spent, in percent. Called often, including during runs.
+    pub spent: &'a (dyn Fn() -> u32 + Sync),
+    /// Called for every candidate tried.
+    pub log: &'a mut dyn FnMut(&TriedChange),
+}
+
+/// Searches for a smaller scenario with the same failure. `result` names the file that `plan` was
+/// loaded from, and the overrides.
+///
+/// # Errors
+///
+/// Returns a [`ShrinkError`] if no smaller scenario exists or none was found within the budget.
+pub fn shrink(
+    plan: &Arc<Plan>,
+    result: &RunResult,
+    failure: &ExpectationResult,
+    options: ShrinkOptions<'_>,
+) -> Result<ShrunkScenario, ShrinkError> {
+    let ShrinkOptions { threads, spent, log } = options;
+    let (file, notes, controls) = (Path::new(&result.scenario), &plan.notes, Vec::new());
+    let mut trial = Trial {
+        plugins: plan.plugins(),
+        file,
+        notes,
+        controls,
+        spent,
+        stop_at: TIDY_UNTIL,
+        runs: 0.into(),
+    };
+    let mut first = original(&trial, plan, result, failure)?;
+    trial.controls = controls_of(&trial, &mut first, &result.overrides)?;
+    if trial.controls.is_empty() && first.demand == PropertyKind::Liveness {
+        return Err(ShrinkError::NothingHappens(failure.title()));
+    }
+    let in_vain = Default::default();
+    let mut search = Shrinker {
+        trial,
+        best: first.clone(),
+        threads,
+        log,
+        rejected: in_vain,
+        is_cut_short: false,
+    };
+    search.reduce(&[fewer_observers, earlier_ends], 1);
+    let (world, details) = match search.trial.controls.contains(&ControlRun::OtherSeed) {
+        true => {
+            make_world_small(&mut search);
+            (&[][..], &[][..])
+        }
+        false => (WORLD, DETAILS),
+    };
+    let coarse = [&[far_fewer_actions as Reduction], TIME, world, &[fewer_actions]].concat();
+    make_small(&mut search, &coarse);
+    make_steady(&mut search, &first, details);
+    make_tidy(&mut search, &[details, &coarse].concat());
+    match search.best.scenario.has_same_content(&first.scenario) {
+        true if search.is_cut_short => Err(ShrinkError::NoTime),
+        true => Err(ShrinkError::Smallest(failure.title())),
+        false => Ok(finish(search, &first)),
+    }
+}
+
+/// Shrinks the topology of a failure that only some seeds cause. This must happen while the faults
+/// are still random, so that another seed can serve as the passing control. Afterwards, only
+/// faults, steps and workloads may change.
+fn make_world_small(search: &mut Shrinker<'_>) {
+    search.trial.stop_at = SMALL_UNTIL;
+    for tries in [1, SOME_TRIES] {
+        search
+            .reduce(&[&[earlier_ends as Reduction, fewer_actions], WORLD, DETAILS].concat(), tries);
+    }
+    search.trial.controls.retain(|control| *control != ControlRun::OtherSeed);
+}
+
+/// Minimizes the scenario. This seed may have taken a long route to a failure that has a short one,
+/// so if many faults remain, other seeds are tried while the faults are still random.
+fn make_small(search: &mut Shrinker<'_>, coarse: &[Reduction]) {
+    let (drawn, faults) = (search.best.clone(), |it: &Counterexample| it.drawn.faults.len());
+    search.trial.stop_at = TIDY_UNTIL;
+    write_out(search, coarse, 1);
+    search.trial.stop_at = SMALL_UNTIL;
+    if faults(&search.best) <= 2 * FEW_FAULTS {
+        write_out(search, coarse, SOME_TRIES);
+    }
+    if faults(&search.best) > FEW_FAULTS && !search.trial.is_over() {
+        let first = search.switch_to(drawn, "once more from the beginning, with other seeds");
+        search.trial.stop_at = (search.trial.spent)().midpoint(SMALL_UNTIL);
+        search.reduce(coarse, 1);
+        search.reduce(TIME, MANY_TRIES);
+        search.trial.stop_at = SMALL_UNTIL;
+        write_out(search, coarse, 1);
+        if faults(&first) <= faults(&search.best) {
+            search.switch_to(first, "back to the first way, which is no longer");
+        }
+        write_out(search, coarse, SOME_TRIES);
+    }
+    if faults(&search.best) > FEW_FAULTS {
+        search.reduce(&[fewer_actions, earlier_ends, shorter_pauses], MANY_TRIES);
+    }
+}
+
+/// Writes out the faults immediately, and the workloads once few hosts and little time remain.
+fn write_out(search: &mut Shrinker<'_>, coarse: &[Reduction], tries: u64) {
+    search.reduce_once(faults_as_drawn, tries * SOME_TRIES);
+    search.reduce(coarse, tries);
+    while search.reduce_once(workloads_as_drawn, tries) {
+        search.reduce(coarse, 1);
+    }
+}
+
+fn make_steady(search: &mut Shrinker<'_>, first: &Counterexample, details: &[Reduction]) {
+    search.trial.stop_at = TIDY_UNTIL;
+    search.require_reproducibility();
+    // Fewer keys mean fewer ranges to fix. A failure that already depends on the seed may become
+    // somewhat rarer.
+    let steadiness = search.best.failing_seeds;
+    search.reduce_speculatively(details, if steadiness == PANEL { PANEL } else { steadiness / 3 });
+    search.trial.stop_at = STEADY_UNTIL;
+    search.reduce(&[losses_as_faults], 1);
+    search.improve_reproducibility(VARIANTS);
+    search.trial.stop_at = TIDY_UNTIL;
+    search.make_longer(first.plan.duration.0);
+}
+
+fn make_tidy(search: &mut Shrinker<'_>, all: &[Reduction]) {
+    search.reduce_speculatively(&[rounder_times], search.best.failing_seeds);
+    for tries in [1, SOME_TRIES] {
+        search.reduce(all, tries);
+        search.reduce(&[fixed_ranges, boots_as_drawn], tries);
+        search.reduce(&[rounder_times, earlier_ends], 1);
+    }
+}
+
+/// Tests the best scenario with fresh seeds, and pins its seed only if necessary.
+fn finish(search: Shrinker<'_>, first: &Counterexample) -> ShrunkScenario {
+    let Shrinker { mut trial, best, threads, is_cut_short, .. } = search;
+    trial.stop_at = ALL;
+    let unseeded = trial.reproduce(&best.scenario, &best.plan, best.plan.seed, &best).ok();
+    let best = unseeded.filter(|it| trial.check_controls(it, &best).is_ok()).unwrap_or(best);
+    let mut scenario = best.scenario.clone();
+    if best.seed != best.plan.seed {
+        scenario.set("seed", NodeForm::Bare(best.seed.to_string()));
+    }
+    // The original title no longer describes the scenario.
+    let tells = best.demand == PropertyKind::Invariant
+        && format!("title = ''{}", best.found).len() <= COLUMNS_MAX;
+    let title = if tells { &best.found } else { &best.fingerprint.violated };
+    scenario.set("title", NodeForm::Text(title.clone()));
+    let mut seeds = (0, 0);
+    let fails = |job| trial.fails_with(&best, FRESH_SEEDS.start + job).ok();
+    in_order(threads, FRESH_SEEDS.end - FRESH_SEEDS.start, fails, |_, fails| {
+        seeds = (seeds.0 + u64::from(fails == Ok(true)), seeds.1 + 1);
+    });
+    ShrunkScenario {
+        warnings: warnings(&trial, first, &best, is_cut_short),
+        before: ScenarioSize::of(first),
+        after: ScenarioSize::of(&best),
+        passes: trial.controls.iter().map(ControlRun::describe).collect(),
+        runs: trial.runs.load(Ordering::Relaxed),
+        files: best.plan.files.iter().skip(1).cloned().collect(),
+        origin: (trial.file.to_path_buf(), first.seed),
+        fingerprint: best.fingerprint,
+        seeds,
+        scenario,
+    }
+}
+
+fn warnings(
+    trial: &Trial<'_>,
+    first: &Counterexample,
+    best: &Counterexample,
+    is_cut_short: bool,
+) -> Vec<String> {
+    let mut all = Vec::new();
+    if is_cut_short {
+        all.push("the budget did not let everything be tried: a larger one may get further".into());
+    }
+    if best.fingerprint != first.fingerprint {
+        all.push(format!(
+            "the original was {}: its phase came from faults that are not needed",
+            first.fingerprint
+        ));
+    }
+    if trial.passes(first, &ControlRun::OtherSeed) == Ok(false) {
+        all.push(format!(
+            "the original fails with every seed from 1 to {OTHER_SEEDS}: this is no bad luck"
+        ));
+    }
+    if trial.controls.is_empty() && best.demand != PropertyKind::Invariant {
+        all.push(
+            "nothing is known that makes it pass: see that it still fails for your reason".into(),
+        );
+    }
+    let ranges = random_values(&best.scenario).into_iter().map(|it| best.scenario.name_of(&it));
+    let workloads = best.plan.workloads.iter().map(|it| format!("workload.{}", it.name));
+    let drawn = Vec::from_iter(workloads.chain(ranges));
+    if !drawn.is_empty() {
+        all.push(format!("still drawn: {}", drawn.join(", ")));
+    } else if (1..PANEL).contains(&best.failing_seeds) {
+        all.push(
+            "the seed still matters: protocols and disks draw what no scenario can state".into(),
+        );
+    }
+    all
+}

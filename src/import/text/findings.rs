@@ -1,0 +1,126 @@
+//! Builds the lists of findings at the end of the scenario file, which a reader should review.
+
+use super::plans::fits_microsoft_dns;
+use crate::audit::fits_dns;
+use crate::facts::{Export, ExportWarning, ExportWarningKind};
+use crate::model::{ImportedNetwork, comma_list};
+use crate::traffic::is_host_name;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A titled list of findings.
+pub struct FindingList {
+    pub title: &'static str,
+    pub items: Vec<String>,
+    /// The number of lines, records or names that the items cover.
+    pub count: usize,
+    /// Whether the first items also appear in the terminal summary.
+    pub is_urgent: bool,
+}
+
+impl ImportedNetwork {
+    /// Returns the non-empty lists of findings.
+    pub(super) fn finding_lists(&self, exports: &[Export], notes: &[String]) -> Vec<FindingList> {
+        let warnings =
+            |kind| exports.iter().flat_map(|it| &it.warnings).filter(move |it| it.kind == kind);
+        let list = |title, is_urgent, items: Vec<String>| FindingList {
+            title,
+            count: items.len(),
+            items,
+            is_urgent,
+        };
+        let differences = &self.uncertainties.differences;
+        let mut all = vec![
+            list(
+                "Contradictions",
+                true,
+                self.uncertainties.contradictions.iter().cloned().collect(),
+            ),
+            list(
+                "Not understood",
+                true,
+                warnings(ExportWarningKind::NotUnderstood).map(one_line).collect(),
+            ),
+            list(
+                "Warnings",
+                true,
+                [notes.to_vec(), by_reason(warnings(ExportWarningKind::Warning))].concat(),
+            ),
+            list(
+                "Guessed",
+                true,
+                [
+                    self.uncertainties.guesses.clone(),
+                    by_reason(warnings(ExportWarningKind::Guessed)),
+                ]
+                .concat(),
+            ),
+            list("Names that cannot move to DNS", false, self.dns_incompatible_names()),
+            FindingList {
+                count: differences.values().map(Vec::len).sum(),
+                ..list(
+                    "Records that differ",
+                    false,
+                    differences
+                        .iter()
+                        .map(|(why, names)| format!("{why}: {}", names.join(" ")))
+                        .collect(),
+                )
+            },
+            list("Left out", false, by_reason(warnings(ExportWarningKind::LeftOut))),
+        ];
+        all.retain(|it| it.count > 0);
+        all
+    }
+
+    fn dns_incompatible_names(&self) -> Vec<String> {
+        let records =
+            self.records.values().filter(|it| it.is_active() && !it.is_group()).map(|it| it.name);
+        let held = records.chain(self.holders.keys().map(|it| it.0)).filter(is_host_name);
+        let mut all = BTreeSet::new();
+        let mut zones: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for (zone, it) in &self.zones {
+            it.records.keys().for_each(|label| zones.entry(label).or_default().push(zone));
+        }
+        for name in held {
+            if !fits_dns(name.base()) && fits_microsoft_dns(name.base()) {
+                all.insert(format!(
+                    "{}: the plans move it, but not every DNS server takes underscores",
+                    name.text()
+                ));
+            } else if !fits_dns(name.base()) {
+                all.insert(format!(
+                    "{}: a host name has letters, digits and hyphens, and not digits alone",
+                    name.text()
+                ));
+            } else if let Some(zones) =
+                zones.get(&*name.text().to_lowercase()).filter(|it| it.len() > 1)
+            {
+                all.insert(format!(
+                    "{}: it is in several zones, {}",
+                    name.text(),
+                    comma_list(zones)
+                ));
+            }
+        }
+        let asked = self.demands.iter().flat_map(|it| &it.names).filter(|it| !is_host_name(it));
+        all.extend(asked.map(|name| {
+            format!("{name}: it is asked for, and DNS stands in for <00> and <20> only")
+        }));
+        all.into_iter().collect()
+    }
+}
+
+fn one_line(ExportWarning { at, why, text, .. }: &ExportWarning) -> String {
+    let text = Vec::from_iter(text.split_whitespace()).join(" ");
+    format!("{at}: {why}{}{text}", if text.is_empty() { "" } else { ": " })
+}
+
+fn by_reason<'a>(warnings: impl Iterator<Item = &'a ExportWarning>) -> Vec<String> {
+    let mut alike: BTreeMap<_, Vec<&ExportWarning>> = BTreeMap::new();
+    warnings.for_each(|it| alike.entry((&it.at.file, it.why)).or_default().push(it));
+    let together = alike.into_iter().map(|((file, why), all)| match all[..] {
+        [one] => one_line(one),
+        _ => format!("{file}: {why}: lines {}", comma_list(all.iter().map(|it| it.at.line))),
+    });
+    together.collect()
+}

@@ -1,0 +1,212 @@
+//! Carries out the effects of the NetBT client and the WINS server in the simulation.
+
+use super::ports;
+use super::wins::WinsPart;
+use crate::nameserver::{Effects, RecordTransition, Scratch};
+use crate::nbt::model::{EVENTS, NbtProtocolEvent};
+use crate::nbt::{NameState, NbtOutput};
+use crate::wins::model::WinsProtocolEvent;
+use crate::wins::{BackupReason, Observation, StoreOp, StreamId, WinsInput, WinsOutput};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::Outbox;
+use winstorm_sim::net::{InterfaceId, PacketHeader};
+use winstorm_sim::{Adapter, HostContext, HostEventKind, HostNotice, LogEntry, VirtualNameStatus};
+use winstorm_wire::name_service::PORT;
+
+/// The `Effects` implementation for one address of a simulated host.
+pub(super) struct SimulatedEffects<'a, 'd> {
+    pub(super) cx: &'a mut HostContext<'d>,
+    /// The number and interface of an additional address, or `None` for the host's own.
+    pub(super) extra_address: Option<(u16, InterfaceId)>,
+    /// The WINS service, if it runs at this address.
+    pub(super) wins: Option<&'a mut WinsPart>,
+    pub(super) after: FollowUps,
+}
+
+/// The actions to perform after the state machines have returned.
+#[derive(Default)]
+pub(super) struct FollowUps {
+    /// The immediate results of the server's requests, to be passed back to it.
+    pub(super) inputs: Vec<WinsInput<'static>>,
+    /// Whether the server has crashed.
+    pub(super) failed: bool,
+    /// Whether NetBT has finished releasing its names.
+    pub(super) stopped: bool,
+}
+
+impl SimulatedEffects<'_, '_> {
+    /// Returns the adapter to send from. An additional address has only one; otherwise `choose`
+    /// selects one of the host's own.
+    #[inline]
+    fn outgoing_adapter(&self, choose: impl FnOnce(&HostContext<'_>) -> Adapter) -> Adapter {
+        self.extra_address.map_or_else(|| choose(self.cx), |(_, at)| self.cx.adapter_of(at))
+    }
+
+    /// Returns the adapter that has the address `from`.
+    fn adapter_with_address(&self, from: Ipv4Addr) -> Adapter {
+        self.outgoing_adapter(|cx| {
+            cx.adapters().find(|(.., own)| *own == from).unwrap_or(cx.adapter())
+        })
+    }
+
+    fn send_from(&mut self, way: Adapter, to: SocketAddrV4, bytes: &[u8]) {
+        let header = PacketHeader::udp(SocketAddrV4::new(way.2, PORT), to);
+        self.cx.send(way.0, &header, bytes);
+    }
+}
+
+impl Effects for SimulatedEffects<'_, '_> {
+    #[inline]
+    fn scratch(&mut self) -> &mut Scratch {
+        self.cx.shared()
+    }
+
+    fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>) {
+        match *output {
+            NbtOutput::Send { to, bytes } => {
+                self.send_from(
+                    self.outgoing_adapter(|cx| cx.adapter_toward(*to.ip())),
+                    to,
+                    out.bytes(bytes),
+                );
+            }
+            NbtOutput::SendFrom { from, to, bytes } => {
+                self.send_from(self.adapter_with_address(from), to, out.bytes(bytes))
+            }
+            NbtOutput::Broadcast { from, bytes } => {
+                let way = self.adapter_with_address(from);
+                let to = SocketAddrV4::new(self.cx.broadcast_of(way.1), PORT);
+                self.send_from(way, to, out.bytes(bytes));
+            }
+            NbtOutput::Resolved { request, resolution, started, source, .. } => {
+                let addresses = self.cx.store_addresses(resolution.addresses(out));
+                self.cx.emit_event(NbtProtocolEvent::Resolved {
+                    request,
+                    started,
+                    addresses,
+                    way: source.way(resolution),
+                });
+            }
+            NbtOutput::Reply(ref reply) => self.cx.notify(HostNotice::NameReply(*reply.clone())),
+            NbtOutput::NameState { name, kind, state, adapter } => {
+                let listens = state != NameState::Released;
+                match self.extra_address {
+                    Some((number, interface)) => {
+                        let on = self.cx.adapter_of(interface).1;
+                        ports::listen(self.cx, on, &name, kind, listens);
+                        let state = match state {
+                            NameState::Registering => VirtualNameStatus::Registering,
+                            NameState::Registered { .. } => VirtualNameStatus::Held,
+                            NameState::Conflict => VirtualNameStatus::Refused,
+                            NameState::Released => VirtualNameStatus::Released,
+                        };
+                        self.cx.notify(HostNotice::NameStatusChanged { number, name, state });
+                    }
+                    None => {
+                        for place in 0.. {
+                            let Some((_, on, _)) = self.cx.adapters().nth(place) else { break };
+                            if adapter.is_none_or(|only| usize::from(only) == place) {
+                                ports::listen(self.cx, on, &name, kind, listens);
+                            }
+                        }
+                    }
+                }
+                self.cx.emit_event(NbtProtocolEvent::Name(name, state));
+            }
+            NbtOutput::ServerSwitched { from, to } => {
+                self.cx.emit_event(NbtProtocolEvent::ServerSwitched { from, to });
+            }
+            NbtOutput::Event { id, name, from } => {
+                let entry = EVENTS.into_iter().find(|entry| entry.id == id);
+                let (name, peer, entry) = (Some(name), Some(from), entry.expect("all are listed"));
+                self.cx.emit(HostEventKind::Logged(LogEntry {
+                    name,
+                    peer,
+                    is_rare: true,
+                    ..entry
+                }));
+            }
+            NbtOutput::Stopped => self.after.stopped = self.extra_address.is_none(),
+        }
+    }
+
+    fn send(&mut self, to: SocketAddrV4, bytes: &[u8]) {
+        let Some(wins) = &self.wins else { return };
+        self.send_from(self.outgoing_adapter(|cx| wins.reply_adapter(to, cx)), to, bytes);
+    }
+
+    fn multicast(&mut self, to: SocketAddrV4, ttl: u8, bytes: &[u8]) {
+        // Simulated routers do not support multicast, so the packet is broadcast on the local
+        // subnet.
+        let way = self.outgoing_adapter(|cx| cx.adapter());
+        let everybody = SocketAddrV4::new(self.cx.broadcast_of(way.1), to.port());
+        let header = PacketHeader::udp(SocketAddrV4::new(way.2, to.port()), everybody);
+        self.cx.send(way.0, &PacketHeader { ttl, ..header }, bytes);
+    }
+
+    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<RecordTransition>) {
+        if let Some(wins) = &mut self.wins {
+            wins.store.apply(op, out);
+            wins.prints.follow(op, out);
+        }
+    }
+
+    fn undo(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
+        if let Some(wins) = &mut self.wins {
+            wins.store.note_undo(op, out);
+            wins.prints.follow(op, out);
+        }
+    }
+
+    fn observe(&mut self, observation: &Observation) {
+        if let Some(wins) = &mut self.wins {
+            wins.observed(observation, self.cx);
+        }
+        self.cx.emit_event(WinsProtocolEvent::Observed(*observation));
+    }
+
+    fn connect(&mut self, stream: StreamId, to: SocketAddrV4) {
+        let Some(wins) = &mut self.wins else { return };
+        let local = match self.extra_address {
+            Some((_, interface)) => self.cx.adapter_of(interface).2,
+            None => wins.pulls_from(*to.ip(), self.cx),
+        };
+        match self.cx.connect(local, to) {
+            Some(opened) => drop(wins.outgoing.insert(stream, opened)),
+            None => self.after.inputs.push(WinsInput::StreamRefused { stream }),
+        }
+    }
+
+    fn stream_send(&mut self, stream: StreamId, bytes: &[u8]) {
+        let Some(wins) = &mut self.wins else { return };
+        let Some(tcp) = wins.tcp_number(stream) else { return };
+        if !self.cx.stream_send(tcp, bytes) {
+            // The peer has gone or accepts no more data, so treat the stream as closed.
+            wins.outgoing.remove(&stream);
+            self.after.inputs.push(WinsInput::StreamClosed { stream });
+        }
+    }
+
+    fn stream_close(&mut self, stream: StreamId) {
+        let Some(wins) = &mut self.wins else { return };
+        if let Some(tcp) = wins.tcp_number(stream) {
+            wins.outgoing.remove(&stream);
+            self.cx.stream_close(tcp);
+        }
+    }
+
+    fn backup(&mut self, reason: BackupReason) {
+        if reason != BackupReason::AtStop {
+            // Backups take no simulated time.
+            self.after.inputs.push(WinsInput::BackupDone { ok: true });
+        }
+    }
+
+    fn failed(&mut self) {
+        self.after.failed = true;
+    }
+
+    fn queue_full(&mut self) {
+        self.cx.emit(HostEventKind::QueueFull);
+    }
+}

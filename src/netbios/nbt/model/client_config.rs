@@ -1,0 +1,273 @@
+//! Reads the domains and NetBT clients of a scenario: their names, servers and registry settings.
+
+use super::keywords::{PARAMETERS, in_scope};
+use super::lmhosts::client_lmhosts;
+use super::plan::{AdditionalNames, DomainPlan, DomainRef, NbtPlan, NbtPlanExt, PlainNbt};
+use crate::nameserver::netbt_keys::{key_of, set_netbt};
+use crate::nbt::{NameUse, NamedService, NbtProfile, Role};
+use crate::wins::model::plan::WinsPlanExt;
+use crate::wins::model::server_config::check_server;
+use std::net::Ipv4Addr;
+use winstorm_registry::Value;
+use winstorm_registry::services::netbt;
+use winstorm_registry::services::netbt::{NetBtParameters, NetBtSettings};
+use winstorm_scenario::diagnose::Diagnostic;
+use winstorm_scenario::document::{Item, Span, Table};
+use winstorm_scenario::parameters::{Setting, set_parameters};
+use winstorm_scenario::{
+    HostProfile, HostRef, KEEPS_OLD_VALUE, ParameterOverride, PlanBuilder, RegistryOrigin,
+    RegistryValues, known_key, netbios_uppercase, values,
+};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{ParsedName, ScopeId, Suffix};
+
+pub fn read_domains(builder: &mut PlanBuilder<'_>) {
+    for entry in builder.named("domain") {
+        let netbios =
+            netbios_uppercase(entry.node.or_key("name").and_then(Item::text).unwrap_or(""));
+        let (name, workgroup) = (entry.key.clone(), entry.node.keys().is_on("workgroup"));
+        builder.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup });
+    }
+}
+
+/// Resolves the domain that `node` names.
+pub fn read_domain(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<DomainRef> {
+    let names = Vec::from_iter(builder.plan.domains().iter().map(|domain| domain.name.clone()));
+    let none = "the scenario declares none: write [domain] and below it: corp = \"CORP\"";
+    builder.one_of(node, "domain", &names, none).map(DomainRef)
+}
+
+/// Gives a new host the default client of its version, unless NetBT is disabled, and records its
+/// additional names.
+pub fn new_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table, number: &str) {
+    if table.switch("nbt") != Some(false) && builder.plan.nbt_of(host).is_none() {
+        let fresh = fresh_client(builder.plan.group_of(host).profile, table.text("profile"));
+        builder.plan.set_part_of_group(host, fresh);
+    }
+    let user = table.get("user").and_then(|node| {
+        node.table().map_or(Some(node), |each| each.get(builder.plan.name_of(host)))
+    });
+    let mut name = |node: &Item, suffix| {
+        // An empty name has already been reported.
+        let text = Some(node.text()?.replace("{n}", number)).filter(|t| !t.trim().is_empty())?;
+        let written = text.parse::<ParsedName>().map(|name| name.with_default_suffix(suffix));
+        written.map_err(|error| builder.report_error(node.span, error.to_string())).ok()
+    };
+    let user = user.and_then(|node| name(node, Suffix::MESSENGER));
+    let mut extra = Vec::new();
+    for (key, kind) in [("names", NameUse::Unique), ("group_names", NameUse::Group)] {
+        let names = table.items(key).iter().filter_map(|node| name(node, Suffix::SERVER));
+        extra.extend(names.map(|name| (name, kind)));
+    }
+    builder.plan.parts.of_mut().push(AdditionalNames { user, extra });
+}
+
+/// Configures the client of a host and of the other hosts in its group.
+pub fn read_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+    let own = builder.plan.hosts[host.index()].address;
+    let runs_wins = builder.plan.own_wins(host).is_some();
+    let Some(mut nbt) = builder.plan.nbt_of(host).cloned() else { return };
+    let (registry_type, registry_servers) = client_from_registry(builder, host, &mut nbt, table);
+    for node in table.items("servers") {
+        let Some((address, server)) = builder.address_of(node) else { continue };
+        if nbt.server_addresses.contains(&address) {
+            builder.report_error(node.span, "this server is listed twice");
+            continue;
+        }
+        if let Some(server) = server {
+            check_server(builder, host, server, address, node.span);
+        }
+        nbt.server_addresses.push(address);
+        nbt.server_hosts.push(server);
+    }
+    let limit =
+        table.count("servers_max").unwrap_or(0).max(nbt.profile.servers_max.into()) as usize;
+    if nbt.server_addresses.len() > limit
+        && let Some(node) = table.get("servers")
+    {
+        let message = format!("{} WINS servers are too many", nbt.server_addresses.len());
+        let hint = format!("this version takes {limit} (Q870623)");
+        builder.out.refuse(node.span, message, hint);
+    }
+    nbt.plain.servers.clone_from(&nbt.server_addresses);
+    if table.get("servers").is_none() {
+        nbt.plain.servers.extend(runs_wins.then_some(own));
+        let text = if registry_servers.is_empty() { &nbt.plain.servers } else { &registry_servers };
+        for &address in text.iter().take(limit) {
+            nbt.server_addresses.push(address);
+            nbt.server_hosts.push(builder.plan.server_at(address));
+        }
+    }
+    nbt.plain.node_type = table.value("node_type");
+    let usual = if nbt.server_addresses.is_empty() { NodeType::B } else { NodeType::H };
+    nbt.node_type = nbt.plain.node_type.or(registry_type).unwrap_or(usual);
+    nbt.domain = table.get("domain").and_then(|node| read_domain(builder, node));
+    nbt.role = table.value("role").unwrap_or_default();
+    let controller = matches!(nbt.role, Role::BackupController | Role::PrimaryController);
+    let in_workgroup = nbt.domain.is_some_and(|d| builder.plan.domains()[d.index()].workgroup);
+    if let Some(node) = table.get("role").filter(|_| controller)
+        && (in_workgroup || table.get("domain").is_none())
+    {
+        let message = "a domain controller needs a domain";
+        let hint = if in_workgroup { "a workgroup has none" } else { "add `domain`" };
+        builder.out.refuse(node.span, message, hint);
+    }
+    nbt.local_master = table.is_on("local_master");
+    set_parameters(&PARAMETERS, &mut nbt.plain.profile, table);
+    nbt.changed.extend(set_parameters(&PARAMETERS, &mut nbt.profile, table));
+    nbt.services = table.items("services").iter().filter_map(NamedService::read).collect();
+    nbt.suffixes = table
+        .get("suffixes")
+        .map(|list| list.items().iter().filter_map(|node| read_suffix(builder, node)).collect());
+    nbt.lmhosts = table.get("lmhosts").and_then(|node| client_lmhosts(builder, node));
+    nbt.plain.scope = table
+        .get("scope")
+        .and_then(|node| builder.netbios_scope(node, nbt.profile.capitalizes_scope));
+    nbt.scope = nbt.plain.scope.clone().or(nbt.scope);
+    builder.plan.set_part_of_group(host, nbt);
+}
+
+/// Applies the timeouts, retry counts and switches in the host's registry files to `plan`. Returns
+/// the node type and the servers that the registry sets, if any.
+pub(super) fn client_from_registry(
+    builder: &mut PlanBuilder<'_>,
+    host: HostRef,
+    plan: &mut NbtPlan,
+    table: &Table,
+) -> (Option<NodeType>, Vec<Ipv4Addr>) {
+    let text = builder.service_values(host, netbt::SERVICE);
+    let registry = &text.registry;
+    let key = known_key(netbt::PARAMETERS);
+    let reading = NetBtSettings::read(registry);
+    builder.warn_unusable_values(RegistryOrigin::Host(host), &reading.diagnostics);
+    builder.warn_unread_values(&text, &netbt::READS);
+    let NetBtSettings { parameters, servers, scope } = reading.settings;
+    (plan.scope, plan.registry_sets_type) = (scope, parameters.node_type.is_some());
+    for name in NetBtParameters::NAMES {
+        let (Some(scenario_key), Some(value)) = (key_of(name), registry.get(&key, name)) else {
+            continue;
+        };
+        if let Some(entry) = table.entries.iter().find(|entry| entry.key == scenario_key) {
+            let message = format!("`{scenario_key}` goes before `{name}` of the host's registry");
+            builder.out.warn(Diagnostic::new(entry.key_span, message));
+        } else if let Some(number) = value.as_dword() {
+            if let Err(allowed) = set_netbt(&mut plan.profile, name, number) {
+                let message = format!("`{name}` is {number}");
+                let diagnostic =
+                    builder.registry_diagnostic(RegistryOrigin::Host(host), &key, name, message);
+                builder.out.add(diagnostic.hint(allowed));
+            }
+            plan.changed
+                .push(ParameterOverride { key: name.to_string(), value: number.to_string() });
+        }
+    }
+    let node_type =
+        parameters.node_type.or(parameters.dhcp_node_type).and_then(NodeType::from_number);
+    (node_type, servers)
+}
+
+/// Warns about values that a step writes to the registries of `hosts` and that NetBT would reject
+/// or ignore.
+pub fn check_client_edit(
+    builder: &mut PlanBuilder<'_>,
+    hosts: &[HostRef],
+    text: &RegistryValues<'_>,
+) {
+    let (origin, written) = (text.origin, &text.registry);
+    if let Some(nbt) = hosts.iter().find_map(|&host| builder.plan.nbt_of(host).cloned()) {
+        builder.warn_unusable_values(origin, &NetBtSettings::read(written).diagnostics);
+        builder.warn_unread_values(text, &netbt::READS);
+        let key = known_key(netbt::PARAMETERS);
+        for name in NetBtParameters::NAMES {
+            let Some(number) = written.get(&key, name).and_then(Value::as_dword) else {
+                continue;
+            };
+            let Err(allowed) = set_netbt(&mut nbt.profile.clone(), name, number) else {
+                continue;
+            };
+            let warning =
+                builder.registry_diagnostic(origin, &key, name, format!("`{name}` is {number}"));
+            builder.out.warn(warning.hint(allowed).note(KEEPS_OLD_VALUE));
+        }
+    }
+}
+
+fn read_suffix(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Suffix> {
+    let text = node.text()?;
+    let suffix = Suffix::from_hex(text);
+    if suffix.is_none() {
+        builder.out.refuse(
+            node.span,
+            format!("`{text}` is no suffix"),
+            "write two hexadecimal digits",
+        );
+    }
+    suffix
+}
+
+/// Reads the `scope` key of `table`. Returns the scope and the phrase that follows the name in a
+/// description.
+pub fn scope_of_name(builder: &mut PlanBuilder<'_>, table: &Table) -> (ScopeId, String) {
+    let scope =
+        table.get("scope").and_then(|node| builder.netbios_scope(node, false)).unwrap_or_default();
+    let words = in_scope(&scope);
+    (scope, words)
+}
+
+/// Reports an error if `host` has no NetBT client.
+pub fn needs_netbt(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) {
+    if builder.plan.nbt_of(host).is_none() {
+        let name = builder.plan.hosts[host.index()].name.clone();
+        builder.report_error(span, format!("host `{name}` has no NetBIOS over TCP/IP"));
+    }
+}
+
+/// Resolves the hosts that `node` names, and reports an error for each that has no NetBT client.
+pub fn netbt_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
+    let hosts = builder.host_set(node);
+    hosts.iter().for_each(|&host| needs_netbt(builder, host, node.span));
+    hosts
+}
+
+/// Returns the hosts of a condition. The default is every client that can resolve names or, if
+/// there is none, every other host that can.
+pub fn querying_hosts(builder: &mut PlanBuilder<'_>, table: &Table) -> Vec<HostRef> {
+    if let Some(node) = table.get("hosts") {
+        return builder.host_set(node);
+    }
+    let all = builder.plan.host_refs().filter(|&host| builder.plan.can_resolve_names(host));
+    let (clients, servers): (Vec<_>, _) = all.partition(|&h| builder.plan.group_of(h).are_clients);
+    if clients.is_empty() { servers } else { clients }
+}
+
+/// Creates the unconfigured client of a version. `word` is the version's name in the scenario file.
+fn fresh_client(version: HostProfile, word: Option<&str>) -> NbtPlan {
+    let word = word.unwrap_or("nt40");
+    // Only NT 4.0 has a separate profile for each service pack.
+    let name = if let HostProfile::Nt40 { .. } = version { word } else { values::version(word).0 };
+    let mut profile = NbtProfile::named(name).unwrap_or_else(NbtProfile::w2k);
+    if matches!(version, HostProfile::Nt351 { sp: 4.. }) {
+        profile.ands_subnets = false; // mended in service pack 4 (Q139985)
+    }
+    NbtPlan {
+        node_type: NodeType::B,
+        server_addresses: Vec::new(),
+        server_hosts: Vec::new(),
+        domain: None,
+        role: Role::Workstation,
+        local_master: false,
+        registry_sets_type: false,
+        scope: None,
+        lmhosts: None,
+        suffixes: None,
+        services: Vec::new(),
+        plain: PlainNbt {
+            profile: profile.clone(),
+            node_type: None,
+            servers: Vec::new(),
+            scope: None,
+        },
+        profile,
+        changed: Vec::new(),
+    }
+}

@@ -1,0 +1,47 @@
+//! The events that the NetBT client of a simulated host emits to observers.
+
+use super::possible_holders::LookupTarget;
+use crate::nbt::NameState;
+use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_sim::{LogEntry, ProtocolEvent};
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_calls::LookupOutcome;
+
+/// The event log entries that NetBT can write (Q120752).
+pub const EVENTS: [LogEntry; 2] = [
+    LogEntry::new(4319, "a name is in conflict: another host on the network has it"),
+    LogEntry::new(4320, "a name is in conflict: another host demanded that it be given up"),
+];
+
+/// An event that concerns a host's names or lookups.
+#[derive(Copy, Clone, PartialEq, Debug)]
+pub enum NbtProtocolEvent {
+    /// A lookup with this request number has started.
+    LookupStarted(u32, LookupTarget),
+    /// A lookup has completed.
+    Resolved {
+        /// The request number.
+        request: u32,
+        /// When the lookup started.
+        started: SimTime,
+        /// A range of [`winstorm_sim::HostEvents::addresses`], which is empty if the name was not
+        /// found.
+        addresses: (u32, u32),
+        /// The source of the answer.
+        way: LookupOutcome,
+    },
+    /// A local name has changed to this state.
+    Name(NetbiosName, NameState),
+    /// The client has gained its first name server (`true`) or lost its last one (`false`).
+    HasServer(bool),
+    /// The client has switched to another name server.
+    ServerSwitched {
+        /// The previous server.
+        from: Ipv4Addr,
+        /// The new server.
+        to: Ipv4Addr,
+    },
+}
+
+impl ProtocolEvent for NbtProtocolEvent {}

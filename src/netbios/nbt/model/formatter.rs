@@ -1,0 +1,52 @@
+//! Formats the NetBT events of a host as text.
+
+use super::NbtProtocolEvent;
+use crate::nbt::{NameState, Registrar};
+use std::sync::Arc;
+use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
+use winstorm_scenario::{Annotation, EventFormatter, Plan, host_name_at};
+use winstorm_sim::{HostEvent, World};
+
+struct NbtFormatter(Arc<Plan>);
+
+pub(super) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
+    Some(Box::new(NbtFormatter(plan.clone())))
+}
+
+impl EventFormatter for NbtFormatter {
+    fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation> {
+        let who = |address| host_name_at(&self.0, world, address);
+        let (kind, description, name) = match *host_event.kind.protocol_event()? {
+            NbtProtocolEvent::LookupStarted(_, target) => {
+                (Routine, format!("looks {} up", target.name), Some(target.name))
+            }
+            NbtProtocolEvent::Name(name, state) => {
+                let (kind, description) = match state {
+                    NameState::Registering => (Routine, format!("claims {name}")),
+                    NameState::Registered { by: Registrar::Wins(server) } => {
+                        (Change, format!("holds {name}, registered with {}", who(server)))
+                    }
+                    NameState::Registered { by: Registrar::Broadcast } => (
+                        Change,
+                        format!("holds {name}: nobody has defended it against its broadcast"),
+                    ),
+                    NameState::Conflict => {
+                        (Decision, format!("gives {name} up: it is in conflict"))
+                    }
+                    NameState::Released => (Change, format!("releases {name}")),
+                };
+                (kind, description, Some(name))
+            }
+            NbtProtocolEvent::HasServer(true) => (Change, "is given a WINS server".into(), None),
+            NbtProtocolEvent::HasServer(false) => {
+                (Change, "has no WINS server any more".into(), None)
+            }
+            NbtProtocolEvent::ServerSwitched { from, to } => {
+                (Decision, format!("turns from the server {} to {}", who(from), who(to)), None)
+            }
+            // This event is reported later, once it is known whether the answer is correct.
+            NbtProtocolEvent::Resolved { .. } => return None,
+        };
+        Some((kind, description, name.iter().map(ToString::to_string).collect()))
+    }
+}

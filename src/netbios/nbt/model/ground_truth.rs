@@ -1,0 +1,333 @@
+//! Classifies a lookup by comparing its answer with the ground truth at the time it completes.
+//!
+//! - A computer's name (suffixes `<00>`, `<03>` and `<20>`) or a cluster's network name belongs to
+//!   one host. While that host is down no address can be correct; a negative answer is then true
+//!   and counts as neither success nor failure.
+//! - If an answer has several addresses, only the one that the client uses counts.
+//! - Every other name belongs to its actual holders: the hosts that have it in their name tables,
+//!   and the addresses that a static mapping or other software assigned to it. A group name or a
+//!   domain name (suffixes `<1B>` to `<1E>`) requires a live holder; without one, the lookup has
+//!   failed. A lookup also fails if the name is never held in the whole scenario, which includes
+//!   the name of a computer that is never on.
+//! - A unique name that was assigned to an address manually may belong to a device outside the
+//!   scenario, such as a printer, which is assumed to be up. A group requires a member that is a
+//!   running host.
+//! - Only hosts with equal scopes can communicate (Q138449), so the address of a host in another
+//!   scope is wrong. If the client's scope has a host for the name, other scopes are not
+//!   considered.
+
+use super::plan::NbtPlanExt;
+use super::possible_holders::{Holders, LookupTarget, NameHoldersExt};
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nbt::{NameState, OwnSubnet, choose_address};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::{SimTime, hash_bytes};
+use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::{Boot, HostRef, Plan};
+use winstorm_sim::net::SubnetId;
+use winstorm_sim::{HostId, World};
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// The ground truth against which lookups are classified.
+pub(super) struct NameGroundTruth {
+    plan: Arc<Plan>,
+    /// The looked-up names that belong to no computer, or to one that never runs, in sorted order
+    /// and with their possible holders.
+    named: Vec<(NetbiosName, Holders)>,
+    /// The current address of each host, by host index.
+    address: Vec<Ipv4Addr>,
+    /// The previous addresses of each host, which distinguish a stale answer from a wrong one.
+    past: BTreeMap<u32, Vec<Ipv4Addr>>,
+}
+
+impl NameGroundTruth {
+    pub(super) fn new(plan: &Arc<Plan>) -> NameGroundTruth {
+        let may_never_run = |target: &LookupTarget| {
+            target.host.is_some_and(|h| plan.hosts[h.index()].boot == Boot::Off)
+        };
+        let (machines, others): (Vec<&LookupTarget>, Vec<&LookupTarget>) =
+            plan.looked_up_names().partition(|target| names_single_host(target));
+        let machines: BTreeSet<NetbiosName> =
+            machines.into_iter().filter(|t| may_never_run(t)).map(|target| target.name).collect();
+        let others = others.into_iter().map(|target| target.name);
+        let names: BTreeSet<NetbiosName> = others.chain(machines.iter().copied()).collect();
+        let held = plan.holders(&names).into_iter();
+        let named =
+            held.filter(|(name, by)| !machines.contains(name) || by.is_never_held()).collect();
+        let address = plan.hosts.iter().map(|host| host.address).collect();
+        NameGroundTruth { plan: plan.clone(), named, address, past: BTreeMap::new() }
+    }
+
+    /// Records the new address of `host`.
+    pub(super) fn set_address(&mut self, host: HostRef, address: Ipv4Addr) {
+        let old = std::mem::replace(&mut self.address[host.index()], address);
+        if old != address && !old.is_unspecified() {
+            self.past.entry(host.0).or_default().push(old);
+        }
+    }
+
+    /// Returns a numeric ID for a target. Hosts are numbered first, then Network Name resources;
+    /// all other names count down from `u32::MAX`.
+    pub(super) fn number(&self, target: &LookupTarget) -> u32 {
+        if let Some(place) = self.index_of(&target.name) {
+            return u32::MAX - place as u32;
+        }
+        let resource = target.resource.map(|it| self.plan.virtual_servers()[it.index()].id);
+        let beyond = self.plan.hosts.len() as u32;
+        target.host.map_or(beyond + resource.unwrap_or(0), |host| host.0)
+    }
+
+    /// Returns the index of `name` in `named`, or `None` if the name belongs to a single host.
+    fn index_of(&self, name: &NetbiosName) -> Option<usize> {
+        self.named.binary_search_by(|(own, _)| own.cmp(name)).ok()
+    }
+}
+
+/// The details of a completed lookup that are needed to classify it.
+struct LookupFacts<'a> {
+    name: &'a NetbiosName,
+    found: &'a [Ipv4Addr],
+    /// The address in `found` that the client uses.
+    used: Option<Ipv4Addr>,
+    client: HostRef,
+    /// The client's subnet.
+    subnet: SubnetId,
+    now: SimTime,
+    world: &'a World,
+}
+
+/// Returns whether the target is the name of a single host.
+fn names_single_host(target: &LookupTarget) -> bool {
+    target.resource.is_some()
+        || target.host.is_some() && Suffix::OF_COMPUTER.contains(&target.name.suffix())
+}
+
+impl NameGroundTruth {
+    /// Classifies a lookup that returned the addresses `found`.
+    pub(super) fn classify(
+        &self,
+        client: HostRef,
+        target: &LookupTarget,
+        found: &[Ipv4Addr],
+        now: SimTime,
+        world: &World,
+    ) -> LookupResult {
+        let used = self.selected_address(client, found, now, world);
+        if !names_single_host(target) || self.index_of(&target.name).is_some() {
+            let subnet = world.host(HostId(client.0)).subnet();
+            let name = &target.name;
+            return self.classify_other_name(&LookupFacts {
+                name,
+                found,
+                used,
+                client,
+                subnet,
+                now,
+                world,
+            });
+        }
+        let (is_up, address) = match (target.host, target.resource) {
+            (Some(host), _) => {
+                let host = world.host(HostId(host.0));
+                (host.is_up(), Some(host.address()))
+            }
+            (None, Some(server)) => {
+                let server = &self.plan.virtual_servers()[server.index()];
+                let now = (server.state_now)(server.id, world);
+                (now.is_online, now.address.or(Some(server.address)))
+            }
+            (None, None) => unreachable!("the name belongs to one host or virtual server"),
+        };
+        let leads = |used: Ipv4Addr| match (target.host, address) {
+            (Some(host), _) => {
+                let own = world.adapters(HostId(host.0)).any(|(.., own)| own == used);
+                own && !is_in_other_scope(client, host, world)
+                    && is_best_address(client, host, used, now, world)
+            }
+            (None, Some(address)) => {
+                used == address || is_sibling_virtual_address(used, address, world)
+            }
+            (None, None) => false,
+        };
+        match (is_up, used) {
+            (true, None) => LookupResult::Failed,
+            (true, Some(used)) if leads(used) => LookupResult::Right,
+            (true, Some(used)) => {
+                let past = target.host.and_then(|host| self.past.get(&host.0));
+                let had = past.is_some_and(|past| past.contains(&used));
+                if had { LookupResult::Stale } else { LookupResult::Wrong }
+            }
+            (false, None) => LookupResult::RightlyAbsent,
+            (false, Some(_)) => LookupResult::Ghost,
+        }
+    }
+
+    /// Returns the address in `found` that the client's version would use.
+    fn selected_address(
+        &self,
+        client: HostRef,
+        found: &[Ipv4Addr],
+        now: SimTime,
+        world: &World,
+    ) -> Option<Ipv4Addr> {
+        let (Some(nbt), [_, _, ..]) = (self.plan.nbt_of(client), found) else {
+            return found.first().copied();
+        };
+        let adapters = world.adapters(HostId(client.0)).map(|(_, on, _)| world.net.subnet(on).1);
+        let own: Vec<OwnSubnet> = adapters
+            .map(|subnet| OwnSubnet { network: subnet.network(), mask: subnet.netmask() })
+            .collect();
+        // Use a hash instead of the run's RNG, so that collecting metrics does not change the run.
+        let draw = hash_bytes(&[now.0.to_le_bytes(), u64::from(client.0).to_le_bytes()].concat());
+        let answers = |address| connects(client, address, now, world);
+        choose_address(&nbt.profile, found, &own, draw, answers)
+    }
+
+    /// Classifies the lookup of a name that does not belong to a computer.
+    fn classify_other_name(&self, asked: &LookupFacts<'_>) -> LookupResult {
+        let nobody = Holders::default();
+        let holders = self.index_of(asked.name).map_or(&nobody, |place| &self.named[place].1);
+        let provided = holders.requires_live_holder(asked.name);
+        // A client that wants any member of a group tries every address in the list.
+        let tried = if provided { asked.found } else { asked.used.as_slice() };
+        if tried.iter().any(|&address| leads_to_holder(holders, address, asked)) {
+            return LookupResult::Right;
+        }
+        let expected =
+            provided || holders.is_never_held() || self.is_currently_held(holders, asked);
+        let had = |address: &Ipv4Addr| {
+            let past = |host: &HostRef| self.past.get(&host.0).is_some_and(|p| p.contains(address));
+            let own =
+                |host: &HostRef| asked.world.adapters(HostId(host.0)).any(|a| a.2 == *address);
+            holders.hosts.iter().any(|host| own(host) || past(host))
+                || holders.addresses.iter().any(|(own, ..)| own == address)
+        };
+        let is_deaf = |address| {
+            host_at(address, asked.world)
+                .is_some_and(|host| is_in_other_scope(asked.client, host, asked.world))
+        };
+        match (expected, &asked.used) {
+            (true, None) => LookupResult::Failed,
+            (true, Some(used)) if had(used) && !is_deaf(*used) => LookupResult::Stale,
+            (true, Some(_)) => LookupResult::Wrong,
+            (false, None) => LookupResult::RightlyAbsent,
+            (false, Some(_)) => LookupResult::Ghost,
+        }
+    }
+
+    /// Returns whether the name currently has a holder that is relevant to the client's scope.
+    fn is_currently_held(&self, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
+        let scope = asked.world.host(asked.client.id()).netbios_scope();
+        let shares_scope = |host: HostRef| match asked.world.host(host.id()).nbt() {
+            Some(nbt) => nbt.config().scope == scope,
+            None => {
+                self.plan.nbt_of(host).and_then(|nbt| nbt.scope.clone()).unwrap_or_default()
+                    == scope
+            }
+        };
+        let means_any = !holders.hosts.iter().any(|&host| shares_scope(host));
+        holders
+            .hosts
+            .iter()
+            .any(|&host| (means_any || shares_scope(host)) && holds(host, holders, asked))
+            || holders
+                .addresses
+                .iter()
+                .any(|&(address, ..)| leads_to_holder(holders, address, asked))
+    }
+}
+
+/// Returns whether a packet sent to `address` reaches a holder of the name.
+///
+/// The answer for a normal group is the broadcast address (Q130232), which reaches the members on
+/// the client's own subnet.
+fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &LookupFacts<'_>) -> bool {
+    let is_deaf = |host| is_in_other_scope(asked.client, host, asked.world);
+    if address.is_broadcast() {
+        let near = |host: HostRef| asked.world.host(HostId(host.0)).subnet() == asked.subnet;
+        return holders
+            .hosts
+            .iter()
+            .any(|&host| near(host) && !is_deaf(host) && holds(host, holders, asked));
+    }
+    match host_at(address, asked.world) {
+        Some(host) if is_deaf(host) => false,
+        Some(host) if holds(host, holders, asked) => {
+            is_best_address(asked.client, host, address, asked.now, asked.world)
+        }
+        Some(host) => is_manually_assigned(holders, address, asked.now) && is_up(host, asked.world),
+        None => {
+            !holders.requires_live_holder(asked.name)
+                && is_manually_assigned(holders, address, asked.now)
+        }
+    }
+}
+
+/// Returns whether the name is manually assigned to `address` at `now`. Manual assignments do not
+/// count for a unique name that hosts claim themselves.
+fn is_manually_assigned(holders: &Holders, address: Ipv4Addr, now: SimTime) -> bool {
+    let mut given = holders.addresses.iter();
+    (holders.group || holders.hosts.is_empty())
+        && given.any(|&(own, from, until)| own == address && from <= now && now < until)
+}
+
+/// Returns whether both hosts run NetBT in different scopes.
+fn is_in_other_scope(client: HostRef, host: HostRef, world: &World) -> bool {
+    let scope = |host: HostRef| Some(&world.host(host.id()).nbt()?.config().scope);
+    scope(client).zip(scope(host)).is_some_and(|(one, other)| one != other)
+}
+
+/// Returns whether `client` can currently reach `address` from any of its adapters.
+pub(super) fn connects(client: HostRef, address: Ipv4Addr, now: SimTime, world: &World) -> bool {
+    world.net.interface_at(address).is_some_and(|there| {
+        world.adapters(HostId(client.0)).any(|(from, ..)| world.net.can_deliver(from, there, now))
+    })
+}
+
+/// Returns whether `address` is as good as any other address of `host`: either the client can reach
+/// it, or the client can reach none of the others.
+fn is_best_address(
+    client: HostRef,
+    host: HostRef,
+    address: Ipv4Addr,
+    now: SimTime,
+    world: &World,
+) -> bool {
+    let mut others = world.adapters(HostId(host.0)).filter(|(.., own)| *own != address);
+    !others.any(|(.., other)| connects(client, other, now, world))
+        || connects(client, address, now, world)
+}
+
+/// Returns whether `selected_address` is another virtual address of the host that currently has the cluster
+/// address `address`. A network name may have several addresses.
+fn is_sibling_virtual_address(used: Ipv4Addr, address: Ipv4Addr, world: &World) -> bool {
+    let holder = |address| {
+        let interface = world.net.interface_at(address)?;
+        Some(HostId(world.net.interface(interface).2.0))
+    };
+    let own = |host| world.adapters(host).any(|(.., own)| own == used);
+    holder(used).is_some_and(|host| Some(host) == holder(address) && !own(host))
+}
+
+fn host_at(address: Ipv4Addr, world: &World) -> Option<HostRef> {
+    Some(HostRef(world.net.interface(world.net.interface_at(address)?).2.0))
+}
+
+fn is_up(host: HostRef, world: &World) -> bool {
+    world.host(HostId(host.0)).is_up()
+}
+
+/// Returns whether `host` is running and has the name, whether in its name table, as an alias, or
+/// only nominally because NetBIOS is switched off.
+fn holds(host: HostRef, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
+    let live = asked.world.host(host.id());
+    let Some(nbt) = live.nbt().filter(|_| !holders.aliased.contains(&host)) else {
+        return live.is_up() && !live.address().is_unspecified() && holders.hosts.contains(&host);
+    };
+    nbt.owned_names().any(|own| {
+        let held = matches!(own.state, NameState::Registered { .. } | NameState::Registering);
+        own.name == *asked.name && held
+    })
+}

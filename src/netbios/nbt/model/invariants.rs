@@ -1,0 +1,219 @@
+//! Invariants on the outcome of a claim to a unique name, checked by `rules_hold`.
+//!
+//! In NetBT an unanswered claim succeeds. A name won by broadcast is therefore checked only if the
+//! network neither lost nor delayed a packet during the claim, and the host that should have
+//! responded was running throughout.
+
+use super::NbtProtocolEvent;
+use super::plan::NbtPlanExt;
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nbt::{NameState, NameUse, NbtClient, Registrar};
+use crate::wins::model::WinsProtocolEvent;
+use crate::wins::model::current::{current_host, queue_length};
+use crate::wins::model::plan::WinsPlanExt;
+use crate::wins::{Observation, RequestKind};
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_scenario::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, HostState};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// RFC 1002 5.1.1.5.
+const UNIQUE_ON_SUBNET: Invariant = Invariant {
+    name: "unique-on-subnet",
+    description: "no host wins a name by broadcast that a neighbour holds",
+};
+/// Q155501.
+const SERVERS_FIRST: Invariant = Invariant {
+    name: "servers-first",
+    description: "no H-node starts with broadcasts while one of its WINS servers would answer",
+};
+/// RFC 1002 5.1.2.1.
+const GRANTED_ONLY: Invariant = Invariant {
+    name: "granted-only",
+    description: "no host uses a name that its WINS server has denied it",
+};
+
+pub(super) static INVARIANT_SETS: &[InvariantSet] = &[InvariantSet {
+    invariants: &[UNIQUE_ON_SUBNET, SERVERS_FIRST, GRANTED_ONLY],
+    apply_to: |plan| plan.has_nbt(),
+    new_checker: || Box::<ClaimChecker>::default(),
+}];
+
+#[derive(Default)]
+struct ClaimChecker {
+    /// The claims in progress, by name and claimant.
+    claims: BTreeMap<NetbiosName, BTreeMap<HostId, OpenClaim>>,
+    /// The time since which each host has held each name. Released names are not removed.
+    holders: BTreeMap<NetbiosName, BTreeMap<HostId, SimTime>>,
+    /// The time when each host last started listening or may have missed a packet.
+    steady_since: BTreeMap<HostId, SimTime>,
+    /// When each host's first claim since its boot began.
+    first_claims: BTreeMap<HostId, SimTime>,
+}
+
+struct OpenClaim {
+    began: SimTime,
+    /// The network's count of lost and delayed packets when the claim began.
+    mishaps: u64,
+    /// The servers that have received a request for the name since the claim began, and whether
+    /// each has granted it.
+    received_by: BTreeMap<HostId, bool>,
+}
+
+impl InvariantChecker for ClaimChecker {
+    fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+        let &HostEvent { at, host, kind: what } = host_event;
+        match (what, what.protocol_event()) {
+            (
+                HostEventKind::Up
+                | HostEventKind::Paused(_)
+                | HostEventKind::Moved
+                | HostEventKind::QueueFull,
+                _,
+            )
+            | (_, Some(WinsProtocolEvent::Up)) => {
+                self.steady_since.insert(host, at);
+            }
+            (HostEventKind::Down(_), _) => _ = self.first_claims.remove(&host),
+            (_, Some(WinsProtocolEvent::Observed(seen))) => self.at_server(host, seen),
+            _ => {}
+        }
+        let Some(&NbtProtocolEvent::Name(name, state)) = what.protocol_event() else { return };
+        let Some(nbt) = run.world.host(host).nbt() else { return };
+        let claims = self.claims.entry(name).or_default();
+        match (state, claims.remove(&host)) {
+            (NameState::Registering, _) if is_checked(name, nbt) => {
+                let mishaps = run.world.net.disturbance_count();
+                claims.insert(host, OpenClaim { began: at, mishaps, received_by: BTreeMap::new() });
+                self.first_claims.entry(host).or_insert(at);
+            }
+            (NameState::Registered { by }, Some(claim)) => {
+                let won = WonClaim { at, host, name, nbt, claim };
+                if let Some((rule, though)) = self.violation(&won, by, run) {
+                    let what = format!("{} holds {name}{though}", run.name_of(host));
+                    (run.report_violation)(rule, at, what);
+                }
+                self.holders.entry(name).or_default().insert(host, at);
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Returns whether the invariants apply to `name`. Master browser names are excluded, because
+/// elections decide them.
+fn is_checked(name: NetbiosName, nbt: &NbtClient) -> bool {
+    name.suffix() != Suffix::LOCAL_MASTER
+        && name.as_bytes()[0] != b'*'
+        && nbt.owned_names().any(|own| own.name == name && own.kind == NameUse::Unique)
+}
+
+struct WonClaim<'a> {
+    at: SimTime,
+    host: HostId,
+    name: NetbiosName,
+    nbt: &'a NbtClient,
+    claim: OpenClaim,
+}
+
+impl ClaimChecker {
+    fn at_server(&mut self, server: HostId, seen: &Observation) {
+        let (name, is_yes) = match *seen {
+            Observation::Answered { request: RequestKind::Query, .. } => return,
+            Observation::Answered { name, positive, .. } => (name, positive),
+            Observation::Dropped { name, .. } | Observation::ChallengeBegan { name } => {
+                (name, false)
+            }
+            _ => return,
+        };
+        for claim in self.claims.get_mut(&name).into_iter().flat_map(BTreeMap::values_mut) {
+            *claim.received_by.entry(server).or_default() |= is_yes;
+        }
+    }
+
+    /// Returns the invariant that a successful claim violates, with the end of a sentence that
+    /// explains why.
+    fn violation(
+        &self,
+        won: &WonClaim<'_>,
+        by: Registrar,
+        run: &InvariantContext<'_>,
+    ) -> Option<(Invariant, String)> {
+        if let Registrar::Wins(server) = by {
+            let server = host_of(server, run)
+                .filter(|one| won.claim.received_by.get(one) == Some(&false))?;
+            return Some((
+                GRANTED_ONLY,
+                format!(", which {} has not given it", run.name_of(server)),
+            ));
+        }
+        if run.world.net.disturbance_count() != won.claim.mishaps
+            || !self.was_available(won.host, won, run)
+        {
+            return None;
+        }
+        if let Some(rival) = self.rival(won, run) {
+            return Some((
+                UNIQUE_ON_SUBNET,
+                format!(", and so does its neighbour {}", run.name_of(rival)),
+            ));
+        }
+        let server = run.name_of(self.idle_server(won, run)?);
+        Some((SERVERS_FIRST, format!(" by broadcast only, though its server {server} runs")))
+    }
+
+    /// Returns whether `host` was running throughout a claim and is reachable from the claimant.
+    fn was_available(&self, host: HostId, won: &WonClaim<'_>, run: &InvariantContext<'_>) -> bool {
+        let [from, to] = [won.host, host].map(|one| run.world.adapters(one).next());
+        run.world.host(host).state() == HostState::On
+            && self.steady_since.get(&host).is_some_and(|&since| since <= won.claim.began)
+            && from
+                .zip(to)
+                .is_some_and(|(from, to)| run.world.net.can_deliver(from.0, to.0, won.at))
+    }
+
+    /// Returns a neighbour that held the name throughout the claim. P-nodes are excluded, because
+    /// they ignore broadcasts.
+    fn rival(&self, won: &WonClaim<'_>, run: &InvariantContext<'_>) -> Option<HostId> {
+        let defends = |nbt: &NbtClient| {
+            nbt.holds_on(&won.name, Some(0))
+                && nbt.node_type() != NodeType::P
+                && nbt.config().scope == won.nbt.config().scope
+        };
+        let earlier = self.holders.get(&won.name)?.iter().filter(|held| *held.1 < won.claim.began);
+        earlier.map(|held| *held.0).filter(|&other| other != won.host).find(|&other| {
+            run.world.host(other).subnet() == run.world.host(won.host).subnet()
+                && run.world.host(other).nbt().is_some_and(defends)
+                && self.was_available(other, won, run)
+        })
+    }
+
+    /// Returns a server of the claimant that was ready but received no request.
+    ///
+    /// Only a host's first claims are checked, because later ones may fall into the pause after all
+    /// servers failed to respond.
+    fn idle_server(&self, won: &WonClaim<'_>, run: &InvariantContext<'_>) -> Option<HostId> {
+        let must_ask = won.nbt.node_type() == NodeType::H
+            && !won.nbt.config().profile.claims_on_subnet_too
+            && self.first_claims.get(&won.host) == Some(&won.claim.began);
+        let servers = won.nbt.server_list().iter().filter(|_| must_ask);
+        servers.filter_map(|&address| host_of(address, run)).find(|&server| {
+            let host = run.world.host(server);
+            // The server's host answers for its own names without involving the server.
+            let is_its_own = host.nbt().is_some_and(|nbt| nbt.holds_on(&won.name, None));
+            host.wins().is_some_and(|wins| !wins.core().profile.pause_until_replicated)
+                && queue_length(host) == 0.0
+                && !is_its_own
+                && !won.claim.received_by.contains_key(&server)
+                && self.was_available(server, won, run)
+        })
+    }
+}
+
+/// Returns the host that currently runs the server with this address.
+fn host_of(server: Ipv4Addr, run: &InvariantContext<'_>) -> Option<HostId> {
+    Some(current_host(run.plan.server_at(server)?, run.plan, run.world))
+}

@@ -1,0 +1,78 @@
+//! Metrics of NetBT client activity other than lookups.
+
+use super::NbtProtocolEvent;
+use super::plan::NbtPlanExt;
+use crate::nbt::NameState;
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
+use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::{Collector, Counts, Heading, Readings};
+use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
+
+metrics! {
+    REGISTER_TIME = each "client.register_time", "s", Less, Clients,
+        "From the start of a host's services until all its names were registered, or, if they never were, until \
+         the host went down or the run ended.";
+    NAMES_REGISTERED = "client.names_registered", "1", Neither, Clients,
+        "Names that hosts registered, each time.";
+    NAMES_IN_CONFLICT = "client.names_in_conflict", "1", Less, Clients,
+        "Names that hosts lost, or did not get, because somebody else had them.";
+    SERVER_SWITCHES = "client.server_switches", "1", Neither, Clients,
+        "How often a host turned to another of its WINS servers.";
+}
+
+/// The event that ends a host's wait for its names: either all are registered, or the run has
+/// ended.
+#[derive(Clone, Debug)]
+pub(super) struct RegistrationWaitEnded;
+
+impl ProtocolEvent for RegistrationWaitEnded {}
+
+struct NbtClientCollector {
+    plan: Arc<Plan>,
+    /// The boot time of each host that is still waiting for its names, by host index.
+    booted: Vec<Option<SimTime>>,
+    register_time: Distribution,
+    counts: Counts,
+}
+
+pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
+    plan.host_refs().find_map(|host| plan.nbt_of(host))?;
+    Some(Box::new(NbtClientCollector {
+        plan: plan.clone(),
+        booted: vec![None; plan.hosts.len()],
+        register_time: Distribution::default(),
+        counts: Counts::of(METRICS, MetricDefinition::is_counter),
+    }))
+}
+
+impl Collector for NbtClientCollector {
+    fn on_event(&mut self, HostEvent { at, host, kind: what }: &HostEvent<'_>) -> Option<String> {
+        let host = HostRef(host.0);
+        if matches!(what, HostEventKind::Up) && self.plan.nbt_of(host).is_some() {
+            self.booted[host.index()] = Some(*at);
+        } else if matches!(what, HostEventKind::Down(_))
+            || what.protocol_event::<RegistrationWaitEnded>().is_some()
+        {
+            self.register_time.record_duration(at.since(self.booted[host.index()].take()?));
+        }
+        let counted = match what.protocol_event()? {
+            NbtProtocolEvent::Name(_, NameState::Registered { .. }) => &NAMES_REGISTERED,
+            NbtProtocolEvent::Name(_, NameState::Conflict) => &NAMES_IN_CONFLICT,
+            NbtProtocolEvent::ServerSwitched { .. } => &SERVER_SWITCHES,
+            NbtProtocolEvent::Name(..)
+            | NbtProtocolEvent::HasServer(_)
+            | NbtProtocolEvent::LookupStarted(..)
+            | NbtProtocolEvent::Resolved { .. } => return None,
+        };
+        self.counts.add(counted, 1);
+        None
+    }
+
+    fn end(&mut self, _: SimTime, out: &mut Readings) {
+        let time = REGISTER_TIME.summarize(&[], &self.register_time);
+        out.under(Heading::Clients).extend(time.into_iter().chain(self.counts.metrics(&[])));
+    }
+}

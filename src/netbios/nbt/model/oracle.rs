@@ -1,0 +1,213 @@
+//! The NetBT oracle, which tracks who holds each name, whether the servers know it, and the outcome
+//! of each lookup.
+
+use super::NbtProtocolEvent;
+use super::ground_truth::NameGroundTruth;
+use super::holders::UniqueNameHolders;
+use super::metrics::RegistrationWaitEnded;
+use super::possible_holders::LookupTarget;
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nbt::{NameState, NameUse, NbtClient};
+use crate::wins::model::current::wins_at;
+use crate::wins::model::plan::WinsPlanExt;
+use crate::wins::model::{NameKnown, WinsProtocolEvent};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::ExpectationResult;
+use winstorm_scenario::metrics::lookups::Lookup;
+use winstorm_scenario::{CompletedLookup, HostRef, Oracle, OracleSink, Plan};
+use winstorm_sim::{HostEvent, HostEventKind, World};
+use winstorm_wire::{NetbiosName, Suffix};
+
+pub(super) struct NbtOracle {
+    plan: Arc<Plan>,
+    servers: Vec<HostRef>,
+    pub(super) held: UniqueNameHolders,
+    /// The names that were last reported as unknown to every server.
+    unknown: BTreeSet<NetbiosName>,
+    truth: NameGroundTruth,
+    /// The outstanding lookups, by host and request number.
+    asked: BTreeMap<(HostRef, u32), LookupTarget>,
+}
+
+pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
+    Some(Box::new(NbtOracle {
+        plan: plan.clone(),
+        servers: plan.wins_servers().collect(),
+        held: UniqueNameHolders::default(),
+        unknown: BTreeSet::new(),
+        truth: NameGroundTruth::new(plan),
+        asked: BTreeMap::new(),
+    }))
+}
+
+impl Oracle for NbtOracle {
+    fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
+        let host = HostRef(host_event.host.0);
+        if let Some(event) = host_event.kind.protocol_event() {
+            return self.on_event(host_event.at, host, event, world, out);
+        }
+        match (host_event.kind, host_event.kind.protocol_event()) {
+            (HostEventKind::Up | HostEventKind::Moved, _) => {
+                self.truth.set_address(host, world.host(host.id()).address());
+                self.held
+                    .names_of(host)
+                    .iter()
+                    .for_each(|name| self.update_known(name, world, out));
+            }
+            (HostEventKind::Down(_), _) => {
+                self.asked.extract_if((host, 0)..=(host, u32::MAX), |_, _| true).for_each(drop);
+                for name in self.held.names_of(host) {
+                    self.held.release(host, name);
+                    self.update_known(&name, world, out);
+                }
+            }
+            // A new record, as most replicas are, cannot make a known name unknown.
+            (_, Some(WinsProtocolEvent::Record { name, is_new }))
+                if !is_new || name.suffix() == Suffix::SERVER && self.unknown.contains(name) =>
+            {
+                self.update_known(name, world, out)
+            }
+            (_, Some(WinsProtocolEvent::Up | WinsProtocolEvent::Down)) => {
+                Vec::from_iter(self.held.names())
+                    .iter()
+                    .for_each(|name| self.update_known(name, world, out));
+            }
+            _ => {}
+        }
+    }
+
+    fn end(
+        &mut self,
+        _: SimTime,
+        world: &World,
+        out: &mut dyn OracleSink,
+    ) -> Vec<ExpectationResult> {
+        for host in (0..self.plan.hosts.len() as u32).map(HostRef) {
+            if world.host(host.id()).nbt().is_some_and(lacks_a_name) {
+                out.emit(host, HostEventKind::from_protocol_event(&RegistrationWaitEnded));
+            }
+        }
+        Vec::new()
+    }
+
+    fn cause(&self, host_event: &HostEvent<'_>, host: &str) -> Option<String> {
+        Some(match host_event.kind.protocol_event()? {
+            NbtProtocolEvent::Name(name, state) => {
+                let is = match state {
+                    NameState::Registering => "is being registered",
+                    NameState::Registered { .. } => "is registered",
+                    NameState::Conflict => "is in conflict",
+                    NameState::Released => "is released",
+                };
+                format!("{name} {is} by {host}")
+            }
+            NbtProtocolEvent::HasServer(true) => format!("{host} is given a server"),
+            NbtProtocolEvent::HasServer(false) => format!("{host} has no server any more"),
+            NbtProtocolEvent::ServerSwitched { to, .. } => {
+                format!("{host} turns to the server {to}")
+            }
+            NbtProtocolEvent::LookupStarted(..) | NbtProtocolEvent::Resolved { .. } => return None,
+        })
+    }
+}
+
+impl NbtOracle {
+    fn on_event(
+        &mut self,
+        at: SimTime,
+        host: HostRef,
+        event: &NbtProtocolEvent,
+        world: &World,
+        out: &mut dyn OracleSink,
+    ) {
+        match *event {
+            NbtProtocolEvent::LookupStarted(request, target) => {
+                _ = self.asked.insert((host, request), target)
+            }
+            NbtProtocolEvent::Resolved { request, started, addresses: (first, end), way } => {
+                let Some(asked) = self.asked.remove(&(host, request)) else { return };
+                let found = &world.events.addresses[first as usize..end as usize];
+                let answer = self.truth.classify(host, &asked, found, at, world);
+                let (site, target) = (world.host(host.id()).subnet().0, self.truth.number(&asked));
+                let lookup = Lookup { client: host.0, site, target, started, ended: at, answer };
+                out.lookup_completed(&CompletedLookup {
+                    lookup,
+                    name: asked.name,
+                    found,
+                    method: way,
+                });
+                let who = &self.plan.hosts[host.index()].name;
+                out.request_completed(request, &|| Some(describe_found(who, found)));
+            }
+            NbtProtocolEvent::Name(name, NameState::Registered { .. }) => {
+                let Some(nbt) = world.host(host.id()).nbt() else { return };
+                if nbt.owned_names().any(|own| own.name == name && own.kind == NameUse::Unique) {
+                    self.held.hold(host, name);
+                    self.update_known(&name, world, out);
+                }
+                if !lacks_a_name(nbt) {
+                    out.emit(host, HostEventKind::from_protocol_event(&RegistrationWaitEnded));
+                }
+            }
+            NbtProtocolEvent::Name(name, NameState::Conflict | NameState::Released) => {
+                // Another adapter may still have it.
+                if world.host(host.id()).nbt().is_some_and(|nbt| nbt.holds_on(&name, None)) {
+                    return;
+                }
+                self.held.release(host, name);
+                self.update_known(&name, world, out);
+            }
+            NbtProtocolEvent::Name(_, NameState::Registering) => {}
+            NbtProtocolEvent::HasServer(_) => {
+                self.held
+                    .names_of(host)
+                    .iter()
+                    .for_each(|name| self.update_known(name, world, out));
+            }
+            NbtProtocolEvent::ServerSwitched { from, .. } => out.detected(&|hit| {
+                let server = self.plan.server_on(hit).map(|one| self.plan.server_address(one));
+                world.host(hit.id()).address() == from || server == Some(from)
+            }),
+        }
+    }
+
+    /// Emits an event when there is a change in whether any running server knows a live host's
+    /// `<20>` name. See [`winstorm_scenario::metrics::losses`].
+    fn update_known(&mut self, name: &NetbiosName, world: &World, out: &mut dyn OracleSink) {
+        let (Suffix::SERVER, Some(&first)) = (name.suffix(), self.servers.first()) else { return };
+        let holder = self.held.of(name).iter().copied().find(|host| {
+            // Check the live client instead of the plan, because a lease may have supplied its
+            // servers.
+            world.host(host.id()).nbt().is_some_and(|nbt| nbt.current_server().is_some())
+        });
+        let known = holder.is_none_or(|holder| {
+            let leads = |address| world.adapters(holder.id()).any(|(.., own)| own == address);
+            let scope = world.host(holder.id()).netbios_scope();
+            let running = self.servers.iter().filter_map(|one| wins_at(*one, &self.plan, world));
+            let records = running.map(|wins| wins.core().names.get(name, &scope));
+            let mut records = records.peekable();
+            records.peek().is_none()
+                || records.flatten().any(|r| r.is_active() && r.addresses().any(leads))
+        });
+        let is_notable = if known { self.unknown.remove(name) } else { self.unknown.insert(*name) };
+        if is_notable {
+            out.emit(first, HostEventKind::from_protocol_event(&NameKnown(*name, known)));
+        }
+    }
+}
+
+fn lacks_a_name(nbt: &NbtClient) -> bool {
+    nbt.owned_names().any(|own| !matches!(own.state, NameState::Registered { .. }))
+}
+
+/// Describes the result of a lookup by `host`.
+fn describe_found(host: &str, found: &[Ipv4Addr]) -> String {
+    match found {
+        [] => format!("{host} does not find it"),
+        [first] => format!("{host} finds {first}"),
+        [first, rest @ ..] => format!("{host} finds {first} and {} more", rest.len()),
+    }
+}

@@ -1,0 +1,186 @@
+//! Warnings about NetBT settings that have no effect and about rival master browsers. A warning
+//! does not prevent the scenario from running.
+
+use super::plan::{DomainRef, NbtPlanExt};
+use super::possible_holders::LookedUpNames;
+use super::targets::warn_unheld_names;
+use crate::nbt::Role;
+use winstorm_scenario::diagnose::Diagnostic;
+use winstorm_scenario::document::Table;
+use winstorm_scenario::{Edits, HostRef, PlanBuilder};
+use winstorm_sim::net::SubnetId;
+use winstorm_wire::name_service::{ENTRIES_MAX, NodeType};
+
+/// The keys that matter only to a client with an LMHOSTS file.
+const LMHOSTS_KEYS: &[&str] = &[
+    "uses_lmhosts",
+    "lmhosts_timeout",
+    "preloads_max",
+    "domain_lines_max",
+    "reads_all_alternates",
+    "joins_multihomed_lines",
+    "preloads_before_network",
+];
+/// The keys that matter only to a client with several adapters.
+const MULTIHOMED_KEYS: &[&str] =
+    &["skips_multihomed_refresh", "releases_first_adapter", "reregisters_first_adapter"];
+/// The keys that matter only to a client that uses servers.
+const SERVER_KEYS: &[&str] =
+    &["proxy", "server_timeout", "server_tries", "servers_max", "wins_down"];
+/// The keys that matter only to a client that broadcasts.
+const BROADCAST_KEYS: &[&str] =
+    &["broadcast_timeout", "broadcast_tries", "overwrite_demand", "repeats_broadcast_claim"];
+
+/// Checks the finished plan and adds all warnings about NetBT clients.
+pub fn warn_about_clients(builder: &mut PlanBuilder<'_>) {
+    warn_unheld_names(builder);
+    warn_names_without_netbios(builder);
+    warn_misplaced_users(builder);
+    warn_idle_lookups(builder);
+    for (domain, entry) in (0..).map(DomainRef).zip(builder.named("domain")) {
+        if builder.plan.members_of(domain).next().is_none() && !builder.is_varied("host.") {
+            let name = &entry.key;
+            let message = format!("`{name}` has no members: no host's `nbt.domain` names it");
+            builder.out.warn(Diagnostic::new(entry.key_span, message));
+        }
+    }
+    for (host, table) in builder.unchanging_hosts() {
+        // Skip hosts whose registry is edited during the run, which can change their node type,
+        // servers and switches.
+        if builder.plan.facts::<Edits>().any(|(_, edits)| edits.0.hosts.contains(&host)) {
+            continue;
+        }
+        warn_unused_node_settings(builder, host, table.inner("nbt"));
+        warn_unused_switches(builder, host, table.inner("nbt"));
+    }
+    warn_rival_masters(builder);
+    warn_too_many_domains(builder);
+}
+
+/// Warns if there are more primary controllers than fit in the answer to `*<1B>`.
+fn warn_too_many_domains(builder: &mut PlanBuilder<'_>) {
+    let is_primary = |host: &HostRef| {
+        builder.plan.nbt_of(*host).is_some_and(|nbt| nbt.role == Role::PrimaryController)
+    };
+    let Some(host) = builder.plan.host_refs().filter(is_primary).nth(ENTRIES_MAX) else { return };
+    let message = format!("browsers learn of {ENTRIES_MAX} domains at most from WINS");
+    let hint = "the list is one datagram here, where Windows uses RPC";
+    builder.out.warn(Diagnostic::new(builder.span_of(host), message).hint(hint));
+}
+
+/// Warns about users assigned to hosts that are not part of the entry.
+fn warn_misplaced_users(builder: &mut PlanBuilder<'_>) {
+    for (first, table) in builder.first_hosts() {
+        let users = table.inner("user");
+        for entry in &users.entries {
+            let template = |host: &HostRef| &builder.plan.group_of(*host).template;
+            if builder.hosts_by_name.get(&entry.key).map(template) != Some(template(&first)) {
+                builder.warn_no_effect(users, &entry.key, "it is no host of this entry");
+            }
+        }
+    }
+}
+
+/// Warns about names given to a host without NetBIOS.
+fn warn_names_without_netbios(builder: &mut PlanBuilder<'_>) {
+    for (host, table) in builder.first_hosts() {
+        let (entry, mute) =
+            (&builder.plan.group_of(host).template, builder.plan.nbt_of(host).is_none());
+        for key in ["names", "group_names", "user"] {
+            let Some(span) = table.key_span(key).filter(|_| mute) else { continue };
+            let message = format!("`{key}` has no effect: `{entry}` has no NetBIOS");
+            builder.out.warn(Diagnostic::new(span, message).hint("remove it, or `nbt = false`"));
+        }
+    }
+}
+
+/// Warns about lookup workloads whose hosts never run, or whose only target is the host's own name,
+/// which a host never looks up.
+fn warn_idle_lookups(builder: &mut PlanBuilder<'_>) {
+    for (entry, workload) in builder.named("workload").iter().zip(&builder.plan.workloads) {
+        let Some(LookedUpNames(targets)) = workload.workload.facts.of().next() else { continue };
+        if workload.workload.hosts.iter().all(|host| builder.never_runs(*host)) {
+            let message = "nobody makes these look-ups: no such host is ever on";
+            let hint = "boot a host in a step, or name another";
+            builder.out.warn(Diagnostic::new(entry.key_span, message).hint(hint));
+        }
+        let own = |host: &&HostRef| targets.iter().all(|t| t.host == Some(**host));
+        if let Some(host) = workload.workload.hosts.iter().find(own).filter(|_| !targets.is_empty())
+        {
+            let name = builder.plan.name_of(*host);
+            let message = format!("`{name}` looks nothing up here: the only name is its own");
+            builder.out.warn(Diagnostic::new(entry.key_span, message));
+        }
+    }
+}
+
+/// Warns about server settings on a client that never uses servers, and broadcast settings on a
+/// client that never broadcasts.
+fn warn_unused_node_settings(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+    let Some(nbt) = builder.plan.nbt_of(host) else { return };
+    let (keys, why) = match nbt.node_type {
+        // A lease may bring servers.
+        _ if nbt.plain.node_type.is_none()
+            && builder.plan.hosts[host.index()].address.is_unspecified() =>
+        {
+            return;
+        }
+        _ if nbt.server_addresses.is_empty() => (SERVER_KEYS, "it has no WINS server"),
+        NodeType::B => (SERVER_KEYS, "a B-node asks no server"),
+        NodeType::P => (BROADCAST_KEYS, "a P-node never broadcasts"),
+        _ => return,
+    };
+    if nbt.node_type == NodeType::B && !nbt.server_addresses.is_empty() {
+        builder.warn_no_effect(table, "servers", why);
+    }
+    keys.iter().for_each(|key| builder.warn_no_effect(table, key, why));
+}
+
+/// Warns about switches for features that the client does not have.
+fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+    let Some(nbt) = builder.plan.nbt_of(host) else { return };
+    let has_lease = builder.plan.hosts[host.index()].address.is_unspecified();
+    let may_be_m = nbt.node_type == NodeType::M || has_lease;
+    let needs: [(bool, &[&str], &str); 7] = [
+        (has_lease, &["typed_servers_make_h"], "it takes no lease"),
+        (may_be_m, &["swaps_for_each_name"], "it is no M-node"),
+        (nbt.lmhosts.is_some(), LMHOSTS_KEYS, "it has no `lmhosts`"),
+        (nbt.profile.uses_lmhosts, &["lmhosts"], "LMHOSTS is switched off"),
+        (nbt.profile.proxy, &["proxy_checks_claims"], "it is no `proxy`"),
+        (nbt.plain.scope.is_some(), &["capitalizes_scope"], "it has no `scope`"),
+        (
+            builder.plan.hosts[host.index()].adapters().count() > 1,
+            MULTIHOMED_KEYS,
+            "it has one adapter",
+        ),
+    ];
+    for (_, keys, why) in needs.into_iter().filter(|(has, ..)| !has) {
+        keys.iter().for_each(|key| builder.warn_no_effect(table, key, why));
+    }
+}
+
+/// Warns if two hosts claim a domain's `<1D>` name on one subnet. An election would have left only
+/// one (Q102878).
+fn warn_rival_masters(builder: &mut PlanBuilder<'_>) {
+    let mut masters: Vec<(SubnetId, _, &str)> = Vec::new();
+    // Warn at most once per entry.
+    let mut reported = None;
+    for (host, own) in builder.plan.host_refs().zip(&builder.plan.hosts) {
+        let Some(nbt) = builder.plan.nbt_of(host).filter(|nbt| nbt.local_master) else { continue };
+        let (span, two) = (builder.span_of(host), &own.name);
+        let group = (nbt.domain, nbt.scope.clone().unwrap_or_default());
+        match masters.iter().find(|(on, of, _)| *of == group && own.address_on(*on).is_some()) {
+            _ if reported == Some(span) => {}
+            Some((on, _, one)) => {
+                let subnet = &builder.plan.subnets[on.index()].name;
+                let message =
+                    format!("`{one}` and `{two}` are both the master browser of subnet `{subnet}`");
+                let hint =
+                    "whichever claims the 1D name second is refused; give `local_master` to one";
+                builder.out.warn(Diagnostic::new(span, message).hint(hint));
+                reported = Some(span);
+            }
+            None => masters.extend(own.adapters().map(|(on, _)| (on, group.clone(), &**two))),
+        }
+    }
+}

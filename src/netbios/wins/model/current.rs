@@ -1,0 +1,46 @@
+//! Queries about the current state of WINS servers. A clustered server runs on whichever node owns
+//! it, or on none.
+
+use super::plan::WinsPlanExt;
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::wins::{NameRecord, RecordState, WinsServer};
+use std::net::Ipv4Addr;
+use winstorm_scenario::{HostRef, WorldPlan};
+use winstorm_sim::cpu::NAME_CHANGES;
+use winstorm_sim::{Host, HostId, World};
+
+/// Returns the host that currently runs `server`. For a clustered server that is not running, this
+/// is the first node.
+pub fn current_host(server: HostRef, plan: &WorldPlan, world: &World) -> HostId {
+    let nodes = plan.wins_cluster(server).map_or(&[][..], |cluster| &cluster.hosts);
+    let runs = |host: &HostId| world.host(*host).wins().is_some();
+    nodes.iter().map(|node| node.id()).find(runs).unwrap_or(server.id())
+}
+
+/// Returns the state machine of `server`, or `None` if it is not running.
+pub fn wins_at<'a>(server: HostRef, plan: &WorldPlan, world: &'a World) -> Option<&'a WinsServer> {
+    world.host(current_host(server, plan, world)).wins()
+}
+
+/// Counts a server's records, optionally only those with the given owner and state. Returns 0 if
+/// the server is not running.
+pub fn record_count(
+    server: HostRef,
+    (owner, state): (Option<Ipv4Addr>, Option<RecordState>),
+    plan: &WorldPlan,
+    world: &World,
+) -> u64 {
+    let Some(wins) = wins_at(server, plan, world) else { return 0 };
+    let fits = |record: &NameRecord| {
+        owner.is_none_or(|owner| record.owner.address() == owner)
+            && state.is_none_or(|state| record.state == state)
+    };
+    wins.core().names.unsorted().filter(|record| fits(record)).count() as u64
+}
+
+/// Returns the number of name changes waiting for the host's processor, or NaN while the host is
+/// off.
+pub fn queue_length(host: &Host) -> f64 {
+    let server = host.hardware().filter(|_| host.is_up());
+    server.map_or(f64::NAN, |server| server.cpu().waiting(NAME_CHANGES) as f64)
+}

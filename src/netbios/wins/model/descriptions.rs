@@ -1,0 +1,109 @@
+//! Text descriptions of WINS servers and their configuration.
+
+use super::plan::{WinsPlan, WinsPlanExt};
+use crate::nbt::model::keywords::in_scope;
+use crate::wins::{PullPartner, PushPartner, StaticMapping};
+use std::net::Ipv4Addr;
+use winstorm_base::{SimTime, keyword_of};
+use winstorm_scenario::amounts::{clock, plural, time};
+use winstorm_scenario::{Describer, HostRef, changes};
+
+/// Returns the name of a WINS server: its host name, or its network name if it is clustered.
+pub fn describe_server(describer: &Describer<'_>, server: HostRef) -> String {
+    describer.plan.server_name(server)
+}
+
+/// Returns the names of several WINS servers as a list.
+pub fn describe_servers(describer: &Describer<'_>, servers: &[HostRef]) -> String {
+    match servers.iter().any(|server| describer.plan.wins_cluster(*server).is_some()) {
+        true => {
+            servers.iter().map(|s| describe_server(&describer, *s)).collect::<Vec<_>>().join(", ")
+        }
+        false => describer.hosts(servers),
+    }
+}
+
+/// Returns the name of the host or server at `address`, or else the address itself.
+pub fn name_of_address(describer: &Describer<'_>, address: Ipv4Addr) -> String {
+    let host = describer.plan.hosts.iter().find(|host| host.address == address);
+    let name = host.map(|host| host.name.clone());
+    name.or_else(|| {
+        describer.plan.server_at(address).map(|server| describe_server(&describer, server))
+    })
+    .unwrap_or_else(|| address.to_string())
+}
+
+pub fn describe_mapping(describer: &Describer<'_>, mapping: &StaticMapping) -> String {
+    let name = match mapping.exact {
+        true => mapping.name.to_string(),
+        false => mapping.name.text(),
+    };
+    let name = name + &in_scope(&mapping.scope);
+    let addresses = describer.addresses(&mapping.addresses);
+    format!("{} {name} {addresses}", keyword_of(mapping.kind)).trim_end().to_string()
+}
+
+/// Describes a server's configuration, one line per setting.
+pub fn server_lines(describer: &Describer<'_>, wins: &WinsPlan) -> Vec<String> {
+    let mut lines = Vec::new();
+    if wins.pull_from.is_empty() && wins.push_to.is_empty() {
+        lines.push("has no partners".to_string());
+    }
+    lines.extend(
+        wins.pull_from
+            .iter()
+            .map(|pull| describe_pull(&pull.settings, &describe_server(&describer, pull.host))),
+    );
+    lines.extend(
+        wins.push_to
+            .iter()
+            .map(|push| describe_push(&push.settings, &describe_server(&describer, push.host))),
+    );
+    for mapping in &wins.statics {
+        lines.push(format!("static {}", describe_mapping(&describer, mapping)));
+    }
+    if !wins.profile.persona_non_grata.is_empty() {
+        let owners: Vec<String> = wins
+            .profile
+            .persona_non_grata
+            .iter()
+            .map(|owner| name_of_address(&describer, *owner))
+            .collect();
+        lines.push(format!("never pulls records of {}", owners.join(", ")));
+    }
+    lines.extend(wins.static_files.iter().map(|file| format!("imports {}", file.path)));
+    if !wins.starts_after.is_zero() {
+        lines.push(format!("starts {} after its host", time(wins.starts_after)));
+    }
+    lines.extend(wins.has_file.then(|| "keeps its database in a redb file".into()));
+    lines.extend(changes("", &wins.changed));
+    lines
+}
+
+/// Describes how a server pulls from the partner `host`.
+pub fn describe_pull(pull: &PullPartner, host: &str) -> String {
+    let mut text = format!("pulls from {host}");
+    match pull.interval {
+        Some(interval) => text.push_str(&format!(" every {}", time(interval))),
+        None => text.push_str(" when notified"),
+    }
+    if let Some(at) = pull.first_at {
+        text.push_str(&format!(", first at {}", clock(SimTime::ZERO + at)));
+    }
+    text.extend((!pull.at_start).then_some(", not at start"));
+    text.extend(pull.members_first.then_some(", its 1C members first"));
+    text
+}
+
+/// Describes how a server notifies the partner `host`.
+pub fn describe_push(push: &PushPartner, host: &str) -> String {
+    let mut text = format!("notifies {host}");
+    match push.update_count {
+        Some(count) => text.push_str(&format!(" after {}", plural(count as usize, "change"))),
+        None => text.push_str(" on demand"),
+    }
+    text.extend(push.at_start.then_some(", at start"));
+    text.extend(push.on_address_change.then_some(", when an address changes"));
+    text.extend(push.only_dynamic.then_some(", of dynamic records only"));
+    text
+}

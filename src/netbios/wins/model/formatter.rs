@@ -1,0 +1,240 @@
+//! Formats a WINS server's decisions as trace text, taking the previous state of its records into
+//! account.
+
+use super::events::WinsProtocolEvent;
+use super::plan::WinsPlanExt;
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::wins::{NameRecord, Observation, RecordState, RequestKind, VersionId, WinsServer};
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::figures::{abbreviate_list, pluralize};
+use winstorm_scenario::metrics::IncidentKind;
+use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Routine};
+use winstorm_scenario::{Annotation, EventFormatter, Plan, host_name_at};
+use winstorm_sim::{HostEvent, HostId, World};
+use winstorm_wire::NetbiosName;
+
+struct WinsFormatter {
+    plan: Arc<Plan>,
+    servers: BTreeMap<HostId, ServerHistory>,
+}
+
+/// The last reported state of a server.
+#[derive(Default)]
+struct ServerHistory {
+    records: BTreeMap<NetbiosName, NameRecord>,
+    /// The highest version that the server has assigned.
+    version: VersionId,
+    /// The name whose challenge has just ended.
+    challenged: Option<NetbiosName>,
+}
+
+pub(super) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
+    plan.wins_servers().next()?;
+    Some(Box::new(WinsFormatter { plan: plan.clone(), servers: BTreeMap::new() }))
+}
+
+impl EventFormatter for WinsFormatter {
+    fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation> {
+        let event = *host_event.kind.protocol_event()?;
+        let (known, wins) =
+            (self.servers.entry(host_event.host).or_default(), world.host(host_event.host).wins());
+        let who = |address| host_name_at(&self.plan, world, address);
+        match event {
+            WinsProtocolEvent::Up => Some(known.opened(wins?)),
+            WinsProtocolEvent::Down => Some((Lifecycle, "stops WINS".into(), Vec::new())),
+            WinsProtocolEvent::Record { name, .. } => {
+                let (kind, description) = known.changed(name, wins?, &who)?;
+                Some((kind, description, vec![name.to_string()]))
+            }
+            WinsProtocolEvent::Observed(observation) => known.observed(observation, &who),
+            WinsProtocolEvent::Changed(_) | WinsProtocolEvent::Committed => None,
+        }
+    }
+}
+
+type AddressNamer<'a> = &'a dyn Fn(Ipv4Addr) -> String;
+
+fn record_of(wins: &WinsServer, name: NetbiosName) -> Option<Cow<'_, NameRecord>> {
+    let table = &wins.core().names;
+    table.get(&name, &Default::default()).or_else(|| table.in_scopes(name).next())
+}
+
+fn holders(record: &NameRecord, who: AddressNamer<'_>) -> String {
+    abbreviate_list(record.addresses().map(|address| match who(address) {
+        _ if address.is_broadcast() => "a group".into(),
+        name if name == address.to_string() => name,
+        name => format!("{address} ({name})"),
+    }))
+}
+
+impl ServerHistory {
+    fn opened(&mut self, wins: &WinsServer) -> Annotation {
+        let is_lost = |old: &&NameRecord| {
+            record_of(wins, old.name).is_none_or(|new| new.version != old.version)
+        };
+        let lost: Vec<String> =
+            self.records.values().filter(is_lost).map(|old| old.name.to_string()).collect();
+        self.records =
+            wins.core().names.iter().map(|record| (record.name, record.into_owned())).collect();
+        let starts = format!("starts WINS with {}", pluralize(self.records.len() as u64, "record"));
+        match lost.is_empty() {
+            true => (Lifecycle, starts, lost),
+            false => (
+                Decision,
+                format!(
+                    "{starts}; the last changes of {} are not among those saved",
+                    abbreviate_list(&lost)
+                ),
+                lost,
+            ),
+        }
+    }
+
+    fn changed(
+        &mut self,
+        name: NetbiosName,
+        wins: &WinsServer,
+        who: AddressNamer<'_>,
+    ) -> Option<(IncidentKind, String)> {
+        let found = record_of(wins, name);
+        let Some(new) = found.as_deref() else {
+            return self
+                .records
+                .remove(&name)
+                .map(|_| (Change, format!("deletes the record of {name}")));
+        };
+        let old = self.records.insert(name, new.clone());
+        let was_challenged = self.challenged.take_if(|challenged| *challenged == name).is_some();
+        let (is_own, version, holder) =
+            (new.owner == wins.core().own, new.version, holders(new, who));
+        let of = if is_own { String::new() } else { format!(" of {}", who(new.owner.0)) };
+        let does = if is_own { "registers" } else { "takes a replica:" };
+        let enters = format!("{does} {name} for {holder}, version {version}{of}");
+        Some(match (new.state, old.filter(|old| old.state == new.state)) {
+            (RecordState::Released, None) => {
+                (Decision, format!("marks {name} of {holder} as released"))
+            }
+            (RecordState::Tombstone, None) => {
+                (Decision, format!("makes {name} a tombstone, version {version}{of}"))
+            }
+            (RecordState::Released | RecordState::Tombstone, Some(_)) => return None,
+            (_, Some(old))
+                if old.kind.has_single_holder()
+                    && !old.addresses().any(|it| new.has_address(it)) =>
+            {
+                let asked = if was_challenged { "after" } else { "without" };
+                (
+                    Decision,
+                    format!("{enters}, in place of {}, {asked} a challenge", holders(&old, who)),
+                )
+            }
+            (_, Some(old)) if (old.owner, old.version) == (new.owner, version) => {
+                let addresses = |record: &NameRecord| BTreeSet::from_iter(record.addresses());
+                match addresses(&old) == addresses(new) {
+                    true => (Routine, format!("renews {name}")),
+                    false => (
+                        Decision,
+                        format!("changes {name} to {holder}, and keeps version {version}{of}"),
+                    ),
+                }
+            }
+            _ => (Change, enters),
+        })
+    }
+
+    fn observed(&mut self, observation: Observation, who: AddressNamer<'_>) -> Option<Annotation> {
+        let whole = |kind, description| Some((kind, description, Vec::new()));
+        let (kind, description, name) = match observation {
+            Observation::Answered { request: RequestKind::Query, name, positive: false } => {
+                (Change, format!("answers that it has no active record of {name}"), name)
+            }
+            Observation::Answered { request, name, positive: false } => {
+                (Decision, format!("refuses a {} of {name}", request_name(request)), name)
+            }
+            Observation::Dropped { request, name } => {
+                (Change, format!("leaves a {} of {name} unanswered", request_name(request)), name)
+            }
+            Observation::NoVersion { name } => {
+                (Change, format!("has no version for {name} before its next commit"), name)
+            }
+            Observation::BurstAnswered { name, ttl } => (
+                Decision,
+                format!("grants {name} for {ttl} s unseen: its queue is long (burst handling)"),
+                name,
+            ),
+            Observation::ChallengeBegan { name } => {
+                (Change, format!("challenges the holder of {name}"), name)
+            }
+            Observation::ChallengeEnded { name, held } => {
+                self.challenged = Some(name);
+                let outcome =
+                    if held { "its holder has defended it" } else { "nobody has defended it" };
+                (Decision, format!("ends its challenge of {name}: {outcome}"), name)
+            }
+            Observation::ReleaseDemanded { name, address } => {
+                (Decision, format!("demands that {} release {name}", who(address)), name)
+            }
+            Observation::VersionAssigned { name, version, .. } => {
+                let highest = self.version;
+                self.version = highest.max(version);
+                let description = format!(
+                    "gives {name} version {version}, though it has counted to {highest} before"
+                );
+                (version <= highest).then_some((Decision, description, name))?
+            }
+            Observation::Notified { partner, .. } => {
+                return whole(Routine, format!("tells {} that it has new records", who(partner)));
+            }
+            Observation::Pulled { from, owner, records } => {
+                let records = pluralize(records.into(), "record");
+                return whole(
+                    Change,
+                    format!("pulls {records} of {} from {}", who(owner.0), who(from)),
+                );
+            }
+            Observation::Scavenged { released, tombstoned, deleted, .. } => {
+                let kind = if released + tombstoned + deleted > 0 { Change } else { Routine };
+                return whole(
+                    kind,
+                    format!(
+                        "scavenges: {released} released, {tombstoned} tombstones, {deleted} deleted"
+                    ),
+                );
+            }
+            Observation::StaticRefused { error } => {
+                return whole(Decision, format!("refuses a static mapping: {error}"));
+            }
+            Observation::StaticsKept { from } => {
+                return whole(
+                    Decision,
+                    format!("keeps its static mappings from {}, which is no partner", who(from)),
+                );
+            }
+            Observation::LmhostsLine { line, .. } => {
+                return whole(Decision, format!("cannot import line {line} of an LMHOSTS file"));
+            }
+            // The record, the response or the timeline already reports these observations.
+            Observation::Answered { positive: true, .. }
+            | Observation::State { .. }
+            | Observation::MembersChanged { .. }
+            | Observation::ReplicaApplied { .. }
+            | Observation::Conflict { .. }
+            | Observation::CaughtUp { .. }
+            | Observation::RangeScavenged { .. }
+            | Observation::Logged(..) => return None,
+        };
+        Some((kind, description, vec![name.to_string()]))
+    }
+}
+
+fn request_name(request: RequestKind) -> &'static str {
+    match request {
+        RequestKind::Registration => "registration",
+        RequestKind::Refresh => "refresh",
+        RequestKind::Release => "release",
+        RequestKind::Query => "query",
+    }
+}

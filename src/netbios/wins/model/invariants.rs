@@ -1,0 +1,228 @@
+//! Invariants that WINS servers must maintain under any faults, checked by `rules_hold`. Names in
+//! NetBIOS scopes are not checked.
+
+use super::current::wins_at;
+use super::events::WinsProtocolEvent;
+use super::plan::WinsPlanExt;
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nbt::model::NbtProtocolEvent;
+use crate::nbt::{NameState, Registrar};
+use crate::wins::{CommitMode, Core, NameRecord, Observation, Owner, RequestKind, VersionId};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_scenario::{
+    HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, Plan,
+};
+use winstorm_sim::{DiskWiped, HostEvent, HostId};
+use winstorm_wire::{NetbiosName, ScopeId};
+
+/// Versions must increase, because partners request only versions above the highest one they have
+/// (MS-WINSRA 3.1.1.2).
+const VERSIONS_RISE: Invariant = Invariant {
+    name: "versions-rise",
+    description: "each version that a WINS server gives is above all it gave",
+};
+const GRANT_KEPT: Invariant = Invariant {
+    name: "grant-kept",
+    description: "a WINS server with strict commits starts with every name that it has granted",
+};
+/// Source: RFC 1002 section 5.1.4.1; MS-WINSRA figures 4 to 8.
+const HOLDER_KEEPS_NAME: Invariant = Invariant {
+    name: "holder-keeps-name",
+    description: "WINS gives no name to another behind the back of its live holder",
+};
+/// Source: RFC 1002 section 5.1.4.1.
+const HELD_NAME_ACTIVE: Invariant = Invariant {
+    name: "held-name-active",
+    description: "no release ends the record of a name that is still held",
+};
+
+pub(super) static INVARIANT_SETS: &[InvariantSet] = &[
+    InvariantSet {
+        invariants: &[VERSIONS_RISE],
+        apply_to: has_server,
+        new_checker: || Box::<VersionChecker>::default(),
+    },
+    InvariantSet {
+        invariants: &[GRANT_KEPT],
+        apply_to: has_strict_server,
+        new_checker: || Box::<GrantChecker>::default(),
+    },
+    InvariantSet {
+        invariants: &[HOLDER_KEEPS_NAME, HELD_NAME_ACTIVE],
+        apply_to: has_server,
+        new_checker: || Box::<HolderChecker>::default(),
+    },
+];
+
+fn has_server(plan: &Plan) -> bool {
+    plan.wins_servers().next().is_some()
+}
+
+fn has_strict_server(plan: &Plan) -> bool {
+    let mut all = plan.wins_servers().filter_map(|server| plan.wins_of(server));
+    all.any(|wins| wins.profile.commit == CommitMode::Strict)
+}
+
+/// Returns the server whose database this event wipes, if any. Its history no longer constrains it.
+fn wiped(host_event: &HostEvent<'_>, plan: &Plan) -> Option<Owner> {
+    host_event.kind.protocol_event::<DiskWiped>()?;
+    let server = plan.server_on(HostRef(host_event.host.0))?;
+    plan.wins_cluster(server).is_none().then(|| Owner(plan.server_address(server)))
+}
+
+/// Returns the record for `name` if it is active, dynamic, and unique or multihomed.
+fn registered<'a>(core: &'a Core, name: &NetbiosName) -> Option<Cow<'a, NameRecord>> {
+    let record = core.names.get(name, &ScopeId::none());
+    record.filter(|record| {
+        record.is_active() && record.kind.has_single_holder() && !record.is_static()
+    })
+}
+
+/// A checker that tracks the highest version each server has assigned, and when.
+#[derive(Default)]
+struct VersionChecker(BTreeMap<Owner, (VersionId, SimTime)>);
+
+impl InvariantChecker for VersionChecker {
+    fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+        if let Some(owner) = wiped(host_event, run.plan) {
+            self.0.remove(&owner);
+        }
+        if let Some(WinsProtocolEvent::Observed(seen)) = host_event.kind.protocol_event()
+            && let Observation::VersionAssigned { name, owner, version } = *seen
+            && let Some((highest, then)) = self.0.insert(owner, (version, host_event.at))
+            && version <= highest
+        {
+            let (server, version, highest) = (run.name_of(host_event.host), version.0, highest.0);
+            let what = format!(
+                "{server} gives {name} version {version}, and had come to {highest} at {then}"
+            );
+            (run.report_violation)(VERSIONS_RISE, host_event.at, what);
+        }
+    }
+}
+
+/// A checker that tracks, per server, the registrations acknowledged to clients, for as long as
+/// their records exist.
+#[derive(Default)]
+struct GrantChecker(BTreeMap<Owner, BTreeMap<NetbiosName, (HostId, Ipv4Addr, SimTime)>>);
+
+impl InvariantChecker for GrantChecker {
+    fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+        let &HostEvent { at, host, kind: what } = host_event;
+        if let Some(owner) = wiped(host_event, run.plan) {
+            self.0.remove(&owner);
+        }
+        if let Some(&NbtProtocolEvent::Name(name, NameState::Registered { by })) =
+            what.protocol_event()
+            && let Registrar::Wins(server) = by
+            && let Some(server) = run.plan.server_at(server)
+            && let Some(wins) = wins_at(server, run.plan, run.world)
+        {
+            let (core, address) = (wins.core(), run.world.host(host).address());
+            if core.profile.commit == CommitMode::Strict && resolves_to(core, &name, address) {
+                self.0.entry(core.own).or_default().insert(name, (host, address, at));
+            }
+        }
+        let (Some(event), Some(wins)) = (what.protocol_event(), run.world.host(host).wins()) else {
+            return;
+        };
+        let grants = self.0.entry(wins.core().own).or_default();
+        let is_gone =
+            |name: &NetbiosName, grant: &mut (_, _, _)| !resolves_to(wins.core(), name, grant.1);
+        match *event {
+            WinsProtocolEvent::Record { name, .. } => {
+                grants.extract_if(name..=name, is_gone).for_each(drop)
+            }
+            WinsProtocolEvent::Up => {
+                for (name, (client, _, then)) in grants.extract_if(.., is_gone) {
+                    let [server, client] = [host, client].map(|one| run.name_of(one));
+                    let what =
+                        format!("{server} has lost {name}, which it granted to {client} at {then}");
+                    (run.report_violation)(GRANT_KEPT, at, what);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+fn resolves_to(core: &Core, name: &NetbiosName, address: Ipv4Addr) -> bool {
+    registered(core, name).is_some_and(|record| record.has_address(address))
+}
+
+/// A checker that tracks, per server host, the records as they were before the current event.
+#[derive(Default)]
+struct HolderChecker(BTreeMap<HostId, BTreeMap<NetbiosName, NameRecord>>);
+
+impl InvariantChecker for HolderChecker {
+    fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+        let wins = run.world.host(host_event.host).wins();
+        let (Some(event), Some(wins)) = (host_event.kind.protocol_event(), wins) else { return };
+        let (core, records) = (wins.core(), self.0.entry(host_event.host).or_default());
+        let (name, rule) = match *event {
+            WinsProtocolEvent::Up => {
+                let all = core.names.iter().filter_map(|record| registered(core, &record.name));
+                *records = all.map(|record| (record.name, record.into_owned())).collect();
+                return;
+            }
+            WinsProtocolEvent::Record { name, .. } => (name, None),
+            WinsProtocolEvent::Observed(seen) => match seen {
+                // The holder was challenged and did not defend the name.
+                Observation::ChallengeEnded { name, held: false } => (name, None),
+                Observation::Answered { request: RequestKind::Query, .. } => return,
+                Observation::Answered { request: RequestKind::Release, name, .. } => {
+                    (name, Some(HELD_NAME_ACTIVE))
+                }
+                // NT 3.5x lets the replica win and sends the holder a release demand (Q136571).
+                Observation::ReplicaApplied { .. } if core.profile.replica_beats_own => return,
+                Observation::Answered { name, .. } | Observation::ReplicaApplied { name, .. } => {
+                    (name, Some(HOLDER_KEEPS_NAME))
+                }
+                _ => return,
+            },
+            WinsProtocolEvent::Down
+            | WinsProtocolEvent::Changed(_)
+            | WinsProtocolEvent::Committed => return,
+        };
+        let before = match registered(core, &name) {
+            Some(record) => records.insert(name, record.into_owned()),
+            None => records.remove(&name),
+        };
+        if let (Some(rule), Some(before)) = (rule, before)
+            && let Some(what) = describe_violation(rule, &before, core, host_event, run)
+        {
+            (run.report_violation)(rule, host_event.at, what);
+        }
+    }
+}
+
+/// Describes the violation if a live holder has lost its record contrary to `rule`.
+fn describe_violation(
+    rule: Invariant,
+    before: &NameRecord,
+    core: &Core,
+    &HostEvent { at, host, .. }: &HostEvent<'_>,
+    run: &InvariantContext<'_>,
+) -> Option<String> {
+    let (name, world, server) = (before.name, run.world, run.name_of(host));
+    let holder_at = |address| {
+        let holder = HostId(world.net.interface(world.net.interface_at(address)?).2.0);
+        let holds = world.host(holder).is_up() && world.host(holder).nbt()?.holds_on(&name, None);
+        holds.then_some(holder)
+    };
+    let mut members = before.live_members(core.own, world.host(host).wall(at));
+    let holder = members.find_map(|member| holder_at(member.address))?;
+    let who = run.name_of(holder);
+    let Some(now) = registered(core, &name) else {
+        return (rule == HELD_NAME_ACTIVE)
+            .then(|| format!("{server} has {name} no longer, though {who} holds it"));
+    };
+    // A conflict between two replicas is for their owners to challenge.
+    let is_concerned = before.owner == core.own || now.owner == core.own;
+    let is_kept = now.addresses().any(|address| holder_at(address) == Some(holder));
+    let address = now.addresses().next().filter(|_| is_concerned && !is_kept)?;
+    Some(format!("{name} leads to {address} on {server}, though {who} had it there and holds it"))
+}

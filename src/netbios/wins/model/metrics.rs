@@ -1,0 +1,309 @@
+//! Metrics of WINS servers, both in total and per server.
+
+use super::events::{DatabaseFingerprint, WinsProtocolEvent};
+use super::plan::WinsPlanExt;
+use crate::wins::{Observation, Owner, RequestKind, VersionId};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::figures::{abbreviate_list, pluralize};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::convergence::Convergence;
+use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
+use winstorm_scenario::metrics::faults::CONVERGE_TIME;
+use winstorm_scenario::metrics::losses::LostNames;
+use winstorm_scenario::metrics::{Collector, Counts, Heading, Metric, Readings};
+use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
+use winstorm_wire::NetbiosName;
+
+metrics! {
+    ANSWERED_YES = "wins.answered_yes", "1", Neither, Server,
+        "Requests that servers answered positively.";
+    ANSWERED_NO = "wins.answered_no", "1", Neither, Server,
+        "Requests that servers refused, or for names they did not know.";
+    DROPPED = "wins.dropped", "1", Less, Server,
+        "Requests that servers read and did not answer.";
+    NO_VERSION = "wins.waits_for_version", "1", Less, Server,
+        "How often a server could not change a record, because it had used up its version ids and the commit that \
+         reserves more was not done. The first second after its start, in which that is usual, is not counted.";
+    BURST_ANSWERED = "wins.burst_answered", "1", Neither, Server,
+        "Registrations answered by burst handling: at once, and to be repeated soon.";
+    CHALLENGES = "wins.challenges", "1", Neither, Server,
+        "Name holders that servers asked whether they still held their name.";
+    REPLICA_CONFLICTS = "wins.replica_conflicts", "1", Neither, Server,
+        "Replicas that clashed with a record that the server had already.";
+    QUEUE_PEAK = "server.SERVER.queue_peak", "requests", Less, Nothing,
+        "The longest queue of name changes waiting at the server.";
+    QUEUE_DROPPED = "server.SERVER.queue_dropped", "requests", Less, Nothing,
+        "Requests that the server lost because its queue was full.";
+    COMMITS = "server.SERVER.commits", "1", Neither, Nothing,
+        "Commits of the server's database.";
+    NOTIFICATIONS = "server.SERVER.notifications", "1", Neither, Nothing,
+        "Push notifications that the server sent to its partners.";
+    PULLS = "server.SERVER.pulls", "1", Neither, Nothing,
+        "Pulls that the server finished.";
+    RECORDS_PULLED = "server.SERVER.records_pulled", "records", Neither, Nothing,
+        "Records that came with those pulls.";
+    VERSIONS = "server.SERVER.versions", "1", Neither, Nothing,
+        "Versions that the server gave to its own records: each replicates to every partner.";
+    REFRESHES = "server.SERVER.refreshes", "1", Neither, Nothing,
+        "Refreshes of names that the server answered.";
+    SERVER_EVENTS = "server.SERVER.events", "1", Neither, Nothing,
+        "Entries in the event log of the server's host.";
+}
+
+/// The time after start-up during which waiting for the first commit is not counted.
+const STARTUP_GRACE: SimDuration = SimDuration::from_secs(1);
+
+/// An observation of a server, made by the oracle.
+#[derive(Clone, Debug)]
+pub(super) enum ServerFinding {
+    /// The server has started with this database.
+    Opened(DatabaseFingerprint),
+    /// The number of name changes waiting for the server's processor, or NaN while the host is off.
+    Waiting(f64),
+    /// The peak queue length, reported at the end of the run.
+    LongestQueue(u64),
+    /// A record of another owner that the server should have received, directly or indirectly, but
+    /// lacks at the end of the run.
+    Lacks(Owner, VersionId),
+}
+
+/// A name, and `true` if a running server has it as its holder does or if no server needs to have
+/// it.
+#[derive(Clone, Debug)]
+pub struct NameKnown(pub NetbiosName, pub bool);
+
+impl ProtocolEvent for ServerFinding {}
+impl ProtocolEvent for NameKnown {}
+
+struct MeasuredServer {
+    name: String,
+    address: Ipv4Addr,
+    queue: Vec<(f64, f64)>,
+    counts: Counts,
+    started: SimTime,
+    waited_for_versions: bool,
+    had_burst: bool,
+}
+
+pub(super) struct WinsCollector {
+    places: ServerIndex,
+    servers: Vec<MeasuredServer>,
+    /// The time resolution of charts. Samples closer together than this share a point.
+    grain: SimDuration,
+    pub(super) convergence: Convergence,
+    lost: LostNames,
+    counts: Counts,
+}
+
+/// A sorted map from each host that can run a WINS server to the index of that server.
+pub(super) struct ServerIndex(Vec<(HostRef, u32)>);
+
+impl ServerIndex {
+    /// Builds the map, or returns `None` if there are no servers.
+    pub(super) fn of(plan: &Plan, servers: &[HostRef]) -> Option<ServerIndex> {
+        let hosts = (0..).zip(servers).flat_map(|(place, server)| {
+            let nodes = plan.wins_cluster(*server).map(|cluster| &cluster.hosts[..]);
+            nodes.unwrap_or(std::slice::from_ref(server)).iter().map(move |&host| (host, place))
+        });
+        let mut all = Vec::from_iter(hosts);
+        all.sort_unstable();
+        (!all.is_empty()).then_some(ServerIndex(all))
+    }
+
+    /// Returns the index of the server that `host` can run.
+    ///
+    /// This is called for every event. A table indexed by host would cause a cache miss for each
+    /// client event.
+    #[inline]
+    pub(super) fn get(&self, host: HostRef) -> Option<u32> {
+        self.0.binary_search_by_key(&host, |it| it.0).ok().map(|at| self.0[at].1)
+    }
+}
+
+pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
+    let hosts = Vec::from_iter(plan.wins_servers());
+    let names: Vec<String> = hosts.iter().map(|&server| plan.server_name(server)).collect();
+    let server = |(&host, name)| {
+        let counts = Counts::of(METRICS, |metric| !metric.is_counter());
+        MeasuredServer {
+            name,
+            address: plan.server_address(host),
+            queue: Vec::new(),
+            counts,
+            started: SimTime::ZERO,
+            waited_for_versions: false,
+            had_burst: false,
+        }
+    };
+    let grain = SimDuration(plan.duration.0 / 2000);
+    Some(Box::new(WinsCollector {
+        places: ServerIndex::of(plan, &hosts)?,
+        servers: hosts.iter().zip(names.clone()).map(server).collect(),
+        grain,
+        convergence: Convergence::new(names, grain),
+        lost: LostNames::default(),
+        counts: Counts::of(METRICS, MetricDefinition::is_counter),
+    }))
+}
+
+impl Collector for WinsCollector {
+    fn on_event(
+        &mut self,
+        &HostEvent { at, host, kind: ref what }: &HostEvent<'_>,
+    ) -> Option<String> {
+        let s = self.places.get(HostRef(host.0))? as usize;
+        if let Some(event) = what.protocol_event() {
+            self.on_protocol_event(s, event, at);
+        } else if let Some(found) = what.protocol_event() {
+            self.on_finding(s, found, at);
+        } else if let Some(&NameKnown(name, known)) = what.protocol_event() {
+            self.lost.set_known(name, known, at);
+        } else if let HostEventKind::Logged(_) = what {
+            self.servers[s].counts.add(&SERVER_EVENTS, 1);
+        } else if let HostEventKind::QueueFull = what {
+            self.servers[s].counts.add(&QUEUE_DROPPED, 1);
+        }
+        None
+    }
+
+    fn end(&mut self, end: SimTime, out: &mut Readings) {
+        out.under(Heading::Names).push(self.lost.metric(end));
+        self.convergence.metrics(end, out.under(Heading::Names));
+        let name_of = |owner: Ipv4Addr| {
+            let server = self.servers.iter().find(|it| it.address == owner);
+            server.map_or_else(|| owner.to_string(), |server| server.name.clone())
+        };
+        self.convergence.charts(end, &name_of, out);
+        out.under(Heading::Servers).extend(self.counts.metrics(&[]));
+        out.warnings.extend(self.warnings());
+        for MeasuredServer { name, queue, counts, .. } in &self.servers {
+            out.under(Heading::EachServer).extend(counts.metrics(&[name]));
+            if queue.iter().any(|&(_, waiting)| waiting > 1.0) {
+                out.steps("queue", name, "requests waiting", queue.clone());
+            }
+        }
+    }
+
+    fn after_fault(&self, label: &str, healed: SimTime) -> Option<Metric> {
+        let at = self.convergence.first_agreement(healed).filter(|_| self.servers.len() > 1)?;
+        Some(CONVERGE_TIME.count(&[label], at.since(healed).as_secs_f64()))
+    }
+}
+
+impl WinsCollector {
+    fn on_protocol_event(&mut self, s: usize, event: &WinsProtocolEvent, at: SimTime) {
+        match *event {
+            // The oracle reports which records the server starts with.
+            WinsProtocolEvent::Up => self.servers[s].started = at,
+            WinsProtocolEvent::Down => self.convergence.set_server_state(s, None, at),
+            WinsProtocolEvent::Record { .. } => {}
+            WinsProtocolEvent::Changed(by) => {
+                self.convergence.record_changed(s, by.hash, by.active, at)
+            }
+            WinsProtocolEvent::Observed(ref seen) => self.observed(s, seen, at),
+            WinsProtocolEvent::Committed => self.servers[s].counts.add(&COMMITS, 1),
+        }
+    }
+
+    fn on_finding(&mut self, s: usize, found: &ServerFinding, at: SimTime) {
+        match *found {
+            ServerFinding::Opened(all) => {
+                self.convergence.set_server_state(s, Some((all.hash, all.active as u64)), at)
+            }
+            ServerFinding::Waiting(waiting) => self.draw_queue(s, waiting, at.as_secs_f64()),
+            ServerFinding::LongestQueue(length) => self.servers[s].counts.add(&QUEUE_PEAK, length),
+            ServerFinding::Lacks(of, version) => {
+                self.convergence.replica_applied(s, of.0, version.0, at)
+            }
+        }
+    }
+
+    /// Returns warnings that explain why running servers kept clients waiting.
+    fn warnings(&self) -> impl Iterator<Item = String> {
+        let named = |is: fn(&MeasuredServer) -> bool| {
+            abbreviate_list(self.servers.iter().filter(|it| is(it)).map(|it| &it.name))
+        };
+        let dropped = self.servers.iter().map(|it| it.counts.get(&QUEUE_DROPPED)).sum();
+        let waits = self.counts.get(&NO_VERSION);
+        let early = self.counts.get(&BURST_ANSWERED);
+        let signs = [
+            (early > 0).then(|| {
+                format!(
+                    "{} answered by burst handling, to be repeated soon",
+                    pluralize(early, "registration")
+                )
+            }),
+            (dropped > 0)
+                .then(|| format!("{} found the queue full", pluralize(dropped, "request"))),
+        ];
+        let signs = Vec::from_iter(signs.into_iter().flatten());
+        let overload = (!signs.is_empty()).then(|| {
+            let who = named(|it| it.had_burst || it.counts.get(&QUEUE_DROPPED) > 0);
+            format!("{who}: overloaded; {}", signs.join("; "))
+        });
+        overload.into_iter().chain((waits > 0).then(|| {
+            let (who, changes) = (named(|it| it.waited_for_versions), pluralize(waits, "change"));
+            format!(
+                "{who}: out of version ids until the disk had committed more; {changes} had to wait"
+            )
+        }))
+    }
+
+    fn observed(&mut self, s: usize, seen: &Observation, at: SimTime) {
+        let MeasuredServer { counts: own, started, waited_for_versions, had_burst, .. } =
+            &mut self.servers[s];
+        let all = &mut self.counts;
+        match *seen {
+            Observation::Answered { positive, request, .. } => {
+                all.add(if positive { &ANSWERED_YES } else { &ANSWERED_NO }, 1);
+                own.add(&REFRESHES, u64::from(request == RequestKind::Refresh));
+            }
+            Observation::Dropped { .. } => all.add(&DROPPED, 1),
+            Observation::NoVersion { .. } if at > *started + STARTUP_GRACE => {
+                all.add(&NO_VERSION, 1);
+                *waited_for_versions = true;
+            }
+            Observation::BurstAnswered { .. } => {
+                all.add(&BURST_ANSWERED, 1);
+                *had_burst = true;
+            }
+            Observation::ChallengeBegan { .. } => all.add(&CHALLENGES, 1),
+            Observation::Conflict { .. } => all.add(&REPLICA_CONFLICTS, 1),
+            Observation::Notified { .. } => own.add(&NOTIFICATIONS, 1),
+            Observation::Pulled { records, .. } => {
+                own.add(&PULLS, 1);
+                own.add(&RECORDS_PULLED, records.into());
+            }
+            Observation::VersionAssigned { owner, version, .. } => {
+                own.add(&VERSIONS, 1);
+                self.convergence.version_assigned(owner.0, version.0, at);
+            }
+            Observation::ReplicaApplied { owner, version, .. } => {
+                self.convergence.replica_applied(s, owner.0, version.0, at);
+            }
+            _ => {}
+        }
+    }
+
+    /// Adds a sample to the queue chart of server `s`. The chart holds each value until the next
+    /// one.
+    fn draw_queue(&mut self, s: usize, waiting: f64, at: f64) {
+        let (grain, queue) = (self.grain.as_secs_f64(), &mut self.servers[s].queue);
+        match queue[..] {
+            [.., (_, last)] if last == waiting || last.is_nan() && waiting.is_nan() => {}
+            // Merge peaks that are less than a pixel apart, dropping the zero between them.
+            [.., (before, peak), (_, none)] if none == 0.0 && at - before < grain => {
+                queue.pop();
+                let last = queue.len() - 1;
+                queue[last].1 = waiting.max(peak);
+            }
+            [.., (before, peak)] if waiting > 0.0 && at - before < grain && peak > 0.0 => {
+                let last = queue.len() - 1;
+                queue[last].1 = waiting.max(peak);
+            }
+            _ => queue.push((at, waiting)),
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! The WINS oracle, which reports ground truth: which servers run and with which database, their
+//! queue lengths, and the records they lack at the end of the run.
+
+use super::current::{current_host, queue_length, wins_at};
+use super::events::{DatabaseFingerprint, WinsProtocolEvent};
+use super::metrics::{ServerFinding, ServerIndex};
+use super::plan::WinsPlanExt;
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::wins::{NameKind, Observation, RecordState, VersionId};
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::ExpectationResult;
+use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
+use winstorm_sim::cpu::NAME_CHANGES;
+use winstorm_sim::{HostEvent, HostEventKind, StopKind, World};
+
+struct WinsOracle {
+    plan: Arc<Plan>,
+    servers: Vec<HostRef>,
+    places: ServerIndex,
+    /// The last reported queue length of each server.
+    waiting: Vec<f64>,
+    /// The index of the server whose queue was last sampled during the current event.
+    seen: Option<u32>,
+}
+
+pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
+    let servers: Vec<HostRef> = plan.wins_servers().collect();
+    let waiting = vec![f64::NAN; servers.len()];
+    let places = ServerIndex::of(plan, &servers)?;
+    Some(Box::new(WinsOracle { plan: plan.clone(), servers, places, waiting, seen: None }))
+}
+
+impl Oracle for WinsOracle {
+    fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
+        let host = HostRef(host_event.host.0);
+        let Some(place) = self.places.get(host) else { return };
+        if let HostEventKind::Down(how) = host_event.kind {
+            if how != StopKind::ShutDown {
+                out.note(host, how.description().into());
+            }
+            self.settled(host_event.at, Some(host), world, out);
+        }
+        match host_event.kind.protocol_event() {
+            Some(WinsProtocolEvent::Up) => opened(host, world, out),
+            Some(WinsProtocolEvent::Down) => {
+                // Another node may have taken over the server before this node noticed.
+                let node = HostRef(current_host(self.servers[place as usize], &self.plan, world).0);
+                if node != host {
+                    opened(node, world, out);
+                }
+            }
+            Some(&WinsProtocolEvent::Observed(Observation::Conflict { name, incoming, kept })) => {
+                let wins = world.host(host.id()).wins();
+                let table = wins.map(|wins| &wins.core().names);
+                let record = table
+                    .and_then(|t| t.get(&name, &Default::default()).or(t.in_scopes(name).next()));
+                // A normal group is owned by whichever server was pulled last (MS-WINSRA figure 5),
+                // so such conflicts are routine.
+                if record.is_none_or(|record| record.kind != NameKind::Group) {
+                    let (of, kept) = (incoming.0, if kept { "keeps its record" } else { "yields" });
+                    out.note(host, format!("{name}: a replica of {of} clashes, it {kept}"));
+                }
+            }
+            // Sample once per event, because the world already reflects the whole event.
+            Some(WinsProtocolEvent::Observed(_)) if self.seen.replace(place) != Some(place) => {
+                self.sample_queue(place as usize, world, out)
+            }
+            Some(
+                WinsProtocolEvent::Observed(_)
+                | WinsProtocolEvent::Record { .. }
+                | WinsProtocolEvent::Changed(_)
+                | WinsProtocolEvent::Committed,
+            )
+            | None => {}
+        }
+    }
+
+    fn settled(
+        &mut self,
+        _: SimTime,
+        worked: Option<HostRef>,
+        world: &World,
+        out: &mut dyn OracleSink,
+    ) {
+        self.seen = None;
+        let place = worked.and_then(|host| self.places.get(host));
+        if let Some(place) = place.filter(|&place| self.waiting[place as usize] > 0.0) {
+            self.sample_queue(place as usize, world, out);
+        }
+    }
+
+    fn end(
+        &mut self,
+        _: SimTime,
+        world: &World,
+        out: &mut dyn OracleSink,
+    ) -> Vec<ExpectationResult> {
+        for server in &self.servers {
+            let nodes = self.plan.wins_cluster(*server).map(|cluster| &cluster.hosts[..]);
+            let hosts = nodes.unwrap_or(std::slice::from_ref(server)).iter();
+            let hardware = hosts.filter_map(|host| world.host(host.id()).hardware());
+            let longest =
+                hardware.map(|one| one.cpu().peak_lengths[NAME_CHANGES]).max().unwrap_or(0);
+            out.emit(
+                *server,
+                HostEventKind::from_protocol_event(&ServerFinding::LongestQueue(longest as u64)),
+            );
+            // The records of a stopped server cannot be inspected.
+            let Some(there) = wins_at(*server, &self.plan, world) else { continue };
+            let sources = self.sources_of(*server).into_iter();
+            for source in sources.filter_map(|source| wins_at(source, &self.plan, world)) {
+                let (owner, names) = (source.core().own, &source.core().names);
+                let next = VersionId(there.core().names.maximum(owner).0.saturating_add(1));
+                for record in names.of_owner(owner, next..=VersionId(u64::MAX)) {
+                    if record.state != RecordState::Released && !record.is_empty_group() {
+                        out.emit(
+                            *server,
+                            HostEventKind::from_protocol_event(&ServerFinding::Lacks(
+                                owner,
+                                record.version,
+                            )),
+                        );
+                    }
+                }
+            }
+        }
+        Vec::new()
+    }
+
+    fn cause(&self, host_event: &HostEvent<'_>, host: &str) -> Option<String> {
+        Some(match host_event.kind.protocol_event()? {
+            WinsProtocolEvent::Up => format!("WINS starts on {host}"),
+            WinsProtocolEvent::Down => format!("WINS ends on {host}"),
+            WinsProtocolEvent::Record { name, .. } => {
+                format!("the record of {name} on {host} has changed")
+            }
+            WinsProtocolEvent::Observed(_) | WinsProtocolEvent::Changed(_) => {
+                format!("WINS on {host} has other records")
+            }
+            WinsProtocolEvent::Committed => return None,
+        })
+    }
+
+    fn server_at(&self, address: Ipv4Addr) -> Option<String> {
+        let server = self.servers.iter().find(|one| self.plan.server_address(**one) == address)?;
+        Some(self.plan.server_name(*server))
+    }
+
+    fn shows_registry(&self, host: HostRef) -> bool {
+        self.places.get(host).is_some()
+    }
+}
+
+impl WinsOracle {
+    fn sample_queue(&mut self, place: usize, world: &World, out: &mut dyn OracleSink) {
+        let server = self.servers[place];
+        let now = queue_length(world.host(current_host(server, &self.plan, world)));
+        if std::mem::replace(&mut self.waiting[place], now) != now || now > 0.0 {
+            out.emit(server, HostEventKind::from_protocol_event(&ServerFinding::Waiting(now)));
+        }
+    }
+
+    /// Returns the servers whose records reach `server`, directly or through other partners.
+    fn sources_of(&self, server: HostRef) -> BTreeSet<HostRef> {
+        let plan = &self.plan;
+        let (mut found, mut next) = (BTreeSet::from([server]), vec![server]);
+        while let Some(to) = next.pop() {
+            let sends = |from: &HostRef| {
+                let pulled =
+                    plan.wins_of(to).is_some_and(|w| w.pull_from.iter().any(|p| p.host == *from));
+                let reported =
+                    plan.wins_of(*from).is_some_and(|w| w.push_to.iter().any(|p| p.host == to));
+                pulled || reported
+            };
+            let more: Vec<HostRef> = self.servers.iter().copied().filter(sends).collect();
+            next.extend(more.into_iter().filter(|from| found.insert(*from)));
+        }
+        found.remove(&server);
+        found
+    }
+}
+
+fn opened(host: HostRef, world: &World, out: &mut dyn OracleSink) {
+    let Some(wins) = world.host(host.id()).wins() else { return };
+    out.emit(
+        host,
+        HostEventKind::from_protocol_event(&ServerFinding::Opened(DatabaseFingerprint::of(
+            &wins.core().names,
+        ))),
+    );
+}

@@ -1,0 +1,356 @@
+//! Parsing of a scenario's WINS servers: references to servers, partners, parameters and static
+//! mappings.
+
+use super::keywords::PARAMETERS;
+use super::plan::{
+    PartnerPlan, PullPlan, PushPlan, StaticFile, WinsPlan, WinsPlanExt, default_wins_plan,
+};
+use super::registry::{registry_limit, wins_from_registry};
+use crate::nbt::model::client_config::scope_of_name;
+use crate::wins::{
+    MEMBERS_MAX, PULL_INTERVAL, PullPartner, PushPartner, StaticMapping, StaticType, UPDATE_COUNT,
+    lmhosts_warnings, parse_lmhosts,
+};
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+use winstorm_base::figures::pluralize;
+use winstorm_base::keyword_of;
+use winstorm_scenario::diagnose::{Basis, Diagnostic};
+use winstorm_scenario::document::{Item, Span, Table};
+use winstorm_scenario::parameters::set_parameters;
+use winstorm_scenario::{HostRef, NeedsFixedAddress, PlanBuilder, values};
+use winstorm_sim::net::SubnetId;
+use winstorm_wire::{ParsedName, Suffix};
+
+/// The maximum number of skipped LMHOSTS lines to report. Further ones usually have the same cause.
+const SKIPS_SHOWN: usize = 5;
+
+/// The pull and push partners of a server.
+pub type Partners = (Vec<PullPlan>, Vec<PushPlan>);
+
+/// Gives a new host the default WINS server for its Windows version.
+pub fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+    let profile = builder.plan.group_of(host).profile;
+    if table.switch("nbt") == Some(false) {
+        builder.report_error(table.span("nbt"), "a WINS server needs NetBIOS over TCP/IP");
+    }
+    if let Some(why) = profile
+        .why_unsupported("WINS server")
+        .filter(|_| profile != winstorm_scenario::HostProfile::Samba)
+    {
+        builder.report_error(table.span("wins"), why);
+    }
+    builder.plan.set_part_of_group(host, default_wins_plan(profile));
+    builder.plan.set_part_of_group(host, NeedsFixedAddress);
+    let own = &mut builder.plan.hosts[host.index()];
+    (own.has_server, own.needs_registry) = (true, true);
+}
+
+/// Resolves a reference to one WINS server, either standalone or clustered.
+pub fn wins_host(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<HostRef> {
+    if let Some(server) = clustered_named(builder, node) {
+        return Some(server);
+    }
+    let host = builder.host(node)?;
+    require_wins(builder, host, node.span).then_some(host)
+}
+
+/// Resolves a reference to any number of WINS servers.
+pub fn wins_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
+    if matches!(node.text(), Some("wins-servers" | "wins servers")) {
+        let all: Vec<HostRef> = builder.plan.wins_servers().collect();
+        if !all.is_empty() {
+            return all;
+        }
+    }
+    if !node.items().iter().any(|item| clustered_named(builder, item).is_some()) {
+        let hosts = builder.host_set(node);
+        return hosts.into_iter().filter(|&h| require_wins(builder, h, node.span)).collect();
+    }
+    let mut servers = BTreeSet::new();
+    for item in node.items() {
+        match clustered_named(builder, item) {
+            Some(server) => drop(servers.insert(server)),
+            None => servers.extend(wins_hosts(builder, item)),
+        }
+    }
+    servers.into_iter().collect()
+}
+
+/// Resolves WINS servers whose service is to be started or stopped by hand.
+///
+/// Reports an error for a clustered server, because the cluster controls its service.
+pub fn wins_services(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
+    let servers = wins_hosts(builder, node);
+    if let Some(&clustered) = servers.iter().find(|&&s| builder.plan.wins_cluster(s).is_some()) {
+        let name = builder.plan.server_name(clustered);
+        let message = format!("the WINS server `{name}` is a resource of a cluster");
+        let hint = "use the steps offline_resource and online_resource";
+        builder.out.refuse(node.span, message, hint);
+    }
+    servers
+}
+
+/// Returns the clustered server that `node` names, unless a host has the same name.
+fn clustered_named(builder: &PlanBuilder<'_>, node: &Item) -> Option<HostRef> {
+    let text = node.text().filter(|text| !builder.hosts_by_name.contains_key(*text))?;
+    let server =
+        builder.plugins.setups().find_map(|setup| setup.virtual_server(&builder.plan, text));
+    server.map(|(_, host)| host)
+}
+
+fn require_wins(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) -> bool {
+    if builder.plan.own_wins(host).is_some() {
+        return true;
+    }
+    let name = builder.plan.name_of(host);
+    let message = format!("host `{name}` runs no WINS");
+    let servers: Vec<String> =
+        builder.plan.wins_servers().map(|h| builder.plan.server_name(h)).collect();
+    let diagnostic =
+        Diagnostic::new(span, message).note(format!("WINS servers: {}", servers.join(", ")));
+    builder.out.add(diagnostic.if_none("no host does: give one `wins = true`"));
+    false
+}
+
+/// Checks that `server` runs WINS and that `client` can reach it at `address`.
+pub fn check_server(
+    builder: &mut PlanBuilder<'_>,
+    client: HostRef,
+    server: HostRef,
+    address: Ipv4Addr,
+    span: Span,
+) {
+    let name = builder.plan.hosts[server.index()].name.clone();
+    if builder.plan.wins_of(server).is_none() {
+        let note = "a client's servers are hosts with `wins`, or bare addresses";
+        let diagnostic = Diagnostic::new(span, format!("host `{name}` runs no WINS")).note(note);
+        // The error belongs to the server's host, so it is reported once, listing all clients that
+        // refer to it.
+        builder.out.add(diagnostic.based_on(Basis::Name));
+    }
+    let mut adapters = builder.plan.hosts[server.index()].interfaces.iter();
+    let beside = adapters.find(|adapter| adapter.address == address).map(|a| a.subnet);
+    let there = beside.unwrap_or_else(|| subnet_of(builder, server));
+    check_wins_route(builder, client, server, there, span);
+}
+
+/// Checks that at least one adapter of `from` has a route to subnet `b`, on which `to` is located.
+fn check_wins_route(
+    builder: &mut PlanBuilder<'_>,
+    from: HostRef,
+    to: HostRef,
+    b: SubnetId,
+    span: Span,
+) {
+    let a = subnet_of(builder, from);
+    let more = builder.plan.hosts[from.index()].interfaces.iter().map(|adapter| adapter.subnet);
+    if std::iter::once(a).chain(more).any(|here| builder.reachable(here, b)) {
+        return;
+    }
+    let subnet = |s: SubnetId| builder.plan.subnets[s.index()].name.as_str();
+    let [own, other] = [from, to].map(|host| builder.plan.server_name(host));
+    let message = format!("`{own}` cannot reach `{other}`");
+    let hint = format!("no router or link joins `{}` and `{}`", subnet(a), subnet(b));
+    builder.out.add(Diagnostic::new(span, message).hint(hint).based_on(Basis::Network));
+}
+
+/// Returns the subnet of a host or, for a clustered server, of its virtual address.
+fn subnet_of(builder: &PlanBuilder<'_>, host: HostRef) -> SubnetId {
+    let own = builder.plan.hosts[host.index()].subnet;
+    let address = builder.plan.server_address(host);
+    let virtual_one = builder.plan.wins_cluster(host).and_then(|cluster| {
+        cluster.subnets.iter().find(|s| builder.plan.subnets[s.index()].prefix.contains(address))
+    });
+    virtual_one.copied().unwrap_or(own)
+}
+
+/// Reads the configuration of server `own`, running on `host`, from `table` into `wins`.
+///
+/// A clustered server is identified by the cluster's first node and is configured once for each
+/// node.
+pub fn read_wins_server(
+    builder: &mut PlanBuilder<'_>,
+    [own, host]: [HostRef; 2],
+    wins: &mut WinsPlan,
+    table: &Table,
+) {
+    (wins.pull_from, wins.push_to) = read_partners(builder, own, table);
+    wins_from_registry(builder, own, host, wins, table);
+    wins.starts_after = table.parse("starts_after", values::duration).unwrap_or_default();
+    let store = table.get("store").and_then(|node| node.text());
+    wins.has_file = store == Some("redb");
+    if store == Some("table") && builder.plan.wins_cluster(own).is_some() {
+        let message = "the nodes of a cluster hand the database's file to each other";
+        builder.out.refuse(table.span("store"), message, "leave `store` out");
+    }
+    set_parameters(&PARAMETERS, &mut wins.plain_profile, table);
+    wins.changed.extend(set_parameters(&PARAMETERS, &mut wins.profile, table));
+    if table.get("persona_non_grata").is_some() {
+        wins.profile.persona_non_grata = builder.addresses_of(table.items("persona_non_grata"));
+        (wins.plain_profile.persona_non_grata).clone_from(&wins.profile.persona_non_grata);
+    }
+    for error in wins.profile.validate().err().unwrap_or_default() {
+        let text = error.to_string();
+        let own = table.get(text.split(' ').next().unwrap_or_default());
+        let description = builder.service_values(host, winstorm_registry::services::wins::SERVICE);
+        let span = own.map_or(table.span("renewal_interval"), |node| node.span);
+        let in_registry = registry_limit(builder, &description, &text).filter(|_| own.is_none());
+        let diagnostic = in_registry.unwrap_or(Diagnostic::new(span, text));
+        builder.out.add(diagnostic.note("limits: Q135922, Q142305, Q176505"));
+    }
+    for node in table.items("statics") {
+        if let Some(mapping) = node.table().and_then(|t| static_mapping(builder, t, node.span)) {
+            wins.statics.push(mapping);
+        }
+    }
+    for node in table.items("lmhosts") {
+        wins.static_files.extend(read_lmhosts(builder, node));
+    }
+}
+
+/// Reads the pull and push partners from `table`, applying the table's defaults.
+pub fn read_partners(builder: &mut PlanBuilder<'_>, own: HostRef, table: &Table) -> Partners {
+    let interval = table.parse("pull_interval", values::interval).unwrap_or(PULL_INTERVAL);
+    let changes = update_count(builder, table, "push_after_changes").unwrap_or(UPDATE_COUNT);
+    let pull = |entry: &Table| PullPartner {
+        interval: (entry.text("interval") != Some("none"))
+            .then(|| entry.parse("interval", values::interval).unwrap_or(interval)),
+        first_at: entry.parse("at", values::time_of_day),
+        at_start: entry.switch("on_start").unwrap_or(true),
+        members_first: entry.is_on("high_precedence"),
+    };
+    let push = |builder: &mut PlanBuilder<'_>, entry: &Table| PushPartner {
+        update_count: update_count(builder, entry, "after_changes").or(Some(changes)),
+        at_start: entry.is_on("on_start"),
+        on_address_change: entry.is_on("on_address_change"),
+        only_dynamic: entry.is_on("only_dynamic"),
+    };
+    let pulls = partners_for_direction(builder, own, table, "pull_from", |_, entry| pull(entry));
+    (pulls, partners_for_direction(builder, own, table, "push_to", push))
+}
+
+/// Reads the partners for one direction: those under `partners`, then those under `key`. Each entry
+/// is a name or a table of settings.
+fn partners_for_direction<How>(
+    builder: &mut PlanBuilder<'_>,
+    own: HostRef,
+    table: &Table,
+    key: &str,
+    how: impl Fn(&mut PlanBuilder<'_>, &Table) -> How,
+) -> Vec<PartnerPlan<How>> {
+    let mut all: Vec<PartnerPlan<How>> = Vec::new();
+    let both_ways = table.items("partners");
+    for (place, node) in both_ways.iter().chain(table.items(key)).enumerate() {
+        let Some(name) = node.or_key("host") else { continue };
+        for host in read_partner(builder, own, name) {
+            let how = how(builder, node.keys());
+            if place >= both_ways.len() && all.iter().any(|known| known.host == host) {
+                builder.report_error(name.span, "this partner is listed twice");
+            }
+            all.push(PartnerPlan { host, settings: how });
+        }
+    }
+    all
+}
+
+fn read_partner(builder: &mut PlanBuilder<'_>, own: HostRef, node: &Item) -> Vec<HostRef> {
+    let pattern = node.text().is_some_and(|t| t.contains(['*', '{']));
+    let mut found = Vec::new();
+    for host in wins_hosts(builder, node) {
+        if host == own {
+            // A pattern may legitimately match the server itself, but naming it explicitly is an
+            // error.
+            if !pattern {
+                let name = builder.plan.server_name(own);
+                let message = format!("`{name}` cannot be its own partner");
+                builder.out.refuse(node.span, message, "name another WINS server");
+            }
+            continue;
+        }
+        check_wins_route(builder, own, host, subnet_of(builder, host), node.span);
+        found.push(host);
+    }
+    found
+}
+
+fn update_count(builder: &mut PlanBuilder<'_>, table: &Table, key: &str) -> Option<u32> {
+    let count = table.count(key)?;
+    if count < UPDATE_COUNT.into() {
+        let span = table.get(key)?.span;
+        let message = format!("`{key}` is {count}, the least is {UPDATE_COUNT}");
+        builder.out.refuse(span, message, "write 20 or more (UpdateCount: Q135922, Q147356)");
+    }
+    u32::try_from(count).ok()
+}
+
+/// Reads a static mapping from a server's table or from a step.
+pub fn static_mapping(
+    builder: &mut PlanBuilder<'_>,
+    table: &Table,
+    span: Span,
+) -> Option<StaticMapping> {
+    let text = table.text("name")?;
+    let kind = table.value("kind").unwrap_or(StaticType::Unique);
+    let fallback = match kind {
+        StaticType::Group => Suffix::BROWSER_ELECTIONS,
+        StaticType::DomainName => Suffix::DOMAIN_CONTROLLERS,
+        _ => Suffix::SERVER,
+    };
+    let written: ParsedName = text.parse().ok()?;
+    let (name, exact) = (written.with_default_suffix(fallback), written.suffix().is_some());
+    let addresses = builder.addresses_of(table.items("addresses"));
+    let span = table.span_or("addresses", span);
+    let most = match kind {
+        StaticType::Unique => 1,
+        _ => MEMBERS_MAX,
+    };
+    let kind_word = keyword_of(kind);
+    if addresses.len() > most {
+        let message = format!("{} addresses for a mapping of kind {kind_word}", addresses.len());
+        let hint = format!("{most} at most (Q140064)");
+        builder.out.refuse(span, message, hint);
+    } else if addresses.is_empty()
+        && table.items("addresses").is_empty()
+        && kind != StaticType::Group
+    {
+        let message = format!("a mapping of kind {kind_word} needs `addresses`");
+        builder.report_error(span, message);
+    }
+    let (scope, _) = scope_of_name(builder, table);
+    Some(StaticMapping { exact, scope, ..StaticMapping::new(name, kind, addresses) })
+}
+
+/// Reads and validates an LMHOSTS file.
+pub fn read_lmhosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<StaticFile> {
+    let path = node.text()?;
+    let text = builder.read_file(node, "")?;
+    match parse_lmhosts(&text) {
+        Err(error) => {
+            let message = format!("`{path}` cannot be imported");
+            builder.out.refuse(node.span, message, error.to_string());
+        }
+        Ok((entries, skips)) if entries.is_empty() && skips.is_empty() => {
+            let warning = Diagnostic::new(node.span, format!("`{path}` adds no mapping"));
+            builder.out.warn(warning.hint("every line of it is empty or a comment"));
+        }
+        // A real server skips such a line and logs an event, but in a scenario it is an error.
+        Ok((_, skips)) => {
+            let more = skips.len().saturating_sub(SKIPS_SHOWN);
+            for (place, skip) in (1..=SKIPS_SHOWN).zip(&skips) {
+                let message = format!("a line of `{path}` would be skipped by the import");
+                let diagnostic = Diagnostic::new(node.span, message).hint(skip.to_string());
+                builder.out.add(match more {
+                    1.. if place == SKIPS_SHOWN => diagnostic
+                        .note(format!("and so would {}", pluralize(more as u64, "more line"))),
+                    _ => diagnostic,
+                });
+            }
+        }
+    }
+    for warning in lmhosts_warnings(&text) {
+        let place = Diagnostic::new(node.span, warning.message);
+        builder.out.warn(place.in_line(path, warning.line, &warning.text));
+    }
+    Some(StaticFile { path: path.to_string(), text })
+}

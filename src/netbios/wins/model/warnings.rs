@@ -1,0 +1,201 @@
+//! Warnings about WINS configurations that are valid but documented as harmful, and about settings
+//! that have no effect.
+//!
+//! Each warning about a harmful configuration cites the Knowledge Base article that describes it.
+
+use super::plan::{NewPartners, WinsPlan, WinsPlanExt};
+use crate::nbt::model::plan::NbtPlanExt;
+use crate::nbt::model::possible_holders::NameAssignment;
+use crate::nbt::{NameUse, Role};
+use crate::wins::{MEMBERS_MAX, StaticType};
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_scenario::diagnose::Diagnostic;
+use winstorm_scenario::document::{Span, Table};
+use winstorm_scenario::{HostRef, PlanBuilder};
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// Emits the WINS warnings for the finished plan.
+pub fn warn_about_wins_servers(builder: &mut PlanBuilder<'_>) {
+    for (host, table) in builder.unchanging_hosts() {
+        warn_unused_partner_settings(builder, host, table.inner("wins"));
+    }
+    warn_overfull_1c_groups(builder);
+    for (host, _) in builder.first_hosts() {
+        let Some(wins) = builder.plan.own_wins(host).cloned() else { continue };
+        warn_about_partners(builder, host, &wins);
+        warn_about_statics(builder, host, &wins);
+        warn_split_registration(builder, host);
+        warn_multihomed_wins_server(builder, host, &wins);
+    }
+}
+
+/// Warns about partner settings that have no effect, because no partner uses them.
+pub fn warn_unused_partner_settings(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+    let Some(wins) = builder.plan.wins_of(host) else { return };
+    let all = !table.items("partners").is_empty();
+    // An entry that sets its own value does not use the server-wide default.
+    let lacks = |list: &str, key: &str| {
+        let mut entries = table.items(list).iter();
+        entries.any(|entry| entry.table().is_none_or(|entry| entry.get(key).is_none()))
+    };
+    let later = builder.plan.facts::<NewPartners>().any(|(_, partners)| partners.0 == host);
+    let some = later
+        || !(wins.pull_from.is_empty() && wins.push_to.is_empty())
+        || !wins.profile.only_configured_partners;
+    let keys = [
+        ("pull_interval", all || lacks("pull_from", "interval"), "no pull partner goes by it"),
+        (
+            "push_after_changes",
+            all || lacks("push_to", "after_changes"),
+            "no push partner goes by it",
+        ),
+        ("pull_retries", some, "the server has no partners"),
+        ("persona_non_grata", some, "the server has no partners"),
+        ("persistent_associations", some, "the server has no partners"),
+    ];
+    let idle = keys.into_iter().filter(|(_, used, _)| !used);
+    idle.for_each(|(key, _, why)| builder.warn_no_effect(table, key, why));
+}
+
+fn warn_citing_article(
+    builder: &mut PlanBuilder<'_>,
+    span: Span,
+    message: String,
+    hint: &str,
+    article: &str,
+) {
+    let source = format!("{article} tells what comes of it");
+    builder.out.warn(Diagnostic::new(span, message).hint(hint).note(source));
+}
+
+/// Warns about `<1C>` groups with more than 25 members, whether domain controllers or not.
+///
+/// The list holds only 25 addresses, so its contents then differ between servers.
+fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
+    let mut lists: BTreeMap<NetbiosName, BTreeSet<HostRef>> = BTreeMap::new();
+    let mut add = |name: NetbiosName, group: bool, host: HostRef| {
+        if group && name.suffix() == Suffix::DOMAIN_CONTROLLERS {
+            lists.entry(name).or_default().insert(host);
+        }
+    };
+    let registers = |host| builder.plan.uses_wins(host);
+    for host in builder.plan.host_refs() {
+        let names = registers(host).then(|| builder.plan.identity(host).ok()).flatten();
+        for own in names.iter().flat_map(|identity| identity.startup_names()) {
+            add(own.name, own.kind == NameUse::Group, host);
+        }
+    }
+    for (_, NameAssignment(name, group, by)) in builder.plan.facts() {
+        if let Ok(host) = by {
+            add(*name, *group && registers(*host), *host);
+        }
+    }
+    for (name, members) in lists.into_iter().filter(|(_, all)| all.len() > MEMBERS_MAX) {
+        let controls = |host: &HostRef| {
+            let nbt = builder.plan.nbt_of(*host);
+            nbt.is_some_and(|nbt| {
+                matches!(nbt.role, Role::BackupController | Role::PrimaryController)
+            })
+        };
+        let what = if members.iter().all(controls) { "controllers" } else { "members" };
+        let text = format!(
+            "{} has {} {what}, and its list in WINS holds {MEMBERS_MAX}",
+            name.text(),
+            members.len()
+        );
+        let span = builder.span_of(*members.iter().nth(MEMBERS_MAX).unwrap_or(&HostRef(0)));
+        warn_citing_article(builder, span, text, "some will always be missing", "Q140064");
+    }
+}
+
+fn warn_about_partners(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsPlan) {
+    let span = builder.span_of(host);
+    let own = builder.plan.server_name(host);
+    let theirs = |other: HostRef| builder.plan.own_wins(other).cloned();
+    let knows_it = |other: &WinsPlan| {
+        other.pull_from.iter().any(|pull| pull.host == host)
+            || other.push_to.iter().any(|push| push.host == host)
+    };
+    let mut found = Vec::new();
+    for pull in &wins.pull_from {
+        let Some(partner) = theirs(pull.host) else { continue };
+        let other = builder.plan.server_name(pull.host);
+        if !knows_it(&partner) {
+            let text = format!("{own} pulls from {other}, which does not know it as a partner");
+            found.push((text, "it is refused: configure both sides", "Q137849"));
+        }
+        let notified = partner
+            .push_to
+            .iter()
+            .any(|push| push.host == host && push.settings.update_count.is_some());
+        if pull.settings.interval.is_none() && pull.settings.first_at.is_none() && !notified {
+            let text = format!("{own} pulls from {other} without an interval");
+            found.push((text, "only when the service starts: give an interval", "Q147356"));
+        }
+        let lives = wins.profile.renewal_interval + wins.profile.extinction_interval;
+        if pull.settings.interval.is_some_and(|interval| interval >= lives) {
+            let text = format!("{own} pulls from {other} more seldom than records come and go");
+            found.push((text, "pull far more often than names expire", "Q123171"));
+        }
+    }
+    for push in &wins.push_to {
+        let Some(partner) = theirs(push.host) else { continue };
+        if !knows_it(&partner) {
+            let other = builder.plan.server_name(push.host);
+            let text = format!("{own} notifies {other}, which does not know it as a partner");
+            found.push((text, "nothing replicates: configure both sides", "Q137849"));
+        }
+    }
+    for (text, hint, article) in found {
+        warn_citing_article(builder, span, text, hint, article);
+    }
+}
+
+/// Warns about static mappings for hosts that also register the name themselves, which the mapping
+/// would refuse.
+fn warn_about_statics(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsPlan) {
+    for mapping in wins.statics.iter().filter(|m| m.kind == StaticType::Unique) {
+        let base = String::from_utf8_lossy(mapping.name.base()).into_owned();
+        let Some(&holder) = builder.hosts_by_computer.get(&base) else { continue };
+        let own = !mapping.exact || mapping.name.suffix() == Suffix::SERVER;
+        if builder.plan.uses_wins(holder) && own {
+            let server = builder.plan.server_name(host);
+            let text = format!("{base} is a static mapping at {server}, and registers by itself");
+            let hint = "refused as soon as its address changes: delete the mapping";
+            warn_citing_article(builder, builder.span_of(host), text, hint, "Q217199");
+        }
+    }
+}
+
+/// Warns about which adapters a multihomed server uses for serving, responding and replicating.
+fn warn_multihomed_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsPlan) {
+    let own = &builder.plan.hosts[host.index()];
+    let mut bound = own.interfaces.iter().filter(|i| i.bound);
+    let Some(other) = bound.next().map(|adapter| adapter.address) else { return };
+    let (name, first) = (&own.name, own.address);
+    let profile = &wins.profile;
+    let (text, hint, article) = if profile.serves_first_adapter {
+        let text = format!("{name} serves at {first} alone, not at {other}");
+        (text, "this version binds WINS to the first adapter, until 3.51 SP4", "Q121003")
+    } else if profile.answers_from_first_adapter {
+        let text = format!("{name} answers from {first} even to those who ask {other}");
+        (text, "clients take no answer from another address, until 3.51 SP5", "Q152705")
+    } else {
+        let text =
+            format!("{name} serves at {first} and {other}, but replicates from {first} alone");
+        (text, "its partners know the first adapter; discovery goes out there too", "Q139380")
+    };
+    warn_citing_article(builder, builder.span_of(host), text, hint, article);
+}
+
+/// Warns if a WINS host registers with other servers, which splits its names between them.
+fn warn_split_registration(builder: &mut PlanBuilder<'_>, host: HostRef) {
+    let address = builder.plan.hosts[host.index()].address;
+    let Some(nbt) = builder.plan.nbt_of(host) else { return };
+    if nbt.server_addresses.iter().any(|server| *server != address) {
+        let name = builder.plan.name_of(host);
+        let text = format!("{name} runs WINS and registers its own names elsewhere too");
+        let hint = "it should name itself alone";
+        warn_citing_article(builder, builder.span_of(host), text, hint, "Q150737");
+    }
+}

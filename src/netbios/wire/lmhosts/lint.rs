@@ -1,0 +1,74 @@
+//! Warnings for LMHOSTS comments that look like misspelled keywords, and for misplaced name
+//! suffixes (Q150800).
+
+use super::{split_name, split_word};
+use winstorm_wire::ParsedName;
+
+/// Returns a warning if `line` has a comment that resembles a keyword, or a misplaced suffix.
+///
+/// If `to_client` is set, also checks the keywords that matter to a client but not to an import.
+pub fn lint_line(line: &str, to_client: bool) -> Option<String> {
+    let of_client = |word: &str| {
+        let known = ["PRE", "INCLUDE", "BEGIN_ALTERNATE", "END_ALTERNATE"].into_iter();
+        let mut near =
+            known.filter(|known| to_client && *known != word && known.eq_ignore_ascii_case(word));
+        near.next().map(|known| format!("#{known}"))
+    };
+    let text = |word, meant| format!("`#{word}` begins a comment: the keyword is `{meant}`");
+    let (first, rest) = split_word(line);
+    if let Some(word) = first.strip_prefix('#') {
+        return Some(text(word, of_client(word)?));
+    }
+    let (name, mut rest) = split_name(rest).ok()?;
+    if let Some(suffix) = misplaced_suffix(name) {
+        return Some(format!("`\\0x{suffix}` is no suffix here: pad the name to 15 characters"));
+    }
+    loop {
+        let after = rest.strip_prefix('#')?;
+        let end = after.find(|c: char| c.is_whitespace() || c == '#').unwrap_or(after.len());
+        let (word, next) = (&after[..end], after[end..].trim_start());
+        let group = word.starts_with("DOM:") || word.starts_with("SG:");
+        if !group && !["MH", "PRE", "NOFNR"].contains(&word) {
+            return Some(text(word, intended_keyword(word, next).or_else(|| of_client(word))?));
+        }
+        rest = next;
+    }
+}
+
+/// Returns the hex digits of an escape that ends a quoted name like a suffix but is not the 16th
+/// byte.
+fn misplaced_suffix(name: &str) -> Option<&str> {
+    let (_, digits) = name.strip_suffix('"')?.rsplit_once(r"\0x")?;
+    let is_no_letter = digits.len() == 2 && u8::from_str_radix(digits, 16).ok()? <= b' ';
+    (is_no_letter && name.parse::<ParsedName>().ok()?.suffix().is_none()).then_some(digits)
+}
+
+/// Returns the keyword that `word` was probably meant to be, if the difference matters.
+fn intended_keyword(word: &str, next: &str) -> Option<String> {
+    let capitals = word.to_ascii_uppercase();
+    if let Some((key, name)) = word.split_once(':') {
+        let key = key.to_ascii_uppercase();
+        let near = ["DOM", "SG"]
+            .into_iter()
+            .find(|known| key.len() > 1 && is_within_one_edit(&key, known));
+        return near.filter(|_| !name.is_empty()).map(|near| format!("#{near}:{name}"));
+    }
+    match capitals.as_str() {
+        "MH" => Some("#MH".to_string()),
+        "DOM" | "SG" if !next.is_empty() && !next.starts_with('#') => {
+            Some(format!("#{capitals}:{}", split_word(next).0))
+        }
+        // WINS ignores these keywords, but if misspelled they start a comment that hides the
+        // keywords after them.
+        "PRE" | "NOFNR" if next.starts_with('#') => Some(format!("#{capitals}")),
+        _ => None,
+    }
+}
+
+/// Returns `true` if the strings differ by at most one substituted, missing or extra letter.
+fn is_within_one_edit(one: &str, other: &str) -> bool {
+    let same = one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count();
+    let (one, other) = (&one.as_bytes()[same..], &other.as_bytes()[same..]);
+    let ends = one.iter().rev().zip(other.iter().rev()).take_while(|(a, b)| a == b).count();
+    one.len() - ends <= 1 && other.len() - ends <= 1
+}

@@ -1,0 +1,217 @@
+//! The output of the `why`, `diff` and `when` commands.
+
+use super::chart::{Chart, ChartLine};
+use super::command::failure_command;
+use super::format::title_of;
+use super::json::reason_json;
+use super::summary::{
+    Paint, Style, WIDTH_MIN, heading, more, reasons, verdict_paint, verdict_word,
+};
+use serde_json::{Value, json};
+use winstorm_base::SimTime;
+use winstorm_base::text::{columns, hanging, one_line, wrap};
+use winstorm_scenario::metrics::{
+    ComparisonRun, ExpectationResult, Explanation, Likelihood, Reason, RunDivergence, RunResult,
+};
+
+/// The maximum number of rows of a diff, unless all are requested. `when` lists half as many
+/// events.
+const ROWS_MAX: usize = 16;
+const BAR: u32 = 40;
+
+fn headline(result: &RunResult, failure: &ExpectationResult, style: Style) -> String {
+    let title = style.paint(Paint::Strong, &one_line(&failure.title()));
+    let detail = hanging(&failure.detail, 6, style.width.max(WIDTH_MIN));
+    format!("{}  {title} · seed {}\n      {detail}\n", style.paint(Paint::Bad, "FAIL"), result.seed)
+}
+
+/// Formats the explanation of a failure: three lines, then the surrounding chain of events, or all
+/// events if `full`.
+pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style) -> String {
+    let mut out = headline(result, &why.failure, style);
+    heading(&mut out, "because", style);
+    reasons(&mut out, &why.brief, style);
+    for warning in &why.warnings {
+        out.push_str(&format!("  ({})\n", hanging(warning, 3, style.width.max(WIDTH_MIN))));
+    }
+    let chain = if full { &why.all } else { &why.chain };
+    if chain.len() > why.brief.len() {
+        heading(&mut out, &format!("backwards from {}", why.at), style);
+        reasons(&mut out, chain, style);
+    }
+    more(&mut out, why.all.len(), chain.len(), " with --full");
+    let next =
+        [("compare", "diff"), ("born   ", "when"), ("smaller", "shrink")].map(|(label, verb)| {
+            format!(
+                "{}  {}\n",
+                style.paint(Paint::Dim, label),
+                failure_command(verb, result, &why.failure)
+            )
+        });
+    out + "\n" + &next.concat()
+}
+
+/// Returns the explanation of a failure as a JSON object. The items of `brief` and `chain` have
+/// `time_ns`, `who` and `says`.
+pub fn why_json(result: &RunResult, why: &Explanation, full: bool) -> Value {
+    let list = |reasons: &[Reason]| Value::from_iter(reasons.iter().map(reason_json));
+    json!({
+        "scenario": result.scenario,
+        "seed": result.seed,
+        "failure": why.failure,
+        "time_ns": why.at.0,
+        "brief": list(&why.brief),
+        "chain": list(if full { &why.all } else { &why.chain }),
+        "remarks": why.warnings,
+    })
+}
+
+/// Formats two runs side by side from where they diverge; with `full`, up to the failure.
+pub fn diff_text(result: &RunResult, parting: &RunDivergence, full: bool, style: Style) -> String {
+    let width = style.width.max(WIDTH_MIN);
+    let half = (width - 3) / 2;
+    let (other, short) = match parting.other {
+        ComparisonRun::Seed(seed) => (format!("seed {seed}"), format!("seed {seed}")),
+        ComparisonRun::WithoutFault(place) => {
+            let fault = &result.faults[place];
+            let at = SimTime((fault.from * 1e9).round() as u64);
+            (
+                format!("the same seed without this fault: {} at {at}", fault.title()),
+                "without that fault".into(),
+            )
+        }
+    };
+    let mut out = headline(result, &parting.failure, style);
+    let verdict = style.paint(verdict_paint(parting.verdict), verdict_word(parting.verdict));
+    out.push_str(&format!("{verdict}  {}\n", hanging(&other, 6, width)));
+    if parting.rows.is_empty() {
+        return out + "\nup to the failure the two do not differ in what it is about\n";
+    }
+    heading(&mut out, &format!("{:half$}   {short}", format!("seed {}", result.seed)), style);
+    let cell = |reason: &Option<Reason>| {
+        let text =
+            reason.iter().map(|it| one_line(&format!("{} {}: {}", it.at, it.who, it.description)));
+        let lines =
+            wrap(text.collect::<String>().split(' '), " ", half - 2).into_iter().enumerate();
+        Vec::from_iter(lines.map(|(n, line)| if n == 0 { line } else { format!("  {line}") }))
+    };
+    // Omit identical rows, which would hide the next difference.
+    let rows = Vec::from_iter(
+        parting.rows.iter().enumerate().filter(|(n, row)| full || *n == 0 || row[0] != row[1]),
+    );
+    let shown = if full { parting.rows.len() } else { ROWS_MAX };
+    for (_, row) in rows.iter().take(shown) {
+        let [left, right] = row.each_ref().map(cell);
+        let mark = match row {
+            [_, None] => '<',
+            [None, _] => '>',
+            [ours, theirs] if ours == theirs => '=',
+            _ => '~',
+        };
+        for n in 0..left.len().max(right.len()) {
+            let [left, right] =
+                [&left, &right].map(|lines| lines.get(n).map_or("", String::as_str));
+            out.extend([format!("{left:half$} {mark} {right}").trim_end(), "\n"]);
+        }
+    }
+    more(&mut out, rows.len(), shown, &format!(" until {}, with --full", parting.at));
+    out + &style.paint(
+        Paint::Dim,
+        "\n< > in one run only · ~ at another time or with other figures · = in both\n",
+    )
+}
+
+/// Returns the comparison of two runs as a JSON object. Each item of `rows` is a pair: the failing
+/// run, then the other.
+pub fn diff_json(result: &RunResult, parting: &RunDivergence) -> Value {
+    let (seed, without) = match parting.other {
+        ComparisonRun::Seed(seed) => (seed, None),
+        ComparisonRun::WithoutFault(place) => (result.seed, Some(&result.faults[place])),
+    };
+    let rows = parting.rows.iter().map(|row| row.each_ref().map(|it| it.as_ref().map(reason_json)));
+    json!({
+        "scenario": result.scenario,
+        "seed": result.seed,
+        "failure": parting.failure,
+        "other": { "seed": seed, "without": without, "verdict": parting.verdict },
+        "rows": rows.collect::<Vec<_>>(),
+    })
+}
+
+/// Formats the failure probability over time as bars, and marks its steepest rise.
+pub fn when_text(result: &RunResult, curve: &Likelihood, style: Style) -> String {
+    let (mut out, tries) = (headline(result, &curve.failure, style), curve.tries);
+    heading(
+        &mut out,
+        &format!("of {tries} runs with fresh chance from a moment on, so many fail that way"),
+        style,
+    );
+    let step = curve.step();
+    let time = curve.points.last().map_or(0, |point| columns(&point.0.to_string()));
+    for &(at, failed) in &curve.points {
+        let bar = "#".repeat((failed * BAR).div_ceil(tries) as usize);
+        let mark = if step.is_some_and(|step| step[1].0 == at) { "  <- the step" } else { "" };
+        out.extend([
+            format!("  {:>time$}  {failed:>4}  {bar}{mark}", at.to_string()).trim_end(),
+            "\n",
+        ]);
+    }
+    let Some([(from, before), (until, after)]) = step else {
+        return out
+            + "\ncertain from the start: every run fails so, whatever is drawn. Ask `winstorm why`.\n";
+    };
+    heading(
+        &mut out,
+        &format!("born between {from} and {until}: from {before} to {after} of {tries}"),
+        style,
+    );
+    reasons(&mut out, &curve.reasons[..curve.reasons.len().min(ROWS_MAX / 2)], style);
+    more(&mut out, curve.reasons.len(), ROWS_MAX / 2, "");
+    if from == SimTime::ZERO {
+        out.push_str("  clocks, and the families of a swarm, are drawn at the start\n");
+    } else if curve.reasons.is_empty() {
+        out.push_str("  nothing that the failure is about happens then: a length of time was drawn, or ran out\n");
+    }
+    out.extend(curve.certain_from().map(|at| format!("\nno return from {at} on\n")));
+    out
+}
+
+/// Returns the failure probability over time as a JSON object.
+pub fn when_json(result: &RunResult, curve: &Likelihood) -> Value {
+    let points =
+        curve.points.iter().map(|(at, failed)| json!({ "time_ns": at.0, "failed": failed }));
+    json!({
+        "scenario": result.scenario,
+        "seed": result.seed,
+        "failure": curve.failure,
+        "tries": curve.tries,
+        "points": Value::from_iter(points),
+        "born_ns": curve.step().map(|step| step.map(|point| point.0.0)),
+        "certain_from_ns": curve.certain_from().map(|at| at.0),
+    })
+}
+
+/// Returns the output files of `when`: the curve as a chart with the faults shaded, and as JSON.
+pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8>)> {
+    let share = |&(at, failed): &(SimTime, u32)| {
+        (at.as_secs_f64(), f64::from(failed) * 100.0 / f64::from(curve.tries))
+    };
+    let last = curve.points.last().map_or(0.0, |point| point.0.as_secs_f64());
+    // Leave some room after the failure, because a rise at the very edge would be invisible.
+    let until = (last * 1.1).clamp(1e-9, result.sim_time.as_secs_f64());
+    let mut chart = Chart::over_time(&Default::default(), "when", "", "%", until);
+    chart.title = format!("How likely the failure is: {}", curve.failure.title());
+    chart.subtitle = format!(
+        "{} · seed {} · {} runs from each moment",
+        title_of(result),
+        result.seed,
+        curve.tries
+    );
+    chart.axis_label = "of the runs fail".into();
+    chart.faults = result.faults.iter().filter(|fault| fault.from <= last).cloned().collect();
+    let points = curve.points.iter().map(share).collect();
+    chart.lines = vec![ChartLine::new("with fresh chance from then on".into(), true, points)];
+    let numbers =
+        ("when.json".to_string(), super::json::indented(&when_json(result, curve)).into_bytes());
+    chart.files().into_iter().chain([numbers]).collect()
+}

@@ -1,0 +1,318 @@
+//! The context in which faults, steps and workloads act on a running world, and the state that
+//! persists between their actions.
+
+use super::drawn::{DrawnActions, WorkloadAction};
+use super::explain::describe_hosts;
+use super::target::{HostTarget, Selection};
+use super::types::{HostRef, StepRef};
+use super::world_plan::WorldPlan;
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{ActorId, RngFactory, RngStream, Scheduler, SimTime};
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::net::Carrier;
+use winstorm_sim::{HostState, StopKind, World, kind};
+
+/// The key under which a fault holds a host that it keeps powered off. See [`ActionContext::hold`].
+pub const DOWN: &str = "down";
+
+/// The kernel actors that run the parts of a plan.
+#[derive(Clone, Debug)]
+pub struct PlanActors {
+    /// The actor of each fault.
+    pub fault_actors: Vec<ActorId>,
+    /// The actor of each workload.
+    pub workload_actors: Vec<ActorId>,
+    /// The actor that executes steps.
+    pub operator: ActorId,
+}
+
+/// The state that persists between the actions of faults, steps and workloads.
+pub struct ActionState {
+    /// The actors that run the parts of the plan.
+    pub actors: PlanActors,
+    /// The source of the run's random number streams.
+    pub rng_factory: RngFactory,
+    /// The record of randomly drawn actions, or `None` if recording is off.
+    pub drawn: Option<DrawnActions>,
+    next_request: u32,
+    /// The step being executed, to which later responses to its requests are attributed.
+    current_step: Option<StepRef>,
+    step_by_request: BTreeMap<u32, StepRef>,
+    /// Notes on the outcome of the current step.
+    notes: Vec<String>,
+    /// Deferred actions, by due time and host.
+    deferred: BTreeMap<(SimTime, HostRef), Vec<DeferredAction>>,
+    /// The number of faults that hold each (host, aspect, instance number).
+    held: BTreeMap<(HostRef, &'static str, u32), u32>,
+    /// Hosts to boot once no fault keeps them powered off.
+    to_boot: BTreeSet<HostRef>,
+    /// Links and routers that a fault has taken down at some point in the run.
+    broken: BTreeMap<Carrier, CarrierOutages>,
+}
+
+type DeferredAction = Box<dyn FnOnce(&mut ActionContext<'_>)>;
+
+/// The context through which a fault, step or workload acts on the world.
+pub struct ActionContext<'a> {
+    /// The plan that the world was built from.
+    pub plan: &'a WorldPlan,
+    /// The running world.
+    pub world: &'a mut World,
+    /// The kernel, for scheduling events.
+    pub sched: &'a mut Kernel,
+    /// The state that persists between actions.
+    pub state: &'a mut ActionState,
+}
+
+impl ActionContext<'_> {
+    /// Returns the current simulated time.
+    pub fn now(&self) -> SimTime {
+        self.sched.now()
+    }
+
+    /// Acquires (if `begins`) or releases a fault's hold on the aspect `what` of `host`. Several
+    /// faults may hold the same aspect; `number` distinguishes instances of it.
+    ///
+    /// Returns whether the caller should apply the change, which is `false` on release while
+    /// another fault still has a hold.
+    pub fn hold(&mut self, host: HostRef, what: &'static str, number: u32, begins: bool) -> bool {
+        let before = self.state.held.remove(&(host, what, number)).unwrap_or(0);
+        let count = if begins { before + 1 } else { before.saturating_sub(1) };
+        self.state.held.extend((count > 0).then_some(((host, what, number), count)));
+        begins || count == 0
+    }
+
+    /// Returns the instance numbers of the aspect `what` of `host` that faults currently hold.
+    pub fn held(&self, host: HostRef, what: &'static str) -> impl DoubleEndedIterator<Item = u32> {
+        let all = self.state.held.range((host, what, 0)..=(host, what, u32::MAX));
+        all.map(|((.., number), _)| *number)
+    }
+
+    /// Keeps `host` powered off. A host that was running boots again when the last such hold is
+    /// released.
+    pub fn keep_down(&mut self, host: HostRef) {
+        self.hold(host, DOWN, 0, true);
+        if self.world.host(host.id()).state() != HostState::Off {
+            self.state.to_boot.insert(host);
+        }
+    }
+
+    /// Releases one hold taken by `keep_down`.
+    pub fn release_down(&mut self, host: HostRef) {
+        if self.hold(host, DOWN, 0, false) && self.state.to_boot.remove(&host) {
+            self.boot(host);
+        }
+    }
+
+    /// Boots `host` as soon as no fault keeps it powered off.
+    pub fn boot(&mut self, host: HostRef) {
+        if self.held(host, DOWN).next().is_some() {
+            self.state.to_boot.insert(host);
+            return;
+        }
+        let id = host.id();
+        if matches!(self.world.host(id).state(), HostState::ShuttingDown | HostState::Paused) {
+            // An operator who presses the power button does not wait for a hung host.
+            self.world.kill(id, StopKind::PowerCut, self.sched);
+        }
+        let range = self.plan.group_of(host).boot_takes;
+        let takes = self.world.boot_time(self.plan.name_of(host), id, range);
+        self.world.boot(id, takes, self.sched);
+    }
+
+    /// Executes a step. Returns the notes on its immediate outcome, as a suffix for its
+    /// description.
+    pub(super) fn execute_step(
+        &mut self,
+        step: StepRef,
+        act: impl Fn(&mut ActionContext<'_>),
+    ) -> String {
+        self.state.current_step = Some(step);
+        act(self);
+        self.state.current_step = None;
+        self.state.notes.drain(..).map(|warning| format!("; {warning}")).collect()
+    }
+
+    /// Returns the index of the current step, or 0 outside a step.
+    pub fn step_number(&self) -> u32 {
+        self.state.current_step.map_or(0, |step| step.0)
+    }
+
+    /// Returns the random number stream of the current step for `purpose`.
+    pub fn rng(&self, purpose: &str) -> RngStream {
+        self.state.rng_factory.stream(&format!("step/{}/{purpose}", self.step_number()))
+    }
+
+    /// Resolves `target` to the hosts that the current step acts on.
+    pub fn targets(&mut self, target: &HostTarget) -> Vec<HostRef> {
+        let hosts = target.resolve(&target.draw(&mut self.rng("target")), self.world);
+        if target.selection != Selection::All {
+            self.note(format!("that is {}", describe_hosts(self.plan, &hosts)));
+        }
+        hosts
+    }
+
+    /// Records a workload's action on `host` at time `at` as the equivalent entry of `list` (`step`
+    /// or `fault`). See [`WorkloadAction`].
+    ///
+    /// `keys` receives the name of the host and returns the keys of the entry.
+    pub fn record_equivalent_entry(
+        &mut self,
+        list: &'static str,
+        at: SimTime,
+        host: HostRef,
+        keys: impl FnOnce(&str) -> String,
+    ) {
+        if let Some(drawn) = &mut self.state.drawn {
+            drawn.add(|| WorkloadAction { at, list, keys: keys(self.plan.name_of(host)) });
+        }
+    }
+
+    /// Adds a note on the outcome of the current step.
+    pub fn note(&mut self, warning: impl Into<String>) {
+        self.state.notes.push(warning.into());
+    }
+
+    /// Notes on how many of `hosts` the current step has no effect, with the reason for the first
+    /// such host.
+    pub fn note_no_effect(
+        &mut self,
+        hosts: &[HostRef],
+        why: impl Fn(HostRef, &World) -> Option<&'static str>,
+    ) {
+        let idle: Vec<(HostRef, &str)> =
+            hosts.iter().filter_map(|&host| Some((host, why(host, self.world)?))).collect();
+        let Some(&(first, why)) = idle.first() else { return };
+        let name = &self.plan.hosts[first.index()].name;
+        let at = match hosts.len() {
+            1 => String::new(),
+            all => format!(" at {} of {all}", idle.len()),
+        };
+        self.note(format!("nothing comes of it{at}: {name} {why}"));
+    }
+
+    /// Allocates an ID for a request that is answered later.
+    pub fn next_request(&mut self) -> u32 {
+        let request = self.state.next_request;
+        self.state.next_request = request.wrapping_add(1);
+        request
+    }
+
+    /// Attributes the future response to `request` to the current step.
+    pub fn track_request(&mut self, request: u32) {
+        self.state.step_by_request.extend(self.state.current_step.map(|step| (request, step)));
+    }
+
+    /// Schedules `act` to run for `host` at time `at`.
+    pub fn defer(
+        &mut self,
+        at: SimTime,
+        host: HostRef,
+        act: impl FnOnce(&mut ActionContext<'_>) + 'static,
+    ) {
+        self.state.deferred.entry((at, host)).or_default().push(Box::new(act));
+        self.sched.schedule(at, ActorId(host.0), kind::LATER);
+    }
+
+    /// Runs the deferred actions of `host` that are due now.
+    pub fn run_deferred(&mut self, host: HostRef) {
+        let acts = self.state.deferred.remove(&(self.now(), host)).unwrap_or_default();
+        acts.into_iter().for_each(|act| act(self));
+    }
+
+    /// Takes a link or router down for the fault occurrence `by`. The part may already be down.
+    pub(super) fn take_down(&mut self, part: Carrier, by: usize) {
+        let broken = self.state.broken.entry(part).or_default();
+        broken.active.push(by);
+        broken.update_attribution(self.world.net.stopped_by(part));
+        self.set_carrier_up(part, false);
+    }
+
+    /// Ends the fault occurrence `by`, and brings `part` back up unless another occurrence keeps it
+    /// down.
+    pub(super) fn repair(&mut self, part: Carrier, by: usize) {
+        let broken = self.state.broken.entry(part).or_default();
+        broken.active.retain(|other| *other != by);
+        broken.update_attribution(self.world.net.stopped_by(part));
+        if broken.active.is_empty() {
+            self.set_carrier_up(part, true);
+        }
+    }
+
+    fn set_carrier_up(&mut self, part: Carrier, up: bool) {
+        match part {
+            Carrier::Link(link) => self.world.net.set_link_up(link, up, self.sched.now()),
+            Carrier::Router(router) => self.world.net.set_router_up(router, up),
+        }
+    }
+}
+
+impl ActionState {
+    /// Creates the state for the start of a run.
+    pub fn new(places: PlanActors, streams: RngFactory) -> ActionState {
+        ActionState {
+            actors: places,
+            rng_factory: streams,
+            drawn: None,
+            next_request: 1,
+            current_step: None,
+            step_by_request: BTreeMap::new(),
+            notes: Vec::new(),
+            deferred: BTreeMap::new(),
+            held: BTreeMap::new(),
+            to_boot: BTreeSet::new(),
+            broken: BTreeMap::new(),
+        }
+    }
+
+    /// Removes and returns the step that issued `request`, if a step did.
+    pub fn take_step_of(&mut self, request: u32) -> Option<StepRef> {
+        self.step_by_request.remove(&request)
+    }
+
+    /// Returns the number of packets that a link or router dropped while the fault occurrence `by`
+    /// kept it down.
+    pub(super) fn dropped_packets(&self, part: Carrier, by: usize, world: &World) -> u64 {
+        self.broken.get(&part).map_or(0, |broken| broken.share(by, world.net.stopped_by(part)))
+    }
+}
+
+/// Returns why `host` cannot act, as a phrase that follows its name, or `None` if the host is on.
+pub fn unavailable_reason(host: HostRef, world: &World) -> Option<&'static str> {
+    match world.host(host.id()).state() {
+        HostState::On => None,
+        HostState::Off => Some("is off"),
+        HostState::Booting => Some("is still starting"),
+        HostState::Paused => Some("stands still"),
+        HostState::ShuttingDown => Some("is shutting down"),
+    }
+}
+
+/// The outages of a link or router. Dropped packets are attributed to the active fault that began
+/// first.
+#[derive(Clone, Debug, Default)]
+struct CarrierOutages {
+    /// The active fault occurrences, in order of start time.
+    active: Vec<usize>,
+    /// Each occurrence that drops have been attributed to, oldest first, with the part's drop count
+    /// at that point. An entry outlives its fault, because packets in flight when a link fails are
+    /// counted as lost only later.
+    attributions: Vec<(usize, u64)>,
+}
+
+impl CarrierOutages {
+    /// Returns how many of the part's `dropped_packets` packets are attributed to the occurrence `index`.
+    fn share(&self, index: usize, stopped: u64) -> u64 {
+        let until = self.attributions.iter().skip(1).map(|(_, from)| *from).chain([stopped]);
+        let spans = self.attributions.iter().zip(until);
+        spans.filter(|((of, _), _)| *of == index).map(|((_, from), until)| until - from).sum()
+    }
+
+    /// Attributes further drops to the earliest active occurrence.
+    fn update_attribution(&mut self, stopped: u64) {
+        let last = self.attributions.last().map(|(of, _)| *of);
+        if let Some(&first) = self.active.first().filter(|first| Some(**first) != last) {
+            self.attributions.push((first, stopped));
+        }
+    }
+}

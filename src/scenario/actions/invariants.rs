@@ -1,0 +1,150 @@
+//! The `rules_hold` condition, and the oracle that runs the checkers of the requested invariants.
+
+use crate::document::{Entry, Item, Toml};
+use crate::metrics::{ExpectationResult, Violation};
+use crate::{
+    Condition, ConditionEvaluation, IntervalCondition, Invariant, InvariantChecker,
+    InvariantContext, InvariantSet, Oracle, OracleSink, Plan, PlanBuilder, View,
+};
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_sim::{HostEvent, World};
+
+/// The maximum number of violations kept. Once the limit is reached, any period that extends beyond
+/// the last one counts as violated.
+const VIOLATIONS_MAX: usize = 100_000;
+
+/// The invariants that a condition requests.
+struct RequestedInvariants(Vec<Invariant>);
+
+fn invariant_sets(plan: &Plan) -> impl Iterator<Item = &'static InvariantSet> + use<> {
+    plan.plugins().iter().flat_map(|plugin| plugin.instrumentation.invariant_sets)
+}
+
+pub(super) fn rules_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
+    let here = invariant_sets(&builder.plan).filter(|set| (set.apply_to)(&builder.plan));
+    let here: Vec<Invariant> = here.flat_map(|set| set.invariants).copied().collect();
+    let rules = match entry.node.value {
+        Toml::Switch(_) => here,
+        _ => {
+            let named = entry.node.items().iter().map(|item| invariant_named(builder, item, &here));
+            named.collect::<Vec<_>>().into_iter().collect::<Option<_>>()?
+        }
+    };
+    let description = match &rules[..] {
+        [] => {
+            builder.report_error(entry.node.span, "there is no rule to hold here");
+            return None;
+        }
+        [only] => format!("{} (rule {})", only.description, only.name),
+        several => format!("these rules hold: {}", names_of(several)),
+    };
+    let (evaluated, reported) = (rules.clone(), rules.clone());
+    let stretch = IntervalCondition {
+        evaluate: Box::new(move |view, within| match first_violation(&evaluated, view, within) {
+            Some((rule, at, what)) => (false, format!("{} broken at {at}: {what}", rule.name)),
+            None => (true, format!("nothing broken from {} to {}", within.0, within.1)),
+        }),
+        inconclusive_reason: Box::new(|_| None),
+        is_final: Box::new(|holds| !holds),
+    };
+    let mut condition =
+        Condition::new(description, Vec::new(), ConditionEvaluation::Interval(stretch));
+    condition.first_violation = Some(Box::new(move |view, within| {
+        let (rule, at, what) = first_violation(&reported, view, within)?.clone();
+        Some(Violation { at, invariant: Some(rule.name.into()), description: what })
+    }));
+    Some(condition.with_fact(RequestedInvariants(rules)))
+}
+
+fn invariant_named(
+    builder: &mut PlanBuilder<'_>,
+    item: &Item,
+    here: &[Invariant],
+) -> Option<Invariant> {
+    let name = item.text()?;
+    let found = here.iter().copied().find(|rule| rule.name == name);
+    if found.is_none() {
+        let message = match invariant_sets(&builder.plan)
+            .flat_map(|set| set.invariants)
+            .any(|rule| rule.name == name)
+        {
+            true => format!("this scenario has nothing that the rule `{name}` is about"),
+            false => format!("unknown rule `{name}`"),
+        };
+        let known = if here.is_empty() { "none".into() } else { names_of(here) };
+        builder.out.refuse(item.span, message, format!("rules of this scenario: {known}"));
+    }
+    found
+}
+
+fn names_of(rules: &[Invariant]) -> String {
+    rules.iter().map(|rule| rule.name).collect::<Vec<_>>().join(", ")
+}
+
+fn first_violation<'a>(
+    rules: &[Invariant],
+    view: &View<'a>,
+    (from, until): (SimTime, SimTime),
+) -> Option<&'a (Invariant, SimTime, String)> {
+    let all = &view.seen::<InvariantOracle>()?.violations;
+    let found =
+        all.iter().find(|(rule, at, _)| (from..=until).contains(at) && rules.contains(rule));
+    found.or(all.get(VIOLATIONS_MAX - 1).filter(|(_, at, _)| *at <= until))
+}
+
+struct InvariantOracle {
+    plan: Arc<Plan>,
+    requested: Vec<Invariant>,
+    checkers: Vec<Box<dyn InvariantChecker>>,
+    violations: Vec<(Invariant, SimTime, String)>,
+}
+
+pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
+    let facts = plan.expects.iter().flat_map(|expect| expect.condition.facts.of());
+    let asked: Vec<Invariant> =
+        facts.flat_map(|RequestedInvariants(rules)| rules).copied().collect();
+    let needed =
+        invariant_sets(plan).filter(|set| set.invariants.iter().any(|rule| asked.contains(rule)));
+    let checkers: Vec<_> = needed.map(|set| (set.new_checker)()).collect();
+    let oracle =
+        InvariantOracle { plan: plan.clone(), requested: asked, checkers, violations: Vec::new() };
+    (!oracle.checkers.is_empty()).then(|| Box::new(oracle) as _)
+}
+
+impl InvariantOracle {
+    fn for_each_checker(
+        &mut self,
+        world: &World,
+        ask: impl Fn(&mut dyn InvariantChecker, &mut InvariantContext<'_>),
+    ) {
+        let broken = &mut |rule, at, what| {
+            if self.requested.contains(&rule) && self.violations.len() < VIOLATIONS_MAX {
+                self.violations.push((rule, at, what));
+            }
+        };
+        let mut run = InvariantContext { plan: &self.plan, world, report_violation: broken };
+        self.checkers.iter_mut().for_each(|checker| ask(&mut **checker, &mut run));
+    }
+}
+
+impl Oracle for InvariantOracle {
+    fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World, _: &mut dyn OracleSink) {
+        self.for_each_checker(world, |checker, run| checker.time_passed(host_event.at, run));
+        self.for_each_checker(world, |checker, run| checker.on_event(host_event, run));
+    }
+
+    fn end(
+        &mut self,
+        at: SimTime,
+        world: &World,
+        _: &mut dyn OracleSink,
+    ) -> Vec<ExpectationResult> {
+        self.for_each_checker(world, |checker, run| checker.time_passed(at, run));
+        Vec::new()
+    }
+
+    fn cause(&self, _: &HostEvent<'_>, _: &str) -> Option<String> {
+        None
+    }
+}

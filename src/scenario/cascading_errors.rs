@@ -1,0 +1,467 @@
+//! Suppresses cascading errors, so that each root cause is reported once.
+//!
+//! A name whose definition has an error stays defined, but nothing can be checked against it.
+//! Errors in items that refer to it, or that depend on it ([`Basis`]), are therefore dropped until
+//! the root cause is fixed. An undefined name is always an error, and is reported once with all its
+//! locations.
+
+use super::check::meant_key;
+use super::diagnose::{Basis, Diagnostic, Diagnostics, nearest};
+use super::document::{Entry, Item, Span, Table, Toml};
+use super::expand::matches;
+use super::grammar::{Kind, Spec};
+use super::language::SCENARIO;
+use super::lower::{ReadFile, default_label, lower, made_step_label};
+use super::plan::Plan;
+use super::setup::{EntityKind, Setup};
+use super::vary::{Axis, axes};
+use crate::grammar::Vocabulary;
+use crate::metrics::definition::slug;
+use crate::plugins::Plugins;
+use std::collections::{BTreeMap, BTreeSet};
+
+const SORTS: [(&str, EntityKind); 8] = [
+    ("subnet", EntityKind::Subnet),
+    ("router", EntityKind::Router),
+    ("link", EntityKind::Link),
+    ("host", EntityKind::Host),
+    ("workload", EntityKind::Workload),
+    ("fault", EntityKind::Action),
+    ("step", EntityKind::Action),
+    ("expect", EntityKind::Expectation),
+];
+
+struct Entity<'a> {
+    sort: EntityKind,
+    /// The index of the enclosing entity, if any.
+    parent: Option<usize>,
+    /// The names by which other parts of the file can refer to the entity.
+    names: Vec<String>,
+    /// The strings in the entity's own table, excluding nested tables. Any of them may refer to
+    /// another entity.
+    references: Vec<&'a str>,
+    /// Whether the entity has an error, or depends on one that does.
+    broken: bool,
+    /// Whether the entity depends on one that has an error.
+    has_broken_dependency: bool,
+}
+
+/// A table's index and the index of a key in it. `None` denotes the table itself.
+type TableSlot = (usize, Option<usize>);
+
+/// A key or value of the document, with its position in the outline.
+struct Token<'a> {
+    span: Span,
+    entity: Option<usize>,
+    text: Option<&'a str>,
+    slot: TableSlot,
+    /// The index of the table that is this key's value, if any.
+    below: Option<usize>,
+}
+
+#[derive(Default)]
+struct Outline<'a> {
+    setups: Vec<&'static dyn Setup>,
+    entities: Vec<Entity<'a>>,
+    tokens: Vec<Token<'a>>,
+    /// For each table, its strings (excluding those of nested tables) and its slot in the enclosing
+    /// table.
+    tables: Vec<(Vec<&'a str>, Option<TableSlot>)>,
+    /// The keys that have an error.
+    faulty: BTreeSet<TableSlot>,
+    /// The language's keys whose values define named entities, such as a host's services.
+    with_parts: Vec<&'static str>,
+    /// The language's keys whose values refer to other entities by key, such as the subnets of a
+    /// host's adapters.
+    with_references: Vec<&'static str>,
+}
+
+/// Lowers a document to a plan, reporting each root error once. The plan is complete only if no
+/// error was added.
+pub fn plan_of(
+    plugins: &Plugins,
+    root: &Table,
+    story: Vec<String>,
+    out: &mut Diagnostics,
+    read_file: &ReadFile<'_>,
+) -> Plan {
+    let shapes = out.len();
+    let mut plan = lower(plugins, root, story, out, read_file);
+    plan.vary = axes(plugins.vocabulary(), root, out).iter().map(Axis::plan).collect();
+    drop_cascading_errors(plugins, root, shapes, out);
+    plan
+}
+
+/// Removes the errors that are consequences of others. The first `shapes` errors come from
+/// structural validation and are always kept.
+fn drop_cascading_errors(plugins: &Plugins, root: &Table, shapes: usize, out: &mut Diagnostics) {
+    if out.len() < 2 || out.len() == shapes {
+        return;
+    }
+    let mut file = Outline::read(plugins, root);
+    // Undefined names, each with the locations where it is used.
+    let mut nobodys: BTreeMap<&str, Vec<Span>> = BTreeMap::new();
+    let mut error = BTreeSet::new();
+    let mut at = 0;
+    out.retain(|diagnostic| {
+        if diagnostic.basis == Basis::Value {
+            error.insert(diagnostic.span);
+        } else if error.contains(&diagnostic.span) {
+            at += 1;
+            return at <= shapes;
+        }
+        let place = file.token_at(diagnostic.span);
+        at += 1;
+        let mut stays =
+            at <= shapes || !place.is_some_and(|place| file.is_cascading(diagnostic, place));
+        let text = place.and_then(|place| file.tokens[place].text);
+        if let (true, Basis::Name, Some(text)) = (stays && at > shapes, diagnostic.basis, text) {
+            let places = nobodys.entry(text).or_default();
+            places.push(diagnostic.span);
+            stays = places.len() == 1;
+        }
+        if let Some(place) = place {
+            file.mark_token_broken(place);
+            if at <= shapes || diagnostic.basis == Basis::Name {
+                file.faulty.insert(file.tokens[place].slot);
+            }
+        }
+        stays
+    });
+    nobodys.values().for_each(|places| out.repeat(places));
+}
+
+impl<'a> Outline<'a> {
+    fn read(plugins: &Plugins, root: &'a Table) -> Outline<'a> {
+        let mut file = Outline { setups: plugins.setups().collect(), ..Outline::default() };
+        for key in SCENARIO.all_keys(plugins.vocabulary()) {
+            if let Kind::Named(_, Kind::Table(spec)) = key.kind {
+                file.collect_named_keys(plugins, spec);
+            }
+        }
+        for entry in &root.entries {
+            // The entries under a misspelled `host` key are still treated as hosts.
+            let key = match SCENARIO.find(plugins.vocabulary(), &entry.key) {
+                Some(key) => Some(key.name),
+                None => meant_key(plugins.vocabulary(), &entry.key, &SCENARIO),
+            };
+            let sort = SORTS.iter().find(|(name, _)| Some(*name) == key).map(|(_, sort)| *sort);
+            let sort =
+                sort.or_else(|| plugins.setups().find_map(|setup| setup.entity_kind_of(key?)));
+            let from = file.entities.len();
+            match (&entry.node.value, sort) {
+                (Toml::Table(named), Some(sort)) => {
+                    named
+                        .entries
+                        .iter()
+                        .for_each(|entry| file.add_named_entity(sort, entry, None, None));
+                }
+                (Toml::List(items), Some(sort)) => {
+                    for node in items {
+                        let names = node.table().map_or(Vec::new(), |table| {
+                            labels(plugins.vocabulary(), &entry.key, table)
+                        });
+                        let (thing, slot) = (
+                            file.add_entity(sort, names, node, None),
+                            file.add_wrapper_table(None),
+                        );
+                        file.walk(node, Some(thing), slot);
+                    }
+                }
+                _ => {
+                    let (span, slot) = (entry.key_span, file.add_wrapper_table(None));
+                    file.tokens.push(Token { span, entity: None, text: None, slot, below: None });
+                    file.walk(&entry.node, None, slot);
+                }
+            }
+            if key != Some(&*entry.key) {
+                (from..file.entities.len()).for_each(|thing| file.mark_dependent_broken(thing));
+            }
+        }
+        file.tokens.sort_by_key(|place| (place.span.source, place.span.start));
+        file
+    }
+
+    /// Records the keys of `spec` whose values are tables keyed by names.
+    fn collect_named_keys(&mut self, plugins: &Plugins, spec: &Spec) {
+        for key in spec.all_keys(plugins.vocabulary()) {
+            match key.kind {
+                Kind::Named(_, Kind::Table(part)) => {
+                    self.with_parts.push(key.name);
+                    self.collect_named_keys(plugins, part);
+                }
+                Kind::Named(..) | Kind::Either([Kind::Named(..), ..]) => {
+                    self.with_references.push(key.name)
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Adds a named entity and everything nested in it.
+    fn add_named_entity(
+        &mut self,
+        sort: EntityKind,
+        entry: &'a Entry,
+        inside: Option<usize>,
+        slot: Option<TableSlot>,
+    ) {
+        let mut names = vec![entry.key.clone()];
+        let others = ["computer", "name", "address"].map(|key| entry.node.keys().text(key));
+        names.extend(others.into_iter().flatten().map(str::to_string));
+        let thing = self.add_entity(sort, names, &entry.node, inside);
+        let slot = self.add_wrapper_table(slot);
+        // Missing keys are reported at the table's name.
+        let table = entry.node.table().map(|_| (self.tables.len(), None));
+        let (span, thing, text) = (entry.key_span, Some(thing), Some(&*entry.key));
+        self.tokens.push(Token {
+            span,
+            entity: thing,
+            text,
+            slot: table.unwrap_or(slot),
+            below: None,
+        });
+        self.walk(&entry.node, thing, slot);
+    }
+
+    /// Adds a synthetic one-key table around an entity, so that errors in its siblings do not
+    /// affect it.
+    fn add_wrapper_table(&mut self, around: Option<TableSlot>) -> TableSlot {
+        self.tables.push((Vec::new(), around));
+        (self.tables.len() - 1, Some(0))
+    }
+
+    fn add_entity(
+        &mut self,
+        sort: EntityKind,
+        names: Vec<String>,
+        node: &'a Item,
+        inside: Option<usize>,
+    ) -> usize {
+        let mut stands_on = Vec::new();
+        for entry in node.table().map_or(&[][..], |table| &table.entries) {
+            stands_on.extend(entry.node.items().iter().filter_map(Item::text));
+            if let Some(inner) = entry.node.table()
+                && self.with_references.contains(&&*entry.key)
+            {
+                stands_on.extend(inner.entries.iter().map(|entry| &*entry.key));
+            }
+        }
+        self.entities.push(Entity {
+            sort,
+            parent: inside,
+            names,
+            references: stands_on,
+            broken: false,
+            has_broken_dependency: false,
+        });
+        self.entities.len() - 1
+    }
+
+    fn walk(&mut self, node: &'a Item, thing: Option<usize>, slot: TableSlot) {
+        self.tokens.push(Token {
+            span: node.span,
+            entity: thing,
+            text: node.text(),
+            slot,
+            below: None,
+        });
+        match &node.value {
+            Toml::Text(text) => self.tables[slot.0].0.push(text),
+            Toml::List(items) => items.iter().for_each(|node| self.walk(node, thing, slot)),
+            Toml::Table(inner) => {
+                let table = self.tables.len();
+                self.tables.push((Vec::new(), Some(slot)));
+                for (key, entry) in inner.entries.iter().enumerate() {
+                    let slot = (table, Some(key));
+                    let has_parts = thing.is_some_and(|thing| self.has_parts(thing, &entry.key));
+                    let parts = entry.node.table().filter(|_| has_parts);
+                    let below = entry.node.table().filter(|_| parts.is_none());
+                    let (text, below) = (Some(&*entry.key), below.map(|_| self.tables.len()));
+                    self.tokens.push(Token {
+                        span: entry.key_span,
+                        entity: thing,
+                        text,
+                        slot,
+                        below,
+                    });
+                    match parts {
+                        Some(parts) => {
+                            for entry in &parts.entries {
+                                self.add_named_entity(EntityKind::Part, entry, thing, Some(slot));
+                            }
+                        }
+                        None => self.walk(&entry.node, thing, slot),
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns `true` if an entity's `key`, possibly misspelled, holds a table of named entities.
+    fn has_parts(&self, thing: usize, key: &str) -> bool {
+        matches!(
+            self.entities[thing].sort,
+            EntityKind::Host | EntityKind::HostComposite | EntityKind::Part
+        ) && nearest(key, self.with_parts.iter().copied()).is_some()
+    }
+
+    /// Returns the index of the key or value that `span` points at or into.
+    fn token_at(&self, span: Span) -> Option<usize> {
+        let start = (span.source, span.start);
+        let after =
+            self.tokens.partition_point(|place| (place.span.source, place.span.start) <= start);
+        after.checked_sub(1).filter(|&at| self.tokens[at].span.source == span.source)
+    }
+
+    fn is_cascading(&self, diagnostic: &Diagnostic, place: usize) -> bool {
+        let Token { entity: thing, text, slot: (table, _), below, .. } = &self.tokens[place];
+        let broken = |sorts: std::ops::RangeInclusive<EntityKind>| {
+            self.entities.iter().any(|other| other.broken && sorts.contains(&other.sort))
+        };
+        let leans = |text: &&str| self.refers_to_broken(text, *thing);
+        match diagnostic.basis {
+            // An undefined name is a root error, unless it may refer to a broken entity.
+            Basis::Name => {
+                return text.is_some_and(|text| names_in(&self.setups, text).iter().any(leans));
+            }
+            Basis::Scenario if broken(EntityKind::Host..=EntityKind::Workload) => return true,
+            Basis::Faults if broken(EntityKind::Action..=EntityKind::Action) => return true,
+            Basis::Network if broken(EntityKind::Subnet..=EntityKind::Link) => return true,
+            _ => {}
+        }
+        let around = || {
+            self.self_and_ancestors(*thing).any(|thing| self.entities[thing].has_broken_dependency)
+                || self.has_sibling_error(self.tokens[place].slot)
+        };
+        let texts = |table: usize| self.tables[table].0.iter();
+        diagnostic.basis == Basis::Around && around()
+            || texts(*table).any(leans)
+            || below.is_some_and(|table| texts(table).any(leans))
+    }
+
+    /// Returns `true` if an enclosing table has an error in another key, or lacks a required key.
+    fn has_sibling_error(&self, slot: TableSlot) -> bool {
+        std::iter::successors(Some(slot), |(table, _)| self.tables[*table].1).any(|(table, key)| {
+            self.faulty.range((table, None)..(table + 1, None)).any(|(_, other)| *other != key)
+        })
+    }
+
+    /// Returns an entity and its ancestors, innermost first.
+    fn self_and_ancestors(&self, thing: Option<usize>) -> impl Iterator<Item = usize> {
+        std::iter::successors(thing, |&thing| self.entities[thing].parent)
+    }
+
+    /// Returns `true` if `text` may refer to a broken entity other than `own` and its ancestors.
+    fn refers_to_broken(&self, text: &str, own: Option<usize>) -> bool {
+        let is_around = |thing: usize| self.self_and_ancestors(own).any(|outer| outer == thing);
+        let is_broken = |thing: &Entity<'_>| {
+            let outer = thing.parent.filter(|&outer| !is_around(outer));
+            thing.broken || outer.is_some_and(|outer| self.entities[outer].broken)
+        };
+        let mut all = self.entities.iter().enumerate();
+        all.any(|(i, thing)| {
+            is_broken(thing) && !is_around(i) && thing.may_be_named_by(&self.setups, text)
+        })
+    }
+
+    /// Marks the entities that enclose a token as broken, together with everything that depends on
+    /// them.
+    fn mark_token_broken(&mut self, place: usize) {
+        Vec::from_iter(self.self_and_ancestors(self.tokens[place].entity))
+            .into_iter()
+            .for_each(|t| self.mark_broken(t));
+    }
+
+    fn mark_broken(&mut self, thing: usize) {
+        if std::mem::replace(&mut self.entities[thing].broken, true) {
+            return;
+        }
+        let root = &self.entities[thing];
+        let stands = |other: &Entity<'_>| {
+            !other.has_broken_dependency
+                && (other.sort > root.sort
+                    || other.sort == EntityKind::Part && root.sort == EntityKind::Part)
+                && other.references.iter().any(|text| root.may_be_named_by(&self.setups, text))
+        };
+        let all = self.entities.iter().enumerate();
+        let found = all.filter(|(i, other)| *i != thing && stands(other)).map(|(i, _)| i);
+        found.collect::<Vec<_>>().into_iter().for_each(|other| self.mark_dependent_broken(other));
+    }
+
+    fn mark_dependent_broken(&mut self, thing: usize) {
+        self.entities[thing].has_broken_dependency = true;
+        self.mark_broken(thing);
+    }
+}
+
+impl Entity<'_> {
+    /// Returns `true` if `text` may refer to this entity, alone or among others.
+    fn may_be_named_by(&self, setups: &[&dyn Setup], text: &str) -> bool {
+        let text = text.trim();
+        match text {
+            "hosts" | "clients" => {
+                return matches!(self.sort, EntityKind::Host | EntityKind::HostComposite);
+            }
+            "heal" => return self.sort == EntityKind::Action,
+            _ => {}
+        }
+        if setups.iter().any(|setup| setup.may_refer_to(text, self.sort)) {
+            return true;
+        }
+        let called = |word: &str| self.names.iter().any(|name| may_mean(word, name));
+        // Handle forms such as `one of wins-*`, `owner-of files`, `heal of the cut` and
+        // `mars/files/disk`.
+        let rest = text.rsplit_once(" of ").or(text.split_once(' ')).map(|(_, rest)| rest);
+        let dotted = || self.names.iter().any(|name| has_part(text, &slug(name)));
+        called(text)
+            || rest.is_some_and(called)
+            || rest.unwrap_or(text).split('/').any(called)
+            || text.contains('.') && dotted()
+    }
+}
+
+/// Returns the parts of `text` that must be names: the whole text or, after a protocol's role
+/// keyword, only the subjects of that role.
+fn names_in<'a>(setups: &[&dyn Setup], text: &'a str) -> Vec<&'a str> {
+    match text.split_once(" of ") {
+        Some((role, of))
+            if setups.iter().any(|setup| setup.may_refer_to(role, EntityKind::Host)) =>
+        {
+            of.split(" on ").collect()
+        }
+        _ => vec![text],
+    }
+}
+
+/// Returns the labels by which a fault or step may be referred to, including those under a
+/// misspelled key and the derived label.
+fn labels(vocabulary: &Vocabulary, kind: &str, table: &Table) -> Vec<String> {
+    let made =
+        if kind == "step" { made_step_label(table) } else { default_label(vocabulary, table) };
+    let is_label = |key: &str| nearest(key, ["label", "name", "title"].into_iter()).is_some();
+    let text = table.entries.iter().filter(|entry| is_label(&entry.key));
+    text.filter_map(|entry| entry.node.text().map(str::to_string)).chain([made]).collect()
+}
+
+/// Returns `true` if `word`, which may be a pattern, could match `name`, which may be a template.
+fn may_mean(word: &str, name: &str) -> bool {
+    let fixed = |text: &str| text.find(['*', '{']).map(|at| text[..at].to_lowercase());
+    let plain = word.split_once('#').map_or(word, |(base, _)| base).to_lowercase();
+    match (fixed(word), fixed(name)) {
+        (None, None) => plain == name.to_lowercase(),
+        (Some(_), None) if !word.contains('{') => matches(word, name),
+        (Some(word), None) => name.to_lowercase().starts_with(&word),
+        (None, Some(name)) => plain.starts_with(&name),
+        (Some(word), Some(name)) => word.starts_with(&name) || name.starts_with(&word),
+    }
+}
+
+/// Returns `true` if a dotted name, such as a metric's, has the component `part`.
+fn has_part(text: &str, part: &str) -> bool {
+    let mut at = text.match_indices(part);
+    let ends = |i: usize| i == text.len() || text[i..].starts_with('.');
+    !part.is_empty()
+        && at.any(|(i, _)| (i == 0 || text[..i].ends_with('.')) && ends(i + part.len()))
+}

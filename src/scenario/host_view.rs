@@ -1,0 +1,53 @@
+//! A read-only view of one host at one instant, used to fill state tables.
+
+use super::oracle::host_name_at;
+use super::plan::Plan;
+use super::types::HostRef;
+use std::net::Ipv4Addr;
+use winstorm_base::{SimDuration, SimTime, WallTime};
+use winstorm_sim::{Host, World};
+
+/// A host at one instant, with access to the plan and the world.
+#[derive(Copy, Clone)]
+pub struct HostView<'a> {
+    /// The plan being run.
+    pub plan: &'a Plan,
+    /// The current state of the world.
+    pub world: &'a World,
+    /// The host being viewed.
+    pub me: HostRef,
+    /// The current simulation time.
+    pub at: SimTime,
+}
+
+impl<'a> HostView<'a> {
+    /// Returns the run-time state of the host being viewed.
+    pub fn host(&self) -> &'a Host {
+        self.world.host(self.me.id())
+    }
+
+    /// Returns a display name for the host that has `address`.
+    pub fn describe_address(&self, address: Ipv4Addr) -> String {
+        host_name_at(self.plan, self.world, address)
+    }
+
+    /// Formats `stamp` relative to the host's own clock, as in `in 5min`, `3s ago` or `never`.
+    pub fn describe_wall_time(&self, stamp: WallTime) -> String {
+        let now = self.host().wall(self.at);
+        match stamp.0.checked_sub(now.0) {
+            _ if stamp == WallTime::NEVER => "never".into(),
+            Some(left) => format!("in {}", SimDuration(left)),
+            None => format!("{} ago", SimDuration(now.0 - stamp.0)),
+        }
+    }
+
+    /// Formats a simulation time relative to the host's own clock. `SimTime::MAX` is shown as
+    /// `never`.
+    pub fn describe_time(&self, at: SimTime) -> String {
+        self.describe_wall_time(if at == SimTime::MAX {
+            WallTime::NEVER
+        } else {
+            self.host().wall(at)
+        })
+    }
+}

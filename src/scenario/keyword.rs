@@ -1,0 +1,183 @@
+//! Scenario keywords, such as the faults, and the plugins that register them.
+//!
+//! Everything about a keyword is defined in one place. The language, its schema, the reference and
+//! the completeness tests are all driven by the lists of keywords.
+
+use super::condition::Condition;
+use super::document::{Entry, Table};
+use super::fault::Fault;
+use super::grammar::{Key, Synonyms};
+use super::host_view::HostView;
+use super::installed::InstalledService;
+use super::invariant::InvariantSet;
+use super::lower::PlanBuilder;
+use super::oracle::{EventFormatter, Oracle};
+use super::plan::Plan;
+use super::setup::Setup;
+use super::step::Step;
+use super::workload::{Probe, Workload};
+use crate::metrics::catalogue::InvariantGroup;
+use crate::metrics::definition::MetricDefinition;
+use crate::metrics::{
+    Caption, Collector, Heading, LaneMarker, PacketDescription, Rank, StateTables,
+};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_sim::net::PacketHeader;
+use winstorm_sim::{HostEventKind, LogEntry};
+
+/// A scenario keyword, and the function that lowers it to a `T` in the plan.
+pub struct Keyword<T: 'static> {
+    /// The key, with the type and meaning of its value.
+    pub key: Key,
+    /// Help text on what the keyword corresponds to in real networks, for administrators and
+    /// teachers.
+    pub help: &'static str,
+    /// Lowers an entry to its value in the plan, or reports an error and returns `None`.
+    pub read: KeywordReader<T>,
+}
+
+/// Everything that a protocol registers with the simulator.
+pub struct Plugin {
+    /// Keywords for faults that can be injected.
+    pub faults: &'static [Keyword<Fault>],
+    /// Keywords for actions of operators and users.
+    pub steps: &'static [Keyword<Step>],
+    /// Keywords for client workloads.
+    pub workloads: &'static [Keyword<Workload>],
+    /// Keywords for measurements beyond the standard metrics.
+    pub probes: &'static [Keyword<Probe>],
+    /// Keywords for conditions that expectations can require.
+    pub conditions: &'static [Keyword<Condition>],
+    /// Keys of host entries that install a service.
+    pub hosts: &'static [Keyword<InstalledService>],
+    /// Keys of router entries that install a service.
+    pub routers: &'static [Keyword<InstalledService>],
+    /// Returns whether the host of an entry obtains its address at run time, in which case the plan
+    /// assigns none.
+    pub obtains_address: fn(&Table) -> bool,
+    /// Returns the address ranges (first, last) that the host of an entry assigns to others. The
+    /// plan assigns these addresses to no host.
+    pub address_pools: fn(&Table) -> Vec<(Ipv4Addr, Ipv4Addr)>,
+    /// The names that other tools use for this plugin's keys.
+    pub aliases: Synonyms,
+    /// Hooks for any setup that keywords cannot express.
+    pub setup: Option<&'static dyn Setup>,
+    /// Checks of the finished plan, for problems that no single keyword can detect.
+    pub checks: &'static [fn(&mut PlanBuilder<'_>)],
+    /// The oracles, collectors and formatters that observe a run.
+    pub instrumentation: Instrumentation,
+}
+
+impl Plugin {
+    /// A plugin that registers nothing, for use with struct update syntax.
+    pub const EMPTY: Plugin = Plugin {
+        faults: &[],
+        steps: &[],
+        workloads: &[],
+        probes: &[],
+        conditions: &[],
+        hosts: &[],
+        routers: &[],
+        obtains_address: |_| false,
+        address_pools: |_| Vec::new(),
+        aliases: &[],
+        setup: None,
+        checks: &[],
+        instrumentation: Instrumentation::EMPTY,
+    };
+}
+
+/// The means by which a plugin observes and reports on a run.
+pub struct Instrumentation {
+    /// Creates the oracle, or returns `None` if the plan needs none.
+    pub oracle: fn(&Arc<Plan>) -> Option<Box<dyn Oracle>>,
+    /// Creates the metric collector, or returns `None` if the plan has nothing to measure.
+    pub collector: fn(&Arc<Plan>) -> Option<Box<dyn Collector>>,
+    /// The definitions of the plugin's metrics, grouped by heading.
+    pub metrics: &'static [(Heading, &'static [&'static MetricDefinition])],
+    /// The importance of the metrics, by name prefix.
+    pub ranks: &'static [(&'static str, Rank)],
+    /// The captions of the plugin's charts.
+    pub charts: &'static [Caption],
+    /// Returns the entries that the plugin's state machines can write to event logs.
+    pub events: fn() -> Vec<LogEntry>,
+    /// The invariants that the oracle checks in every run.
+    pub builtin_invariants: Option<BuiltinInvariants>,
+    /// The invariants that are checked only if the scenario requests them.
+    pub invariant_sets: &'static [InvariantSet],
+    /// Creates the formatter for the plugin's events, which is used while tracing.
+    pub formatter: fn(&Arc<Plan>) -> Option<Box<dyn EventFormatter>>,
+    /// Describes a packet, or returns `None` if it belongs to another protocol.
+    pub packet: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketDescription>,
+    /// Adds a host's current protocol state to the state tables.
+    pub state: fn(&HostView<'_>, &mut StateTables),
+    /// Updates the timeline lanes of a report page for a host event.
+    pub lane: fn(&HostEventKind<'_>, &HostView<'_>, &mut dyn LaneMarker),
+}
+
+/// Invariants that are checked in addition to a file's expectations. A violation fails the run.
+#[derive(Copy, Clone)]
+pub struct BuiltinInvariants {
+    /// The names of the invariants and the metric that counts their violations.
+    pub group: InvariantGroup,
+    /// Returns whether a plan contains anything that these invariants apply to.
+    pub apply_to: fn(&Plan) -> bool,
+}
+
+impl Instrumentation {
+    /// Instrumentation that observes nothing, for use with struct update syntax.
+    pub const EMPTY: Instrumentation = Instrumentation {
+        oracle: |_| None,
+        collector: |_| None,
+        metrics: &[],
+        ranks: &[],
+        charts: &[],
+        events: Vec::new,
+        builtin_invariants: None,
+        invariant_sets: &[],
+        formatter: |_| None,
+        packet: |_, _, _| None,
+        state: |_, _| (),
+        lane: |_, _, _| (),
+    };
+}
+
+/// The function that lowers a keyword's entry.
+pub enum KeywordReader<T> {
+    /// Reads the entry, whatever the type of its value.
+    Entry(ReadFrom<Entry, T>),
+    /// Reads the entry's table. A value of any other type has already been reported.
+    Table(ReadFrom<Table, T>),
+}
+
+type ReadFrom<V, T> = fn(&mut PlanBuilder<'_>, &V) -> Option<T>;
+
+/// A function that selects one kind of keyword from a plugin.
+pub type KeywordSelector<T> = fn(&'static Plugin) -> &'static [Keyword<T>];
+
+/// Creates a keyword whose reader accepts a value of any type.
+pub const fn keyword<T>(key: Key, story: &'static str, read: ReadFrom<Entry, T>) -> Keyword<T> {
+    Keyword { key, help: story, read: KeywordReader::Entry(read) }
+}
+
+/// Creates a keyword whose value is a table.
+pub const fn table_keyword<T>(
+    key: Key,
+    story: &'static str,
+    read: ReadFrom<Table, T>,
+) -> Keyword<T> {
+    Keyword { key, help: story, read: KeywordReader::Table(read) }
+}
+
+/// Implements `Debug` by printing the description, for types that contain closures.
+macro_rules! debug_as_description {
+    ($($type:ty)*) => {$(
+        impl std::fmt::Debug for $type {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                f.write_str(&self.description)
+            }
+        }
+    )*};
+}
+debug_as_description!(Fault Step Workload Probe Condition InstalledService);

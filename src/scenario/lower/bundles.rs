@@ -1,0 +1,117 @@
+//! Expands entries that contain several faults or steps (`each_of`). Each member becomes a fault or
+//! step of the plan, with the label, and therefore the random stream, that it would have as a
+//! separate entry.
+
+use super::PlanBuilder;
+use crate::diagnose::Diagnostic;
+use crate::document::{Entry, Item, Table, Toml};
+use crate::language::{EACH_OF, FAULT};
+use crate::plan::Plan;
+use crate::types::{BundlePlan, BundleRef};
+
+/// Returns whether a key next to `each_of` is a timing key, which applies to every member that does
+/// not override it.
+fn is_shared(entry: &Entry) -> bool {
+    FAULT.keys.iter().any(|key| key.name == entry.key && key.name != "label")
+}
+
+impl PlanBuilder<'_> {
+    /// Returns the individual faults or steps of the list `key`, each with its bundle if it shares
+    /// an entry with others.
+    pub(super) fn expand_bundles(&mut self, key: &str) -> Vec<(Item, Option<BundleRef>)> {
+        let mut all = Vec::new();
+        for (node, table) in self.listed(key) {
+            let Some(each) = table.get(EACH_OF) else {
+                all.push((node.clone(), None));
+                continue;
+            };
+            let bundle = BundleRef(self.plan.bundles.len() as u32);
+            let text = |key| table.text(key).map(str::to_string);
+            let (label, background) = (text("label").unwrap_or_default(), text("background"));
+            self.plan.bundles.push(BundlePlan { label, background });
+            let parts = || each.items().iter().filter_map(Item::table);
+            if each.items().is_empty() {
+                self.report_error(each.span, format!("this entry stands for no {key}"));
+            }
+            for entry in table.entries.iter().filter(|e| is_shared(e)) {
+                if parts().next().is_some() && !parts().any(|part| inherits(part, table, entry)) {
+                    let message = format!("`{}` counts for none of these {key}s", entry.key);
+                    let diagnostic = Diagnostic::new(entry.key_span, message);
+                    let repeats = parts().any(|part| part.get("every").is_some());
+                    let why = match entry.key.as_str() {
+                        "until" if !repeats => "none of them comes again: give `every`",
+                        _ => "each of them says otherwise",
+                    };
+                    self.out.add(diagnostic.hint(why));
+                }
+            }
+            all.extend(bundle_members(table).map(|part| (part, Some(bundle))));
+        }
+        all
+    }
+
+    /// Derives the missing labels of bundles, once the labels of their members are known. Reports
+    /// an explicit label that is already in use.
+    pub(super) fn name_bundles(&mut self) {
+        let entries = self.listed("fault").into_iter().chain(self.listed("step"));
+        let given: Vec<Option<&Item>> = entries
+            .filter(|(_, table)| table.get(EACH_OF).is_some())
+            .map(|(_, table)| table.get("label"))
+            .collect();
+        for (index, given) in given.into_iter().enumerate() {
+            let label = match given {
+                Some(_) => self.plan.bundles[index].label.clone(),
+                None => default_label(&self.plan, BundleRef(index as u32)),
+            };
+            let others = self.plan.bundles.iter().take(index);
+            let taken = others.into_iter().any(|other| other.label == label)
+                || self.fault_labels.contains_key(&label)
+                || self.step_labels.contains_key(&label);
+            if let (true, Some(node)) = (taken, given) {
+                let message = format!("something else is labelled `{label}` already");
+                self.out.refuse(node.span, message, "choose another label");
+            }
+            self.plan.bundles[index].label = label;
+        }
+    }
+
+    /// Reports that a bundle was used as a moment, although each of its members has its own time.
+    pub(super) fn report_bundle_as_moment(&mut self, bundle: usize, label: &str, node: &Item) {
+        let parts = self.plan.parts_of(BundleRef(bundle as u32));
+        let message = format!("`{label}` stands for several, each with a time of its own");
+        let diagnostic =
+            Diagnostic::new(node.span, message).hint("name one of them, or write a time");
+        self.out.add(diagnostic.note(format!("labels: {}", parts.join(", "))));
+    }
+}
+
+/// Expands an entry with `each_of` into a standalone entry for each member.
+pub fn bundle_members(whole: &Table) -> impl Iterator<Item = Item> {
+    whole.items(EACH_OF).iter().filter_map(move |item| {
+        let part = item.table()?;
+        let taken = whole.entries.iter().filter(|e| is_shared(e) && inherits(part, whole, e));
+        let entries = part.entries.iter().chain(taken).cloned().collect();
+        Some(Item { span: item.span, value: Toml::Table(Table { entries }) })
+    })
+}
+
+/// Returns whether the member `part` inherits the timing key `shared` from the enclosing entry
+/// `whole`.
+fn inherits(part: &Table, whole: &Table, shared: &Entry) -> bool {
+    let description = |key| part.get(key).is_some();
+    match shared.key.as_str() {
+        key if description(key) => false,
+        "at" => !description("between"),
+        "between" => !description("at"),
+        "until" => description("every") || whole.get("every").is_some(),
+        _ => true,
+    }
+}
+
+fn default_label(plan: &Plan, bundle: BundleRef) -> String {
+    match plan.parts_of(bundle)[..] {
+        [] => String::new(),
+        [one] => format!("only {one}"),
+        [first, ref rest @ ..] => format!("{first} and {} more", rest.len()),
+    }
+}

@@ -1,0 +1,35 @@
+//! Dispatches entries to the readers of their keywords, whichever plugin registered them.
+
+use super::PlanBuilder;
+use crate::document::{Entry, Table, Toml, write_value};
+use crate::keyword::{Keyword, KeywordReader, KeywordSelector};
+
+impl PlanBuilder<'_> {
+    /// Reads the first entry of `table` that is a keyword of the kind selected by `of`.
+    pub(super) fn read_first_keyword<T>(
+        &mut self,
+        table: &Table,
+        of: KeywordSelector<T>,
+    ) -> Option<T> {
+        let known =
+            |entry: &Entry| self.plugins.keywords(of).find(|keyword| keyword.key.name == entry.key);
+        let (entry, keyword) =
+            table.entries.iter().find_map(|entry| Some((entry, known(entry)?)))?;
+        if matches!(entry.node.value, Toml::Switch(false)) {
+            let message = format!("`{} = false` says nothing", entry.key);
+            self.out.refuse(entry.node.span, message, "write true, or leave it out");
+            return None;
+        }
+        self.read_keyword(keyword, entry)
+    }
+
+    pub(super) fn read_keyword<T>(&mut self, keyword: &Keyword<T>, entry: &Entry) -> Option<T> {
+        // The lowered value holds closures, which cannot be compared, so hash the source instead.
+        self.source_digest
+            .fold_bytes(format!("{} = {}", entry.key, write_value(&entry.node)).as_bytes());
+        match keyword.read {
+            KeywordReader::Entry(read) => read(self, entry),
+            KeywordReader::Table(read) => read(self, entry.node.table()?),
+        }
+    }
+}

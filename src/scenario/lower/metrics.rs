@@ -1,0 +1,218 @@
+//! Checks the metrics that expectations name: the metric must exist, the scenario must be able to
+//! record it, and the limit must have its unit.
+
+use super::PlanBuilder;
+use crate::condition::MetricCondition;
+use crate::diagnose::{Basis, Diagnostic, listed, nearest};
+use crate::document::{Item, Table};
+use crate::fault::{FaultPlan, FaultSchedule};
+use crate::limits::{Figure, Limit, LimitValue};
+use crate::metrics::definition::{MetricDefinition, MetricRequirement, slug};
+use crate::types::Span;
+use crate::values;
+
+/// The maximum number of placeholder values listed in a diagnostic.
+const LISTED: usize = 12;
+
+impl PlanBuilder<'_> {
+    /// Reads a metric and its limits.
+    pub fn metric(&mut self, table: &Table) -> Option<MetricCondition> {
+        let node = table.get("name")?;
+        let name = node.text()?;
+        let figure = table.value("figure").unwrap_or_default();
+        let text = self.bounds(table, "a measure", table.start());
+        let definition = self.metric_named(name, node)?;
+        if let (false, Some(node)) = (definition.each, table.get("figure")) {
+            let message = format!("`{name}` is one number");
+            self.out.refuse(node.span, message, "it has no other figures: leave `figure` out");
+        }
+        let (what, unit) = match figure {
+            Figure::Count => (format!("how many values `{name}` has"), "1"),
+            _ => (format!("`{name}`"), definition.unit),
+        };
+        let at_least = self.limit(text.at_least, table.span("at_least"), &what, unit);
+        let limit = Limit {
+            at_least,
+            at_most: self.limit(text.at_most, table.span("at_most"), &what, unit),
+        };
+        Some(MetricCondition {
+            definition: self.plugins.catalogue().find(&name),
+            name: name.to_string(),
+            figure,
+            limit,
+        })
+    }
+
+    /// Returns the limit `value` if it is in the metric's `unit`, and reports an error otherwise.
+    fn limit(
+        &mut self,
+        value: Option<LimitValue>,
+        at: Span,
+        what: &str,
+        unit: &str,
+    ) -> Option<LimitValue> {
+        let (wanted, write) = match (unit, value?) {
+            ("s", LimitValue::Duration(_)) | ("%", LimitValue::Share(_)) => return value,
+            ("s", LimitValue::Count(n)) => ("a time", format!("write \"{n}s\"")),
+            ("s", _) => ("a time", "write one such as \"5s\"".into()),
+            ("%", LimitValue::Count(n)) if n <= 100 => ("a share", format!("write \"{n}%\"")),
+            ("%", _) => ("a share", "write one such as \"95%\"".into()),
+            (_, LimitValue::Count(_)) => return value,
+            _ => ("a number", "write one, without a unit".into()),
+        };
+        self.out.refuse(at, format!("{what} is {wanted}"), write);
+        None
+    }
+
+    /// Returns the definition of the metric `name`. Reports an error if the name is unknown or the
+    /// scenario can never record it.
+    fn metric_named(&mut self, name: &str, node: &Item) -> Option<&'static MetricDefinition> {
+        let fits = |definition: &&MetricDefinition| {
+            definition.parts(name).is_some_and(|parts| self.placeholders_exist(definition, &parts))
+        };
+        if let Some(definition) = self.plugins.catalogue().metrics().find(fits) {
+            let parts = definition.parts(name).unwrap_or_default();
+            let faults: Vec<_> = self.faults_named(parts.first().unwrap_or(&"")).collect();
+            let lacks = match definition.needs {
+                MetricRequirement::Change => {
+                    self.plan.impact_since.is_none().then_some("it has no `impact`")
+                }
+                MetricRequirement::LookUps => {
+                    (!self.plan.has_lookups()).then_some("nobody looks a name up")
+                }
+                needs @ (MetricRequirement::Withholding | MetricRequirement::Exceeding) => {
+                    let swarm = self.plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty());
+                    swarm
+                        .is_none_or(|swarm| {
+                            swarm.withholds != (needs == MetricRequirement::Withholding)
+                        })
+                        .then_some("it has no swarm with such a budget")
+                }
+                needs => self
+                    .plugins
+                    .setups()
+                    .find_map(|setup| setup.missing_for_metric(&self.plan, needs, &faults)),
+            };
+            if let Some(why) = lacks {
+                let message = format!("this scenario never measures `{name}`");
+                let diagnostic = Diagnostic::new(node.span, message).hint(why);
+                self.out.add(diagnostic.based_on(Basis::Scenario));
+            }
+            return Some(definition);
+        }
+        let known = self.metric_names();
+        let near = nearest(name, known.iter().map(String::as_str));
+        let diagnostic =
+            Diagnostic::new(node.span, format!("unknown measure `{name}`")).suggest(near);
+        // If the name fits a pattern, the valid values of its placeholders help more than the full
+        // list.
+        let pattern = self
+            .plugins
+            .catalogue()
+            .find(name)
+            .filter(|definition| definition.parts(name).is_some());
+        let diagnostic = match pattern {
+            Some(definition) => diagnostic.note(self.describe_placeholders(definition)),
+            None => diagnostic,
+        };
+        self.out.add(diagnostic.note("`winstorm measures` lists all, with what they mean"));
+        None
+    }
+
+    /// Returns whether every placeholder value in `parts` refers to something in the scenario.
+    fn placeholders_exist(&self, definition: &MetricDefinition, parts: &[&str]) -> bool {
+        definition.placeholders().zip(parts).all(|(what, part)| match what {
+            "LABEL" => self.faults_named(part).next().is_some(),
+            "ID" => part
+                .parse::<u16>()
+                .is_ok_and(|id| self.plugins.catalogue().events().iter().any(|e| e.id == id)),
+            "ARTICLE" => values::is_article(part),
+            _ => self.parts_for(definition, what, parts[0]).iter().any(|known| known == part),
+        })
+    }
+
+    /// Returns the faults that `part` of a metric name refers to: a label, followed by the
+    /// occurrence number if the fault repeats.
+    fn faults_named<'a>(&'a self, part: &'a str) -> impl Iterator<Item = &'a FaultPlan> {
+        self.plan.faults.iter().filter(move |fault| {
+            let Some(rest) = part.strip_prefix(slug(&fault.label).as_str()) else { return false };
+            match fault.schedule {
+                FaultSchedule::Every { .. } => {
+                    rest.strip_prefix('.').is_some_and(|n| n.parse::<u32>().is_ok_and(|n| n > 0))
+                }
+                _ => rest.is_empty(),
+            }
+        })
+    }
+
+    /// Returns the names of the metrics that this scenario could record.
+    fn metric_names(&self) -> Vec<String> {
+        let mut names = Vec::new();
+        for definition in self.plugins.catalogue().metrics() {
+            let mut describer = definition.placeholders();
+            let (outer, inner) = (describer.next(), describer.next());
+            let parts = |word: Option<&str>, first: &str| {
+                word.map_or(vec![String::new()], |word| self.parts_for(definition, word, first))
+            };
+            for first in parts(outer, "") {
+                let seconds = parts(inner, &first).into_iter();
+                names.extend(seconds.map(|second| definition.named(&[&first, &second])));
+            }
+        }
+        names
+    }
+
+    /// Returns the possible values of the uppercase placeholder `word`, or `None` if they cannot be
+    /// listed.
+    fn placeholder_values(&self, word: &str, within: Option<&str>) -> Option<Vec<String>> {
+        match word {
+            "FAMILY" => Some(
+                self.plan
+                    .swarm
+                    .iter()
+                    .flat_map(|it| &it.families)
+                    .map(|it| it.name.clone())
+                    .collect(),
+            ),
+            "LABEL" => Some(self.plan.faults.iter().map(metric_name_part).collect()),
+            _ => self
+                .plugins
+                .setups()
+                .find_map(|setup| setup.placeholder_values(&self.plan, word, within)),
+        }
+    }
+
+    /// Returns the values of the placeholder `word` as they appear in a name whose first
+    /// placeholder is `first`. An optional placeholder with only one value is omitted.
+    fn parts_for(&self, definition: &MetricDefinition, word: &str, first: &str) -> Vec<String> {
+        let within = Some(first).filter(|first| !first.is_empty());
+        let all = self.placeholder_values(word, within).unwrap_or_default();
+        let is_left_out = all.len() == 1 && definition.name.contains(&format!("{word}?"));
+        if is_left_out { vec![String::new()] } else { all }
+    }
+
+    /// Describes the values that the placeholders of `definition` can take in this scenario.
+    fn describe_placeholders(&self, definition: &MetricDefinition) -> String {
+        let all = definition.placeholders().map(|what| {
+            let any = || vec!["a number that a machine here can log".into()];
+            let known = self.placeholder_values(what, None).unwrap_or_else(any);
+            let shown = listed(None, known.iter().map(String::as_str), LISTED);
+            match known.is_empty() {
+                true => format!("{what}: the scenario has none"),
+                false => format!("{what}: {shown}"),
+            }
+        });
+        let all: Vec<String> = all.collect();
+        format!("it is `{}`; {}", definition.display_pattern(), all.join("; "))
+    }
+}
+
+/// Returns the text that identifies `fault` in metric names. For a repeating fault, this is its
+/// first occurrence.
+fn metric_name_part(fault: &FaultPlan) -> String {
+    let label = slug(&fault.label);
+    match fault.schedule {
+        FaultSchedule::Every { .. } => format!("{label}.1"),
+        _ => label,
+    }
+}

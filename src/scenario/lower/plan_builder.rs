@@ -1,0 +1,205 @@
+//! The state of lowering a file to a plan, and the helpers that all keyword readers share.
+
+use crate::diagnose::{Diagnostic, Diagnostics};
+use crate::document::{Entry, Item, Span, Table, Toml};
+use crate::explain::Describer;
+use crate::plan::Plan;
+use crate::plugins::Plugins;
+use crate::types::{FaultRef, HostRef, KbPlan, StepRef};
+use crate::values;
+use crate::values::is_article;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use winstorm_base::{Digest, SimTime};
+
+/// Reads a file named by a scenario, returning its contents or an error message.
+pub type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, String> + 'a;
+
+/// The reason why a fault or step has no effect, as (message, hint), or `None` if it may have one.
+pub type NoEffectReason = Option<(String, &'static str)>;
+
+/// The state of lowering a scenario file to a plan.
+pub struct PlanBuilder<'a> {
+    /// The plugins whose keys the scenario may use.
+    pub plugins: &'a Plugins,
+    pub(super) root: &'a Table,
+    pub out: &'a mut Diagnostics,
+    pub(super) files: &'a ReadFile<'a>,
+    /// The digest of the faults, steps and workloads as written, and of every file read.
+    pub(super) source_digest: Digest,
+    pub plan: Plan,
+    /// The kind of entity for each name. Subnets, routers, links and hosts share one namespace.
+    pub entity_kinds: BTreeMap<String, &'static str>,
+    pub hosts_by_name: BTreeMap<String, HostRef>,
+    pub hosts_by_computer: BTreeMap<String, HostRef>,
+    /// The owner of each assigned address.
+    pub(super) addresses: BTreeMap<Ipv4Addr, String>,
+    /// Addresses reserved by protocols, which are never assigned automatically.
+    pub reserved: BTreeSet<Ipv4Addr>,
+    /// The address ranges (first, last) that servers assign to clients.
+    pub(super) address_pools: Vec<(Ipv4Addr, Ipv4Addr)>,
+    /// The position at which the search for a free address resumes, by subnet.
+    pub(super) next_address: Vec<u32>,
+    /// The connected component of each subnet, once the links are known.
+    pub(super) islands: Vec<usize>,
+    /// The index of the host entry that each group comes from.
+    pub(super) group_entries: Vec<usize>,
+    /// The hosts that receive the service whose key is being read.
+    pub installing: Vec<HostRef>,
+    pub(super) fault_labels: BTreeMap<String, FaultRef>,
+    pub(super) step_labels: BTreeMap<String, StepRef>,
+    /// The labels of faults and steps, keyed by their form in metric names, which ignores case and
+    /// punctuation.
+    pub(super) plain_labels: BTreeMap<String, String>,
+    /// The location of the fault or step being read.
+    pub(super) current_span: Span,
+    /// Checks for faults and steps that may have no effect, run when the plan is complete.
+    pub(super) no_effect_checks: Vec<(Span, Box<dyn Fn(&PlanBuilder<'_>) -> NoEffectReason>)>,
+}
+
+impl<'a> PlanBuilder<'a> {
+    /// Returns the entries of the top-level table `key`, which holds named entities.
+    pub fn named(&self, key: &str) -> &'a [Entry] {
+        &self.root.inner(key).entries
+    }
+
+    /// Returns the items of the top-level list `key` that are tables. Returns nothing if the value
+    /// is not a list, which is reported elsewhere.
+    pub(super) fn listed(&self, key: &str) -> Vec<(&'a Item, &'a Table)> {
+        let list = self.root.get(key).filter(|node| matches!(node.value, Toml::List(_)));
+        let items = list.map_or(&[] as &[Item], Item::items);
+        items.iter().filter_map(|n| n.table().map(|t| (n, t))).collect()
+    }
+
+    pub fn report_error(&mut self, span: Span, message: impl Into<String>) {
+        self.out.add(Diagnostic::new(span, message));
+    }
+
+    /// Reads the file that `node` names, or reports an error. `more` is appended to the note on
+    /// where files are looked for.
+    pub fn read_file(&mut self, node: &Item, more: &str) -> Option<Vec<u8>> {
+        let path = node.text()?;
+        let read = (self.files)(path).map_err(|why| {
+            let diagnostic = Diagnostic::new(node.span, format!("cannot read `{path}`")).hint(why);
+            let note = format!("files are looked for in the folder of the scenario{more}");
+            self.out.add(diagnostic.note(note));
+        });
+        read.ok().inspect(|bytes| self.source_digest.fold_bytes(bytes))
+    }
+
+    /// Returns whether `path`, relative to the scenario, is a readable file.
+    pub fn has_file(&self, path: &str) -> bool {
+        (self.files)(path).is_ok()
+    }
+
+    /// Returns the file entry that defines `host`, or `None` if the host is part of a router.
+    pub fn entry_of(&self, host: HostRef) -> Option<&'a Entry> {
+        self.named("host").get(self.group_entries[self.plan.hosts[host.index()].group.index()])
+    }
+
+    /// Returns the location of the file entry that defines `host`.
+    pub fn span_of(&self, host: HostRef) -> Span {
+        self.entry_of(host).map_or(Span::default(), |entry| entry.key_span)
+    }
+
+    /// Returns the first host of each group, with its file entry.
+    pub fn first_hosts(&self) -> Vec<(HostRef, &'a Table)> {
+        let entry = |(host, _)| Some((host, self.entry_of(host)?.node.table()?));
+        self.plan.by_group().filter_map(entry).collect()
+    }
+
+    /// Returns each host entry with the hosts that it expands to.
+    pub(super) fn hosts_by_entry(&self) -> Vec<(&'a Table, Vec<HostRef>)> {
+        let mut all =
+            Vec::from_iter(self.named("host").iter().map(|e| (e.node.keys(), Vec::new())));
+        for (host, own) in self.plan.host_refs().zip(&self.plan.hosts) {
+            if let Some((_, hosts)) = all.get_mut(self.group_entries[own.group.index()]) {
+                hosts.push(host);
+            }
+        }
+        all
+    }
+
+    /// Returns a describer for the plan built so far.
+    pub fn describer(&self) -> Describer<'_> {
+        Describer { plan: &self.plan }
+    }
+
+    /// Claims `name` for an entity of the kind `what`. Reports an error and returns `false` if a
+    /// subnet, router, link or host already has the name.
+    pub(super) fn claim(&mut self, name: &str, what: &'static str, span: Span) -> bool {
+        if let Some(other) = self.entity_kinds.get(name) {
+            let message = format!("the name `{name}` is already that of a {other}");
+            let diagnostic = Diagnostic::new(span, message).hint("choose another");
+            self.out
+                .add(diagnostic.note("subnets, routers, links and hosts share one set of names"));
+            return false;
+        }
+        self.entity_kinds.insert(name.to_string(), what);
+        true
+    }
+
+    /// Reads the time at `key`, and reports an error if it is after the end of the run.
+    pub(super) fn time(&mut self, table: &Table, key: &str) -> Option<SimTime> {
+        let node = table.get(key)?;
+        let time = values::time(node.text()?).ok()?;
+        self.check_within_run(time, node.span);
+        Some(time)
+    }
+
+    /// Reports an error if `time` is after the end of the run.
+    pub fn check_within_run(&mut self, time: SimTime, span: Span) {
+        let end = SimTime::ZERO + self.plan.duration;
+        if time > end {
+            let message = format!("{time} is after the end of the run");
+            self.out.refuse(span, message, format!("the run ends at {end}"));
+        }
+    }
+
+    /// Reads the start time at `key`, and reports an error unless it is before the end of the run.
+    pub fn start(&mut self, table: &Table, key: &str) -> Option<SimTime> {
+        let time = self.time(table, key)?;
+        if let (true, Some(node)) = (time == SimTime::ZERO + self.plan.duration, table.get(key)) {
+            let message = "the run is over when this begins";
+            self.out.refuse(node.span, message, format!("the run ends at {time}"));
+        }
+        Some(time)
+    }
+
+    /// Reads `from` and `until`, which default to the start and end of the run.
+    pub fn window(&mut self, table: &Table) -> (SimTime, SimTime) {
+        let from = self.start(table, "from").unwrap_or(SimTime::ZERO);
+        let until = self.time(table, "until").unwrap_or(SimTime::ZERO + self.plan.duration);
+        if let Some(node) = table.get("until")
+            && until <= from
+        {
+            self.out.refuse(node.span, "it ends before it begins", format!("it begins at {from}"));
+        }
+        (from, until)
+    }
+
+    /// Reads the failure that the scenario reproduces. `check_kb` checks the effect of its
+    /// overrides.
+    pub(super) fn kb(&mut self) {
+        let Some(table) = self.root.get("kb").and_then(Item::table) else { return };
+        let text = |key| table.text(key).unwrap_or_default().to_string();
+        let list = |key| -> Vec<String> {
+            table.items(key).iter().filter_map(Item::text).map(str::to_string).collect()
+        };
+        let also = table.items("also").iter();
+        for node in table.get("article").into_iter().chain(also) {
+            let Some(article) = node.text().filter(|text| !is_article(text)) else { continue };
+            let message = format!("`{article}` is no article");
+            self.out.refuse(node.span, message, "write Q and five or six digits");
+        }
+        self.plan.kb = Some(KbPlan {
+            article: text("article"),
+            also: list("also"),
+            affected: text("affected"),
+            cured: text("cured"),
+            symptom: text("symptom"),
+            cure: list("cure"),
+            harm: list("harm"),
+        });
+    }
+}

@@ -1,0 +1,125 @@
+//! The interface of metric collectors. A collector receives self-contained host events and has no
+//! access to the world.
+
+use super::definition::MetricDefinition;
+use super::{Histogram, Metric, Series};
+use std::any::Any;
+use std::collections::BTreeMap;
+use winstorm_base::SimTime;
+use winstorm_sim::HostEvent;
+
+/// Collects the metrics of one protocol from host events.
+pub trait Collector: Any + Send {
+    /// Handles a host event, and returns the text of its timeline entry, if it should have one.
+    fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String>;
+
+    /// Adds the metrics and chart data to `out` at the end of the run. Ongoing intervals count up
+    /// to `end`.
+    fn end(&mut self, end: SimTime, out: &mut Readings);
+
+    /// Returns a metric for the recovery from the fault with the given label and end time, if the
+    /// collector has one.
+    fn after_fault(&self, _label: &str, _healed: SimTime) -> Option<Metric> {
+        None
+    }
+}
+
+/// The section in which a metric is displayed. The most important sections come first.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Heading {
+    /// Name resolution and replication.
+    Names,
+    /// The effects of each fault.
+    Faults,
+    /// Resources and roles that moved between hosts.
+    Failover,
+    /// Client activity.
+    Clients,
+    /// Totals over all servers.
+    Servers,
+    /// Event log entries.
+    Events,
+    /// The activity of individual servers.
+    EachServer,
+    /// Packets and addresses.
+    Network,
+}
+
+/// The position of a metric in comparisons of settings. Lower numbers come first.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Rank {
+    /// A key metric for choosing between settings.
+    First(u8),
+    /// The default for metrics with no other rank.
+    Middle,
+    /// A detail that is useful for inspecting one state machine, but not for comparing settings.
+    Detail(u8),
+}
+
+/// A chart's `(ID, title, axis label)`. An ID that ends in `-` is a prefix, and the rest of a
+/// matching ID is appended to the title.
+pub type Caption = (&'static str, &'static str, &'static str);
+
+/// The metrics and chart data collected in a run.
+#[derive(Default, Debug)]
+pub struct Readings {
+    /// The metrics, grouped by display section.
+    pub metrics: BTreeMap<Heading, Vec<Metric>>,
+    /// Display labels for metrics. See [`super::RunResult::labels`].
+    pub labels: BTreeMap<String, String>,
+    /// The time series for the charts.
+    pub series: Vec<Series>,
+    /// The distributions for the charts.
+    pub histograms: Vec<Histogram>,
+    /// Warnings about the run that no metric conveys by itself.
+    pub warnings: Vec<String>,
+    /// The impact of a change, if the scenario requests it.
+    pub impact: Option<super::impact::Impact>,
+}
+
+impl Readings {
+    /// Returns the list of metrics under `heading`, creating it if necessary.
+    pub fn under(&mut self, heading: Heading) -> &mut Vec<Metric> {
+        self.metrics.entry(heading).or_default()
+    }
+
+    /// Adds a step series to `chart`. Each value holds until the next point.
+    pub fn steps(&mut self, chart: &str, line: &str, unit: &str, points: Vec<(f64, f64)>) {
+        let (chart, line, unit) = (chart.into(), line.into(), unit.into());
+        self.series.push(Series { chart, line, unit, steps: true, points });
+    }
+}
+
+/// A set of counter metrics, each starting at zero.
+#[derive(Clone, Default, Debug)]
+pub struct Counts(Vec<(&'static MetricDefinition, u64)>);
+
+impl Counts {
+    /// Creates counters for the definitions in `list` that satisfy `counted`.
+    pub fn of(
+        list: &[&'static MetricDefinition],
+        counted: impl Fn(&MetricDefinition) -> bool,
+    ) -> Counts {
+        Counts(list.iter().filter(|one| counted(one)).map(|&one| (one, 0)).collect())
+    }
+
+    /// Adds `more` to a counter.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `metric` is not in this set.
+    pub fn add(&mut self, metric: &'static MetricDefinition, more: u64) {
+        let found = self.0.iter_mut().find(|(own, _)| std::ptr::eq(*own, metric));
+        found.expect("what is counted is among the counts").1 += more;
+    }
+
+    /// Returns the value of a counter, or zero if it is not in this set.
+    pub fn get(&self, metric: &'static MetricDefinition) -> u64 {
+        self.0.iter().filter(|(own, _)| std::ptr::eq(*own, metric)).map(|it| it.1).sum()
+    }
+
+    /// Returns the counters as metrics. `parts` fill the placeholders as in [`MetricDefinition::count`].
+    pub fn metrics(&self, parts: &[&str]) -> impl Iterator<Item = Metric> {
+        self.0.iter().map(move |(metric, n)| metric.count(parts, *n as f64))
+    }
+}

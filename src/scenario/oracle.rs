@@ -1,0 +1,107 @@
+//! The interfaces for observing a protocol.
+//!
+//! No state machine knows whether its answer was correct, or whether another node runs the same
+//! group. A [`Oracle`] compares the events that state machines emit with the true state of the
+//! world, and emits its findings. A [`Collector`](crate::metrics::Collector) computes metrics from both
+//! kinds of event, and never sees the world.
+
+use super::types::HostRef;
+use super::world_plan::WorldPlan;
+use crate::metrics::lookups::Lookup;
+use crate::metrics::{ExpectationResult, IncidentKind};
+use std::any::Any;
+use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_sim::{HostEvent, HostEventKind, World};
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_calls::LookupOutcome;
+
+/// Compares one protocol's behaviour with ground truth.
+///
+/// An oracle sees the world as it is after the current kernel event has been fully processed.
+pub trait Oracle: Any {
+    /// Handles a host event.
+    fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink);
+
+    /// Called after all host events of a kernel event have been delivered, or after the processor
+    /// of the given host has made progress without emitting any.
+    fn settled(
+        &mut self,
+        _at: SimTime,
+        _worked: Option<HostRef>,
+        _world: &World,
+        _out: &mut dyn OracleSink,
+    ) {
+    }
+
+    /// Called at the end of the run. Returns the violated invariants as failed expectations.
+    fn end(
+        &mut self,
+        at: SimTime,
+        world: &World,
+        out: &mut dyn OracleSink,
+    ) -> Vec<ExpectationResult>;
+
+    /// Describes an event of this protocol, for a verdict that names the cause of a failure. `host`
+    /// is the name of the event's host.
+    fn cause(&self, host_event: &HostEvent<'_>, host: &str) -> Option<String>;
+
+    /// Returns the name of the server that answers at an address, if known.
+    fn server_at(&self, _address: Ipv4Addr) -> Option<String> {
+        None
+    }
+
+    /// Returns whether a host's registry is included in the run's output files even though the
+    /// scenario sets nothing in it.
+    fn shows_registry(&self, _host: HostRef) -> bool {
+        false
+    }
+
+    /// Returns additional output files for other tools, as (folder, name, contents).
+    fn exports(&self, _world: &World) -> Vec<(&'static str, String, Vec<u8>)> {
+        Vec::new()
+    }
+}
+
+/// Formats the events of one protocol that the timeline does not already describe. A formatter may
+/// see only part of a run.
+pub trait EventFormatter {
+    /// Describes a host event, or returns `None` if there is nothing to add.
+    fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation>;
+}
+
+/// The kind, description and subjects of a host's [`Incident`](crate::metrics::Incident).
+pub type Annotation = (IncidentKind, String, Vec<String>);
+
+/// A completed name lookup.
+pub struct CompletedLookup<'a> {
+    /// The client, start time and outcome of the lookup.
+    pub lookup: Lookup,
+    /// The name that was queried.
+    pub name: NetbiosName,
+    /// The addresses that were found.
+    pub found: &'a [Ipv4Addr],
+    /// The resolution method that produced the addresses.
+    pub method: LookupOutcome,
+}
+
+/// Receives the findings of an oracle. Every call refers to the current simulated time.
+pub trait OracleSink {
+    /// Emits an event, which collectors receive like an event of the world.
+    fn emit(&mut self, host: HostRef, what: HostEventKind<'_>);
+    /// Adds a line to the timeline.
+    fn note(&mut self, host: HostRef, text: String);
+    /// Reports the outcome of `request`, if a step issued it.
+    fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>);
+    /// Reports a completed lookup.
+    fn lookup_completed(&mut self, ended: &CompletedLookup<'_>);
+    /// Reports that a client has detected the failure of a host for which `is_gone` returns `true`.
+    fn detected(&mut self, is_gone: &dyn Fn(HostRef) -> bool);
+}
+
+/// Returns the name of the host that currently has `address`, or the address as text if no host has
+/// it.
+pub fn host_name_at(plan: &WorldPlan, world: &World, address: Ipv4Addr) -> String {
+    let host = world.net.interface_at(address).map(|at| HostRef(world.net.interface(at).2.0));
+    host.map_or(address.to_string(), |host| plan.name_of(host).into())
+}

@@ -1,0 +1,183 @@
+//! Opens the resources of a live server: signal handlers, event queue, database, recording and
+//! static mappings.
+
+use super::live::{NAMES, REPLICATION, SIGNALS};
+use super::options::{LiveOptions, ServeError};
+use super::platform::SignalWaker;
+use super::record::Recorder;
+use super::restore::{restore, sync_parent_dir};
+use super::store_file::{StoreFile, journal_path};
+use mio::net::{TcpListener, UdpSocket};
+use mio::{Interest, Poll, Registry, Token};
+use signal_hook::consts::{SIGINT, SIGTERM};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
+use winstorm_netbios::wins::{
+    Core, LmhostsWarning, NameKind, RecordState, StaticMapping, StoreError, WinsConfig, WinsStore,
+    lmhosts_warnings, mappings_from_lmhosts, parse_lmhosts,
+};
+use winstorm_wire::ScopeId;
+
+/// Maximum number of skipped lines logged per static mappings file. Further lines are only counted.
+const SKIPS_SHOWN: usize = 20;
+
+/// Flags set by the signal handlers.
+#[derive(Debug)]
+pub(super) struct SignalFlags {
+    pub(super) stop: Arc<AtomicBool>,
+    pub(super) counters: Arc<AtomicBool>,
+    pub(super) waker: SignalWaker,
+}
+
+impl SignalFlags {
+    /// Installs handlers for SIGINT, SIGTERM and SIGUSR1. A second SIGINT terminates the program
+    /// immediately.
+    pub(super) fn new(registry: &Registry, token: Token) -> io::Result<SignalFlags> {
+        let stop = Arc::new(AtomicBool::new(false));
+        let counters = Arc::new(AtomicBool::new(false));
+        signal_hook::flag::register_conditional_shutdown(SIGINT, 4, stop.clone())?;
+        for signal in [SIGINT, SIGTERM] {
+            signal_hook::flag::register(signal, stop.clone())?;
+        }
+        let waker = SignalWaker::new(registry, token, counters.clone())?;
+        Ok(SignalFlags { stop, counters, waker })
+    }
+}
+
+/// Opens the database and, if requested, starts a recording from its current contents.
+pub(super) fn open_store(
+    options: &LiveOptions,
+    config: &WinsConfig,
+) -> Result<(WinsStore, Option<Recorder>), ServeError> {
+    let store_error = |error| ServeError::Store(options.store.clone(), error);
+    let file = StoreFile::open(&options.store).map_err(store_error)?;
+    let beside = journal_path(&options.store);
+    let had_journal = beside.exists();
+    let journal = StoreFile::open(&beside).map_err(store_error)?;
+    // Sync the directory, so that a power cut cannot lose the entry of a file whose contents are
+    // durable.
+    sync_parent_dir(&options.store)
+        .map_err(|error| store_error(StoreError::Io(error.to_string())))?;
+    let record = |path: &PathBuf| {
+        Recorder::create(path, &options.settings, config, &file, &journal)
+            .map_err(|error| ServeError::Record(path.clone(), error))
+    };
+    let recorder = options.record.as_ref().map(record).transpose()?;
+    let store_options = options.settings.store_options();
+    match WinsStore::open_journaled(file.clone(), journal, &store_options) {
+        Ok(store) => Ok((store, recorder)),
+        Err(StoreError::Damaged(why)) => Ok((open_backup(options, why, &file)?, recorder)),
+        Err(error) => {
+            if error.is_foreign() && !had_journal {
+                let _ = std::fs::remove_file(beside); // empty, and beside somebody else's file
+            }
+            Err(store_error(error))
+        }
+    }
+}
+
+/// Replaces a damaged database with its backup, if there is one (Q167806), and opens the result.
+/// `_locked` keeps other processes from opening the damaged file in the meantime.
+fn open_backup(
+    options: &LiveOptions,
+    why: String,
+    _locked: &StoreFile,
+) -> Result<WinsStore, ServeError> {
+    let store_error = |error| ServeError::Store(options.store.clone(), error);
+    let Some(backup) = options.backup.as_deref().filter(|backup| backup.is_file()) else {
+        return Err(store_error(StoreError::Damaged(why)));
+    };
+    let (store, copy) = (options.store.display(), backup.display());
+    let store_options = options.settings.store_options();
+    let (records, kept) = restore(&options.store, backup, &store_options).map_err(|error| {
+        let both = format!("{why}; and the backup {copy} cannot take its place: {error}");
+        store_error(StoreError::Damaged(both))
+    })?;
+    tracing::error!(
+        "{store} is damaged: {why}. The backup {copy} takes its place, with everything newer that is intact: \
+         {records} records. The damaged file is kept as {}",
+        kept.display()
+    );
+    let file = StoreFile::open(&options.store).map_err(store_error)?;
+    let journal = StoreFile::open(&journal_path(&options.store)).map_err(store_error)?;
+    WinsStore::open_journaled(file, journal, &store_options).map_err(store_error)
+}
+
+/// Finishes a recording by writing the digest of the closed database.
+pub(super) fn finish_recording(
+    recorder: Option<Recorder>,
+    digest: u64,
+    store: &Path,
+) -> Result<(), ServeError> {
+    let Some(recorder) = recorder else { return Ok(()) };
+    let path = recorder.path.clone();
+    let finished = StoreFile::read_only(store)
+        .and_then(|file| file.digest())
+        .and_then(|(length, stored)| recorder.finish(digest, length, stored));
+    let inputs = finished.map_err(|error| ServeError::Record(path.clone(), error))?;
+    tracing::info!(inputs, "recorded in {}", path.display());
+    Ok(())
+}
+
+/// Creates an event queue with both sockets and the signals registered.
+pub(super) fn create_poll(
+    names: &mut UdpSocket,
+    replication: &mut TcpListener,
+) -> io::Result<(Poll, SignalFlags)> {
+    let poll = Poll::new()?;
+    let registry = poll.registry();
+    registry.register(names, NAMES, Interest::READABLE)?;
+    registry.register(replication, REPLICATION, Interest::READABLE)?;
+    let asked = SignalFlags::new(registry, SIGNALS)?;
+    Ok((poll, asked))
+}
+
+/// Reads and validates the static mappings files, and returns their contents.
+///
+/// Skipped lines are logged here, where file and reason are known, even if the database already has
+/// the other mappings.
+pub(super) fn read_statics(files: &[PathBuf]) -> Result<Vec<Vec<u8>>, ServeError> {
+    let read = |file: &PathBuf| {
+        let wrong = |why: String| ServeError::Statics(file.clone(), why);
+        let text = read_bytes(file, NAMED_BYTES_MAX).map_err(wrong)?;
+        let (_, skips) = parse_lmhosts(&text).map_err(|error| wrong(error.to_string()))?;
+        for skip in skips.iter().take(SKIPS_SHOWN) {
+            tracing::warn!("--static {}: {skip}; the line is left out", file.display());
+        }
+        if let Some(more @ 1..) = skips.len().checked_sub(SKIPS_SHOWN) {
+            tracing::warn!("--static {}: {more} more lines are left out", file.display());
+        }
+        let warnings = lmhosts_warnings(&text);
+        for LmhostsWarning { line, message: what, .. } in warnings.iter().take(SKIPS_SHOWN) {
+            tracing::warn!("--static {}: line {line}: {what}", file.display());
+        }
+        if let Some(more @ 1..) = warnings.len().checked_sub(SKIPS_SHOWN) {
+            tracing::warn!("--static {}: {more} more lines are such", file.display());
+        }
+        Ok(text)
+    };
+    files.iter().map(read).collect()
+}
+
+/// Returns `true` if the database already contains every mapping in `text`. Skipping such a file
+/// keeps a restart from assigning new versions to unchanged records.
+pub(super) fn is_imported(text: &[u8], core: &Core) -> bool {
+    let Ok((entries, _)) = parse_lmhosts(text) else { return false };
+    let is_stored = |mapping: &StaticMapping| {
+        // If the list exceeds a record's capacity, only the newest addresses are stored.
+        let kept = || mapping.addresses.iter().rev().take(core.profile.members_max.max(1));
+        mapping.names(core.profile.version).all(|name| {
+            core.names.get(&name, &ScopeId::none()).is_some_and(|stored| {
+                stored.is_static()
+                    && stored.owner == core.own
+                    && stored.state == RecordState::Active
+                    && stored.kind == mapping.kind.kind()
+                    && (stored.kind == NameKind::Group || kept().all(|&a| stored.has_address(a)))
+            })
+        })
+    };
+    mappings_from_lmhosts(&entries).iter().all(is_stored)
+}

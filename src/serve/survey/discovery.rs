@@ -1,0 +1,232 @@
+//! Discovers hosts in rounds of UDP queries. Each round sends the queries that follow from the
+//! previous round's responses.
+
+use super::SurveyOptions;
+use super::findings::SurveyedHost;
+use crate::client::duration;
+use crate::clock::{RealClock, time_of_day};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4, UdpSocket};
+use winstorm_base::Prefix;
+use winstorm_browser::wire::browse::{BrowseFrame, peek_frame, to_netbios_name};
+use winstorm_browser::wire::datagram;
+use winstorm_browser::wire::datagram::{
+    DataSection, DatagramBody, DatagramFlags, DatagramKind, DatagramPacket,
+};
+use winstorm_browser::wire::mailslot::{BROWSE, MailslotStyle, MailslotWrite};
+use winstorm_wire::name_service::{NamePacket, NodeType, Rcode, TYPE_NB, TYPE_NBSTAT, compose};
+use winstorm_wire::{NetbiosName, Suffix, name_service};
+
+/// The NetBIOS name with which the survey identifies itself.
+pub(super) const SURVEY_CLIENT_NAME: NetbiosName = NetbiosName::from_bytes(*b"WINSTORM       \0");
+/// Number of times an unanswered query is sent.
+const TRIES: u8 = 2;
+/// Maximum number of rounds: enough to get from a master to its workgroup, its members and their
+/// status, with retries to spare.
+const ROUNDS_MAX: usize = 8;
+/// Maximum number of queries. Follow-up queries beyond the limit are not sent.
+const QUESTIONS_MAX: usize = 1 << 16;
+/// Receive buffer size, enough for all hosts of a large subnet to respond at once. The kernel may
+/// grant less.
+const RECEIVE_BUFFER_BYTES: usize = 4 << 20;
+
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum DiscoveryQuery {
+    Holders(NetbiosName),
+    Status,
+    /// A request for the backup list of the master browser that holds this `<1D>` name.
+    Backups(NetbiosName),
+}
+
+pub(super) struct HostDiscovery<'a> {
+    order: &'a SurveyOptions,
+    broadcasts: Vec<Ipv4Addr>,
+    socket: UdpSocket,
+    id: u16,
+    wins_responded: bool,
+    /// The remaining attempts for each query and destination.
+    questions: BTreeMap<(DiscoveryQuery, Ipv4Addr), u8>,
+    hosts: BTreeMap<Ipv4Addr, SurveyedHost>,
+    /// The browser names in each master's backup list.
+    backups: BTreeMap<Ipv4Addr, BTreeSet<NetbiosName>>,
+}
+
+impl<'a> HostDiscovery<'a> {
+    /// Creates a discovery that queries the `broadcasts` addresses and every host address in
+    /// `swept`.
+    pub(super) fn new(
+        order: &'a SurveyOptions,
+        broadcasts: Vec<Ipv4Addr>,
+        swept: &[Prefix],
+    ) -> io::Result<HostDiscovery<'a>> {
+        let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
+        socket.set_broadcast(true)?;
+        let _ = socket2::SockRef::from(&socket).set_recv_buffer_size(RECEIVE_BUFFER_BYTES);
+        let each = |it: &'_ Prefix| {
+            Vec::from_iter((it.network()..=it.broadcast()).filter(|&ip| it.has_host(ip)))
+        };
+        let questions =
+            swept.iter().flat_map(each).map(|ip| ((DiscoveryQuery::Status, ip), TRIES)).collect();
+        let (id, (hosts, backups)) = (time_of_day().0 as u16, Default::default());
+        Ok(HostDiscovery {
+            order,
+            broadcasts,
+            socket,
+            id,
+            wins_responded: false,
+            questions,
+            hosts,
+            backups,
+        })
+    }
+
+    /// Runs the discovery. Returns the responding hosts in address order, and whether the WINS
+    /// server responded.
+    pub(super) fn hosts(mut self) -> io::Result<(Vec<SurveyedHost>, bool)> {
+        // Samba responds to `*`. Windows hosts are found through their master browser or a known
+        // workgroup.
+        self.ask_subnets(NetbiosName::ANY);
+        self.ask_subnets(NetbiosName::MSBROWSE);
+        self.ask_about(to_netbios_name(b"WORKGROUP", Suffix::WORKSTATION));
+        self.order.workgroups.iter().for_each(|&workgroup| self.ask_about(workgroup));
+        for _ in 0..ROUNDS_MAX {
+            let open = self.questions.iter().filter(|(_, left)| **left > 0);
+            // Treat a host to which sending fails as one that does not respond.
+            if open.filter(|((inquiry, to), _)| self.send(*inquiry, *to).is_ok()).count() == 0 {
+                break;
+            }
+            self.questions.values_mut().for_each(|left| *left = left.saturating_sub(1));
+            self.listen()?;
+        }
+        for host in self.hosts.values_mut() {
+            host.is_backup = self.backups.values().any(|names| names.contains(&host.name));
+        }
+        Ok((self.hosts.into_values().collect(), self.wins_responded))
+    }
+
+    fn add_query(&mut self, inquiry: DiscoveryQuery, to: Ipv4Addr) {
+        if self.questions.len() < QUESTIONS_MAX {
+            self.questions.entry((inquiry, to)).or_insert(TRIES);
+        }
+    }
+
+    fn ask_subnets(&mut self, name: NetbiosName) {
+        self.broadcasts
+            .clone()
+            .into_iter()
+            .for_each(|to| self.add_query(DiscoveryQuery::Holders(name), to));
+    }
+
+    fn ask_about(&mut self, workgroup: NetbiosName) {
+        self.ask_subnets(workgroup);
+        if let Some(wins) = self.order.wins {
+            self.add_query(
+                DiscoveryQuery::Holders(workgroup.with_suffix(Suffix::DOMAIN_MASTER)),
+                wins,
+            );
+        }
+    }
+
+    fn send(&self, inquiry: DiscoveryQuery, to: Ipv4Addr) -> io::Result<usize> {
+        let (id, scope, bytes) = (self.id, &self.order.scope, &mut Vec::new());
+        match inquiry {
+            DiscoveryQuery::Holders(name) => {
+                compose::query(id, &name, scope, self.broadcasts.contains(&to), bytes)
+            }
+            DiscoveryQuery::Status => {
+                compose::node_status_request(id, &NetbiosName::ANY, scope, false, bytes)
+            }
+            DiscoveryQuery::Backups(master) => return self.ask_for_backups(master, to),
+        }
+        self.socket.send_to(bytes, (to, name_service::PORT))
+    }
+
+    fn ask_for_backups(&self, master: NetbiosName, to: Ipv4Addr) -> io::Result<usize> {
+        // The datagram header carries the reply address. Connect a probe socket to learn which
+        // local address the OS uses.
+        let probe = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
+        probe.connect((to, datagram::PORT))?;
+        let IpAddr::V4(own) = probe.local_addr()?.ip() else { return Ok(0) };
+        let source = SocketAddrV4::new(own, self.socket.local_addr()?.port());
+        let [frame, data, bytes] = &mut <[Vec<u8>; 3]>::default();
+        BrowseFrame::GetBackupListRequest { count: 16, token: self.id.into() }.encode(frame);
+        MailslotWrite::new(MailslotStyle::NtBrowser, BROWSE, frame).encode(data);
+        let scoped = |name| (name, self.order.scope.clone());
+        let section = DataSection { from: scoped(SURVEY_CLIENT_NAME), to: scoped(master), data };
+        let body = DatagramBody::Whole {
+            kind: DatagramKind::Unique,
+            length_counts_header: false,
+            section,
+        };
+        DatagramPacket {
+            flags: DatagramFlags::for_node_type(NodeType::B),
+            id: self.id,
+            source,
+            body,
+            trailing: &[],
+        }
+        .encode(bytes);
+        self.socket.send_to(bytes, (to, datagram::PORT))
+    }
+
+    fn listen(&mut self) -> io::Result<()> {
+        let (mut clock, mut buffer) = (RealClock::start(), [0; 1 << 16]);
+        let end = clock.now().time + self.order.timeout;
+        while let Some(left) = Some(end.since(clock.now().time)).filter(|left| !left.is_zero()) {
+            self.socket.set_read_timeout(Some(duration(left)))?;
+            if let Ok((len, SocketAddr::V4(from))) = self.socket.recv_from(&mut buffer) {
+                match from.port() {
+                    datagram::PORT => self.handle_backup_list(*from.ip(), &buffer[..len]),
+                    _ => self.handle_name_response(*from.ip(), &buffer[..len]),
+                };
+            }
+        }
+        Ok(())
+    }
+
+    /// Handles a backup list response. Returns `None` if the packet does not answer a query of this
+    /// survey.
+    fn handle_backup_list(&mut self, from: Ipv4Addr, bytes: &[u8]) -> Option<()> {
+        let BrowseFrame::GetBackupListResponse { names, .. } = peek_frame(bytes)?.1 else {
+            return None;
+        };
+        let master = self.hosts.get(&from)?.workgroup.with_suffix(Suffix::LOCAL_MASTER);
+        *self.questions.get_mut(&(DiscoveryQuery::Backups(master), from))? = 0;
+        self.backups.insert(
+            from,
+            names.iter().map(|name| to_netbios_name(name, Suffix::WORKSTATION)).collect(),
+        );
+        Some(())
+    }
+
+    /// Handles a name service response. Returns `None` if the packet is ignored.
+    fn handle_name_response(&mut self, from: Ipv4Addr, bytes: &[u8]) -> Option<()> {
+        let packet = NamePacket::decode(bytes).ok()?;
+        let is_of_wins =
+            Some(from) == self.order.wins && packet.name()?.0.suffix() == Suffix::DOMAIN_MASTER;
+        self.wins_responded |= is_of_wins;
+        let record =
+            packet.answer.filter(|_| packet.id == self.id && packet.flags.rcode() == Rcode::Ok)?;
+        match record.rr_type {
+            TYPE_NB if is_of_wins => {
+                self.add_query(DiscoveryQuery::Status, record.entries().next()?.address)
+            }
+            TYPE_NB => self.add_query(DiscoveryQuery::Status, from),
+            TYPE_NBSTAT => {
+                *self.questions.get_mut(&(DiscoveryQuery::Status, from))? = 0;
+                let host = SurveyedHost::new(from, record.node_status()?.names())?;
+                self.ask_about(host.workgroup);
+                if host.is_master {
+                    self.add_query(
+                        DiscoveryQuery::Backups(host.workgroup.with_suffix(Suffix::LOCAL_MASTER)),
+                        from,
+                    );
+                }
+                self.hosts.insert(from, host);
+            }
+            _ => return None,
+        }
+        Some(())
+    }
+}

@@ -1,0 +1,103 @@
+//! Fetches the lists of all browsers concurrently, using the browser service's own session code.
+
+use super::SurveyOptions;
+use super::discovery::SURVEY_CLIENT_NAME;
+use super::findings::{BrowserLists, SurveyedHost};
+use crate::client::duration;
+use crate::clock::RealClock;
+use crate::streams::StreamTable;
+use mio::{Events, Poll};
+use std::io;
+use std::net::Ipv4Addr;
+use winstorm_base::{Outbox, SimDuration};
+use winstorm_browser::fetch::{
+    FetchFailure, FetchRequest, ListQuestion, ListSessions, ListSource, NOT_ACCEPTED, ServerEntry,
+    SessionOutput, SessionProfile,
+};
+use winstorm_browser::wire::browse::ServerType;
+use winstorm_netbios::wins::StreamId;
+use winstorm_wire::Suffix;
+
+/// Timeout of a fetch, as a multiple of the timeout of one query round.
+const FETCH_ROUNDS: u64 = 20;
+
+struct NoLists;
+
+impl ListSource for NoLists {
+    fn list(
+        &self,
+        _: u8,
+        _: ListQuestion,
+        _: &[u8],
+    ) -> Result<Box<dyn Iterator<Item = ServerEntry<'_>> + '_>, u16> {
+        Err(NOT_ACCEPTED)
+    }
+}
+
+/// Fetches the lists of the browsers that have not been queried yet.
+pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], order: &SurveyOptions) -> io::Result<()> {
+    let timeout = SimDuration(order.timeout.0.saturating_mul(FETCH_ROUNDS));
+    let profile = SessionProfile {
+        smb1: true,
+        anonymous: true,
+        long_lists: true,
+        keep_connection: timeout,
+        timeout,
+    };
+    let (mut sessions, mut out) =
+        (ListSessions::new(profile, SURVEY_CLIENT_NAME), Outbox::default());
+    sessions.scope = order.scope.clone();
+    let (mut poll, mut events, mut clock) =
+        (Poll::new()?, Events::with_capacity(256), RealClock::start());
+    let mut streams = StreamTable::new(poll.registry().try_clone()?, 0);
+    let (mut now, mut open) = (clock.now().time, 0);
+    let end = now + timeout;
+    for (request, host) in
+        (0..).zip(&mut *hosts).filter(|(_, it)| it.is_browser() && it.lists.is_none())
+    {
+        host.lists = Some(Err(FetchFailure::TimedOut));
+        sessions.fetch(order_for(request, host), now, &mut out);
+        open += 1;
+    }
+    while open > 0 && now < end {
+        if out.items.is_empty() {
+            poll.poll(&mut events, Some(duration(end.since(now))))?;
+            now = clock.now().time;
+            for event in &events {
+                streams.handle_ready(event.token(), now, &mut |id, event| {
+                    sessions.stream(id, event, &NoLists, now, &mut out)
+                });
+            }
+        }
+        for output in std::mem::take(&mut out.items) {
+            match output {
+                SessionOutput::Connect { stream, to, .. } => {
+                    streams.connect(StreamId(stream), Ipv4Addr::UNSPECIFIED, to, now)
+                }
+                SessionOutput::Send { stream, bytes } => {
+                    streams.send(StreamId(stream), out.bytes(bytes), now)
+                }
+                SessionOutput::Close { stream } => streams.close(StreamId(stream), now),
+                SessionOutput::Fetched { request, lists } => {
+                    hosts[request as usize].lists =
+                        Some(lists.map(|lists| BrowserLists::new(&lists)));
+                    open -= 1;
+                }
+            }
+        }
+        streams.emit_events(&mut |id, event| sessions.stream(id, event, &NoLists, now, &mut out));
+    }
+    Ok(())
+}
+
+fn order_for(request: u32, host: &SurveyedHost) -> FetchRequest {
+    let question = |types| ListQuestion { types, domain: Some(host.workgroup) };
+    let questions = [ServerType::ALL, ServerType::DOMAIN_ENUM].map(question).into();
+    FetchRequest {
+        request,
+        adapter: 0,
+        server: host.name.with_suffix(Suffix::SERVER),
+        address: host.address,
+        questions,
+    }
+}

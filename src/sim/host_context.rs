@@ -1,0 +1,300 @@
+//! A service's interface to its host (clock, addresses, registry, disk and TCP streams) and to the
+//! network. Services have no direct access to the world.
+
+use super::disk::Drive;
+use super::hardware::Hardware;
+use super::host::{HostId, HostState};
+use super::host_event::{HostEventKind, ProtocolEvent};
+use super::kernel::Kernel;
+use super::ports::{Subscription, Topic};
+use super::service::{HostNotice, Received, ServicePlacement};
+use super::system::SystemPart;
+use super::world::{PendingNotification, World};
+use crate::net::{InterfaceId, PacketHeader, SubnetId};
+use std::any::Any;
+use std::net::Ipv4Addr;
+use winstorm_base::{Now, RngFactory, Scheduler, SimTime};
+use winstorm_registry::Registry;
+
+/// A host's attachment to the network: interface, subnet and address.
+pub type Adapter = (InterfaceId, SubnetId, Ipv4Addr);
+
+/// The context through which a service accesses its host and the network during a callback.
+pub struct HostContext<'a> {
+    pub(super) world: &'a mut World,
+    pub(super) sched: &'a mut Kernel,
+    pub(super) h: usize,
+    /// The service's index among the services of its host.
+    pub(super) slot: usize,
+}
+
+/// Access to the host.
+impl HostContext<'_> {
+    /// Returns the simulation time together with the reading of the host's clock.
+    #[inline]
+    pub fn now(&self) -> Now {
+        self.world.now(self.h, self.sched)
+    }
+
+    /// Returns the simulation time, which is unaffected by the host's clock drift.
+    pub fn time(&self) -> SimTime {
+        self.sched.now()
+    }
+
+    /// Returns the ID of the host that the service runs on.
+    pub fn host(&self) -> HostId {
+        HostId(self.h as u32)
+    }
+
+    /// Returns the host's power state.
+    #[inline]
+    pub fn host_state(&self) -> HostState {
+        self.world.hosts[self.h].state
+    }
+
+    /// Returns how many times the host has been powered on.
+    pub fn boots(&self) -> u32 {
+        self.world.hosts[self.h].boots
+    }
+
+    /// Returns the run's factory of random number streams.
+    pub fn rng_factory(&self) -> RngFactory {
+        self.world.rng_factory
+    }
+
+    /// Returns the host's registry, disk and programs, or `None` if nothing is installed on the
+    /// host.
+    pub fn system(&self) -> Option<&SystemPart> {
+        self.world.hosts[self.h].system()
+    }
+
+    /// Returns the host's registry, if it has one.
+    pub fn registry(&self) -> Option<&Registry> {
+        self.system().map(SystemPart::registry)
+    }
+
+    /// Returns the host's registry for watching or modifying, if it has one. Call
+    /// [`HostContext::registry_changed`] after a modification.
+    pub fn registry_mut(&mut self) -> Option<&mut Registry> {
+        self.world.hosts[self.h].system.as_mut().map(|system| &mut system.hives.registry)
+    }
+
+    /// Reports that the service has modified the registry. The other services are notified when the
+    /// current callback returns.
+    pub fn registry_changed(&mut self) {
+        self.world.record_registry_change(self.h, self.sched);
+        self.world.pending.push_back((self.h, PendingNotification::Registry(self.slot)));
+    }
+
+    /// Makes the service responsible for persisting the hive `name`; the system no longer keeps a
+    /// file for it.
+    pub fn take_over_hive(&mut self, name: &str) {
+        if let Some(system) = &mut self.world.hosts[self.h].system {
+            system.hives.hand_over_hive(name);
+        }
+    }
+
+    /// Returns `true` if the host has a service or program called `name` that [`HostNotice::Run`]
+    /// can start.
+    pub fn has_program(&self, name: &str) -> bool {
+        let host = &self.world.hosts[self.h];
+        host.services().any(|service| service.has_service_name(name))
+            || self.system().is_some_and(|system| system.program(name).is_some())
+    }
+
+    /// Writes initial registry contents before the first boot, as Windows Setup does.
+    pub fn set_up_registry(&mut self, write: impl FnOnce(&mut Registry)) {
+        if let Some(system) = &mut self.world.hosts[self.h].system {
+            system.set_up(write);
+        }
+    }
+
+    /// Returns the host's processor and disk, or `None` if the host is not a server.
+    #[inline]
+    pub fn hardware(&self) -> Option<&Hardware> {
+        self.world.hosts[self.h].hardware.as_deref()
+    }
+
+    /// Returns the drive that holds a service's file: the shared disk of `place` in a cluster, or
+    /// else the file `own` on the local disk. Returns `None` if there is neither.
+    pub fn drive<'a>(
+        &'a self,
+        place: Option<&'a ServicePlacement>,
+        own: &'a str,
+    ) -> Option<Drive<'a>> {
+        match place {
+            Some(place) => Some(Drive::Shared(&place.lease, &place.file)),
+            None => self.hardware().map(|hardware| Drive::Own(hardware.disk(), own)),
+        }
+    }
+
+    /// Folds `digest` into the run's digest.
+    pub fn fold(&mut self, digest: u64) {
+        self.sched.fold(digest);
+    }
+
+    /// Emits a host event to the metric collectors and the trace.
+    pub fn emit(&mut self, what: HostEventKind<'static>) {
+        self.world.emit(self.h, what, self.sched);
+    }
+
+    /// Emits a protocol-specific event to the metric collectors and the trace.
+    pub fn emit_event(&mut self, event: impl ProtocolEvent) {
+        self.world.events.emit(self.sched.now(), HostId(self.h as u32), event);
+    }
+
+    /// Stores addresses for an event to refer to, and returns their start and end indices in the
+    /// event buffer's address list.
+    pub fn store_addresses(&mut self, addresses: impl Iterator<Item = Ipv4Addr>) -> (u32, u32) {
+        let first = self.world.events.addresses.len() as u32;
+        self.world.events.addresses.extend(addresses);
+        (first, self.world.events.addresses.len() as u32)
+    }
+
+    /// Queues `notice` for the host's other services, which receive it when the current callback
+    /// returns.
+    pub fn notify(&mut self, notice: HostNotice) {
+        self.world.pending.push_back((self.h, PendingNotification::Notice(self.slot, notice)));
+    }
+
+    /// Reports that the service has completed the graceful stop requested by
+    /// [`Service::stop`](super::Service::stop).
+    pub fn stopped(&mut self) {
+        self.world.pending.push_back((self.h, PendingNotification::Stopped));
+    }
+
+    /// Cleans up after the service's process has exited: its TCP streams lose their owner and its
+    /// queued processor work is discarded.
+    pub fn end_work(&mut self) {
+        self.world.end_work(self.h, Some(self.slot), self.sched);
+    }
+
+    /// Returns the world's single instance of `T`, which services can share, for example as a
+    /// scratch buffer.
+    #[inline]
+    pub fn shared<T: Any + Default>(&mut self) -> &mut T {
+        self.world.shared_mut()
+    }
+}
+
+/// Access to the network.
+impl HostContext<'_> {
+    /// Returns the adapters that the host's services are bound to, starting with the primary
+    /// adapter.
+    pub fn adapters(&self) -> impl Iterator<Item = Adapter> + '_ {
+        self.world.adapters(self.host())
+    }
+
+    /// Returns the host's primary adapter.
+    #[inline]
+    pub fn adapter(&self) -> Adapter {
+        let host = &self.world.hosts[self.h];
+        (host.interface, host.subnet, host.address)
+    }
+
+    /// Returns `interface` together with its current subnet and address.
+    #[inline]
+    pub fn adapter_of(&self, interface: InterfaceId) -> Adapter {
+        let (subnet, address, _) = self.world.net.interface(interface);
+        (interface, subnet, address)
+    }
+
+    /// Returns the adapter from which the host sends to `to`: the adapter on that subnet, or else
+    /// the first one with a route there.
+    #[inline]
+    pub fn adapter_toward(&self, to: Ipv4Addr) -> Adapter {
+        self.world.adapter_toward(self.h, to)
+    }
+
+    /// Returns the network mask of `subnet`.
+    pub fn netmask_of(&self, subnet: SubnetId) -> Ipv4Addr {
+        self.world.net.subnet(subnet).1.netmask()
+    }
+
+    /// Returns the directed broadcast address of `subnet`.
+    pub fn broadcast_of(&self, subnet: SubnetId) -> Ipv4Addr {
+        self.world.net.subnet(subnet).1.broadcast()
+    }
+
+    /// Sends a datagram from the interface `from`.
+    #[inline]
+    pub fn send(&mut self, from: InterfaceId, header: &PacketHeader, payload: &[u8]) {
+        self.world.send(from, header, payload, self.sched);
+    }
+
+    /// Assigns the host an address on its subnet, or removes its address if `address` is `None`.
+    /// The services installed after this one start or stop accordingly.
+    ///
+    /// Returns `false` if the address is not available on the subnet.
+    pub fn set_address(&mut self, address: Option<Ipv4Addr>) -> bool {
+        let host = &mut self.world.hosts[self.h];
+        match address {
+            None => self.world.net.drop_address(host.interface),
+            Some(new) => {
+                if self.world.net.move_interface(host.interface, host.subnet, new).is_err() {
+                    return false;
+                }
+            }
+        }
+        let new = address.unwrap_or(Ipv4Addr::UNSPECIFIED);
+        if std::mem::replace(&mut host.address, new) != new {
+            self.world.pending.push_back((self.h, PendingNotification::Address(self.slot)));
+        }
+        true
+    }
+
+    /// Returns `true` if another interface on the host's subnet answers an ARP request for
+    /// `address`.
+    pub fn is_arp_answered(&mut self, address: Ipv4Addr) -> bool {
+        let own = self.world.hosts[self.h].interface;
+        let holder = self.world.net.interface_at(address).filter(|&holder| holder != own);
+        holder.is_some_and(|holder| self.world.answers_arp(holder, own, self.sched.now()))
+    }
+
+    /// Returns `true` if `address` belongs to a router.
+    pub fn has_router(&self, address: Ipv4Addr) -> bool {
+        let net = &self.world.net;
+        !net.is_free(address) && net.interface_at(address).is_none()
+    }
+
+    /// Returns the first adapter that received a broadcast, if any. A router may have forwarded the
+    /// broadcast from another subnet.
+    pub fn receiving_adapter(&mut self, received: &Received<'_>) -> Option<Adapter> {
+        let mut place = 0;
+        loop {
+            let here = self.adapters().nth(place)?;
+            if self.reaches(received, here.0) {
+                return Some(here);
+            }
+            place += 1;
+        }
+    }
+
+    /// Returns `true` if a broadcast reaches the given interface of the host.
+    pub fn reaches(&mut self, received: &Received<'_>, interface: InterfaceId) -> bool {
+        self.world.net.receives_broadcast(received.packet, interface, self.sched.now())
+    }
+
+    /// Returns `true` if a broadcast reaches any adapter that the host's services are bound to.
+    pub fn reaches_host(&mut self, received: &Received<'_>) -> bool {
+        let (net, host, now) = (&mut self.world.net, &self.world.hosts[self.h], self.sched.now());
+        let more = host.system.iter().flat_map(|system| &system.bound).copied();
+        std::iter::once(host.interface)
+            .chain(more)
+            .any(|card| net.receives_broadcast(received.packet, card, now))
+    }
+
+    /// Turns on or off the delivery of every broadcast to `port` on a subnet, regardless of its
+    /// topic and of which service owns the port. See
+    /// [`Service::on_sniffed`](super::Service::on_sniffed).
+    ///
+    /// Use this sparingly: every such broadcast wakes the service.
+    pub fn sniff(&mut self, on: SubnetId, port: u16, wants: bool) {
+        self.world.ports.sniff((on, port), (self.h, self.slot), wants);
+    }
+
+    /// Sets the host's subscription to broadcasts about `topic` on a subnet and port.
+    pub fn listen(&mut self, on: SubnetId, port: u16, topic: Topic, how: Subscription) {
+        self.world.ports.listen(on, (port, topic), self.h as u32, how);
+    }
+}

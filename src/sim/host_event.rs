@@ -1,0 +1,242 @@
+//! The events that a world emits to its observers, as plain data in chronological order. Emitting
+//! an event does not affect the simulation. Protocol-specific events implement [`ProtocolEvent`].
+
+use super::host::{HostId, StopKind};
+use super::shared::BusViolation;
+use std::any::{Any, TypeId};
+use std::fmt::Debug;
+use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_wire::NetbiosName;
+
+/// An observable event on a host.
+#[derive(Copy, Clone, Debug)]
+pub struct HostEvent<'a> {
+    /// The simulation time of the event.
+    pub at: SimTime,
+    /// The host on which the event occurred.
+    pub host: HostId,
+    /// The kind of event, with its details.
+    pub kind: HostEventKind<'a>,
+}
+
+/// The kind of a [`HostEvent`].
+#[derive(Copy, Clone, Debug)]
+pub enum HostEventKind<'a> {
+    /// The host has booted and is starting its services.
+    Up,
+    /// The host has stopped in the given way.
+    Down(StopKind),
+    /// The host was paused (`true`) or resumed (`false`).
+    Paused(bool),
+    /// The host's address or subnet changed.
+    Moved,
+    /// An entry was added to the host's event log.
+    Logged(LogEntry),
+    /// A request found the server's queue full and was dropped.
+    QueueFull,
+    /// A service or program on the host started or stopped.
+    Program {
+        /// The program's index in the host's list.
+        program: u16,
+        /// Whether the program is now running.
+        runs: bool,
+    },
+    /// The host's registry was changed.
+    Registry,
+    /// The host has reset a shared bus.
+    BusReset {
+        /// The number of reservations that the reset cleared.
+        dropped: u32,
+        /// Whether the reset was an injected fault rather than a node's command.
+        is_fault: bool,
+    },
+    /// The host could not renew a reservation.
+    ReservationLost,
+    /// The host has checked a shared volume.
+    VolumeChecked {
+        /// The exit status of the check (Q265533).
+        status: u32,
+    },
+    /// The host made a write that it was not allowed to make.
+    Violated(BusViolation),
+    /// A protocol-specific event, with its type ID cached because every observer tests it. See
+    /// [`HostEventKind::news`].
+    Protocol(TypeId, &'a dyn ProtocolEvent),
+}
+
+/// A protocol-specific event, emitted to the observers of that protocol.
+pub trait ProtocolEvent: Any + Debug + Send + Sync + CopyEvent {
+    /// Returns `true` if the event may have moved a role by which scenarios select hosts, such as
+    /// the owner of a group, to another host.
+    fn moves_roles(&self) -> bool {
+        false
+    }
+}
+
+/// Copies a type-erased protocol event into another buffer.
+pub trait CopyEvent {
+    /// Appends a clone of this event to `list` with [`HostEvents::emit`].
+    fn copy_into(&self, at: SimTime, host: HostId, list: &mut HostEvents);
+}
+
+impl<T: ProtocolEvent + Clone> CopyEvent for T {
+    fn copy_into(&self, at: SimTime, host: HostId, list: &mut HostEvents) {
+        list.emit(at, host, self.clone());
+    }
+}
+
+/// The event emitted when a host's disk is wiped, whether or not the host was up.
+#[derive(Clone, Debug)]
+pub struct DiskWiped;
+
+impl ProtocolEvent for DiskWiped {}
+
+impl<'a> HostEventKind<'a> {
+    /// Wraps a protocol-specific event.
+    pub fn from_protocol_event<T: ProtocolEvent>(event: &'a T) -> HostEventKind<'a> {
+        HostEventKind::Protocol(TypeId::of::<T>(), event)
+    }
+
+    /// Returns the protocol-specific event if it has type `T`.
+    #[inline]
+    pub fn protocol_event<T: ProtocolEvent>(&self) -> Option<&'a T> {
+        match *self {
+            HostEventKind::Protocol(of, event) if of == TypeId::of::<T>() => {
+                (event as &dyn Any).downcast_ref()
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns `true` for a protocol-specific event whose [`ProtocolEvent::moves_roles`] is `true`.
+    pub fn moves_roles(&self) -> bool {
+        matches!(self, HostEventKind::Protocol(_, event) if event.moves_roles())
+    }
+}
+
+/// An entry of an event log.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct LogEntry {
+    /// The Windows event ID.
+    pub id: u16,
+    /// The message text.
+    pub message: &'static str,
+    /// The NetBIOS name that the entry concerns, if any.
+    pub name: Option<NetbiosName>,
+    /// The address of the remote host that the entry concerns, if any.
+    pub peer: Option<Ipv4Addr>,
+    /// Whether every occurrence is worth reporting. Other entries are reported once per partner,
+    /// because a busy server logs them thousands of times.
+    pub is_rare: bool,
+    /// Whether the protocol already reports the same occurrence to the timeline with its own event.
+    pub is_reported: bool,
+}
+
+impl LogEntry {
+    /// Creates an entry that concerns the host as a whole, with no name or peer.
+    pub const fn new(id: u16, words: &'static str) -> LogEntry {
+        LogEntry { id, message: words, name: None, peer: None, is_rare: false, is_reported: false }
+    }
+}
+
+/// A buffer of the events emitted since it was last cleared.
+///
+/// Protocol-specific events are stored in one vector per type, so emitting does not allocate once
+/// the vectors have grown.
+#[derive(Default, Debug)]
+pub struct HostEvents {
+    list: Vec<(SimTime, HostId, BufferedEvent)>,
+    stores: Vec<(TypeId, Box<dyn EventStore>)>,
+    /// Address lists that protocol-specific events refer to by index.
+    pub addresses: Vec<Ipv4Addr>,
+}
+
+#[derive(Debug)]
+enum BufferedEvent {
+    Plain(HostEventKind<'static>),
+    Stored { shelf: usize, place: usize },
+}
+
+trait EventStore: Any + Debug + Send {
+    fn at(&self, place: usize) -> &dyn ProtocolEvent;
+    fn empty(&mut self);
+}
+
+impl<T: ProtocolEvent> EventStore for Vec<T> {
+    fn at(&self, place: usize) -> &dyn ProtocolEvent {
+        &self[place]
+    }
+
+    fn empty(&mut self) {
+        self.clear();
+    }
+}
+
+impl HostEvents {
+    pub(super) fn push(&mut self, at: SimTime, host: HostId, what: HostEventKind<'static>) {
+        self.list.push((at, host, BufferedEvent::Plain(what)));
+    }
+
+    /// Appends a protocol-specific event.
+    #[inline]
+    pub fn emit<T: ProtocolEvent>(&mut self, at: SimTime, host: HostId, event: T) {
+        let shelf = self.stores.iter().position(|(of, _)| *of == TypeId::of::<T>());
+        let shelf = shelf.unwrap_or_else(|| {
+            self.stores.push((TypeId::of::<T>(), Box::<Vec<T>>::default()));
+            self.stores.len() - 1
+        });
+        let all: &mut dyn Any = &mut *self.stores[shelf].1;
+        let all: &mut Vec<T> = all.downcast_mut().expect("it was found, or made, for these");
+        self.list.push((at, host, BufferedEvent::Stored { shelf, place: all.len() }));
+        all.push(event);
+    }
+
+    /// Appends a copy of an event.
+    #[inline]
+    pub fn push_copy(&mut self, &HostEvent { at, host, kind: what }: &HostEvent<'_>) {
+        let plain = match what {
+            HostEventKind::Protocol(_, event) => return event.copy_into(at, host, self),
+            HostEventKind::Up => HostEventKind::Up,
+            HostEventKind::Down(how) => HostEventKind::Down(how),
+            HostEventKind::Paused(stands) => HostEventKind::Paused(stands),
+            HostEventKind::Moved => HostEventKind::Moved,
+            HostEventKind::Logged(entry) => HostEventKind::Logged(entry),
+            HostEventKind::QueueFull => HostEventKind::QueueFull,
+            HostEventKind::Program { program, runs } => HostEventKind::Program { program, runs },
+            HostEventKind::Registry => HostEventKind::Registry,
+            HostEventKind::BusReset { dropped, is_fault } => {
+                HostEventKind::BusReset { dropped, is_fault }
+            }
+            HostEventKind::ReservationLost => HostEventKind::ReservationLost,
+            HostEventKind::VolumeChecked { status } => HostEventKind::VolumeChecked { status },
+            HostEventKind::Violated(violation) => HostEventKind::Violated(violation),
+        };
+        self.push(at, host, plain);
+    }
+
+    /// Returns the events in the order in which they were emitted.
+    #[inline]
+    pub fn iter(&self) -> impl ExactSizeIterator<Item = HostEvent<'_>> {
+        self.list.iter().map(|&(at, host, ref entered)| match *entered {
+            BufferedEvent::Plain(what) => HostEvent { at, host, kind: what },
+            BufferedEvent::Stored { shelf, place } => {
+                let (of, shelf) = &self.stores[shelf];
+                HostEvent { at, host, kind: HostEventKind::Protocol(*of, shelf.at(place)) }
+            }
+        })
+    }
+
+    /// Returns `true` if the buffer holds no events.
+    pub fn is_empty(&self) -> bool {
+        self.list.is_empty()
+    }
+
+    /// Removes all events and addresses, keeping the allocated capacity.
+    #[inline]
+    pub fn clear(&mut self) {
+        self.list.clear();
+        self.addresses.clear();
+        self.stores.iter_mut().for_each(|(_, shelf)| shelf.empty());
+    }
+}

@@ -1,0 +1,274 @@
+//! The host lifecycle: boots, shutdowns, crashes, pauses and moves.
+//!
+//! | transition | order |
+//! | --- | --- |
+//! | boot | registry load, shared bus, services in installation order, programs |
+//! | shutdown | services in reverse order, each after the previous one has stopped, then programs |
+//! | abrupt stop | disk, services, shared bus and programs, all at the same instant |
+
+use super::host::{HostId, HostState, StopKind};
+use super::host_event::{DiskWiped, HostEventKind};
+use super::kernel::Kernel;
+use super::shared::SharedBus;
+use super::world::World;
+use crate::net::{PacketHeader, SubnetId, TopologyError};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{DurationRange, Scheduler, SimDuration, SimTime};
+
+/// Host lifecycle.
+impl World {
+    /// Powers a host on; its services start after the boot time `takes`. Does nothing unless the
+    /// host is off.
+    pub fn boot(&mut self, id: HostId, takes: SimDuration, sched: &mut Kernel) {
+        let host = &mut self.hosts[id.0 as usize];
+        if host.state != HostState::Off {
+            return;
+        }
+        host.state = HostState::Booting;
+        host.boots += 1;
+        host.armed = sched.now() + takes;
+        sched.arm(host.timer, host.armed);
+    }
+
+    /// Draws a boot time from `range`. For a given seed, the result depends only on the host's name
+    /// and boot count.
+    pub fn boot_time(&self, name: &str, id: HostId, range: DurationRange) -> SimDuration {
+        let path = format!("host/{name}/boot/{}", self.hosts[id.0 as usize].boots);
+        self.rng_factory.stream(&path).duration(range.low, range.high)
+    }
+
+    pub(super) fn start_services(&mut self, h: usize, sched: &mut Kernel) {
+        let host = &mut self.hosts[h];
+        host.state = HostState::On;
+        self.net.set_interface_up(host.interface, true);
+        if let Some(system) = &mut host.system {
+            for &interface in &system.interfaces {
+                self.net.set_interface_up(interface, true);
+            }
+            // Load the registry before any service reads it.
+            system.hives.load();
+        }
+        self.emit(h, HostEventKind::Up, sched);
+        self.with_host_bus(h, |bus, me, now| drop(bus.boot(me, now)), sched);
+        self.hosts[h].started = 0;
+        self.start_next(h, sched);
+        self.each_program(h, sched, |program| program.boot());
+        self.rearm(h, sched);
+    }
+
+    /// Starts the remaining services, stopping early if the host does not yet have the address they
+    /// need.
+    fn start_next(&mut self, h: usize, sched: &mut Kernel) {
+        while self.hosts[h].started < self.hosts[h].services.len() {
+            let slot = self.hosts[h].started;
+            self.hosts[h].started += 1;
+            let brings = self.call(h, slot, sched, |service, cx| {
+                service.boot(cx);
+                service.supplies_address()
+            });
+            if brings == Some(true) && self.hosts[h].address.is_unspecified() {
+                return;
+            }
+        }
+    }
+
+    /// Handles an address change made by the service at index `by`. If the address was removed, the
+    /// services after that index stop, and they restart when the host has an address again.
+    pub(super) fn address_changed(&mut self, h: usize, by: usize, sched: &mut Kernel) {
+        let host = &self.hosts[h];
+        if !matches!(host.state, HostState::On | HostState::ShuttingDown) {
+            return;
+        }
+        let (subnet, is_gone, behind) = (host.subnet, host.address.is_unspecified(), by + 1);
+        self.emit(h, HostEventKind::Moved, sched);
+        for slot in behind..self.hosts[h].started {
+            self.call(h, slot, sched, |service, cx| match is_gone {
+                true => service.on_host_down(StopKind::ShutDown, cx),
+                false => service.moved(subnet, cx),
+            });
+        }
+        if is_gone {
+            self.hosts[h].started = self.hosts[h].started.min(behind);
+        } else if self.hosts[h].state == HostState::On {
+            self.start_next(h, sched);
+        }
+        self.rearm(h, sched);
+    }
+
+    /// Shuts a host down gracefully, stopping its services one after another.
+    pub fn shut_down(&mut self, id: HostId, sched: &mut Kernel) {
+        let h = id.0 as usize;
+        match self.hosts[h].state {
+            HostState::Booting => self.power_off(h, StopKind::ShutDown, sched),
+            HostState::On => {
+                let host = &mut self.hosts[h];
+                host.state = HostState::ShuttingDown;
+                host.to_stop = host.services.len();
+                self.stop_next(h, sched);
+                self.rearm(h, sched);
+            }
+            HostState::Off | HostState::Paused | HostState::ShuttingDown => {}
+        }
+    }
+
+    /// Continues a shutdown with the next service, and powers the host off when none is left.
+    pub(super) fn stop_next(&mut self, h: usize, sched: &mut Kernel) {
+        while self.hosts[h].state == HostState::ShuttingDown {
+            let Some(slot) = self.hosts[h].to_stop.checked_sub(1) else {
+                self.shut_down_system(h, sched);
+                return self.power_off(h, StopKind::ShutDown, sched);
+            };
+            self.hosts[h].to_stop = slot;
+            if self.call(h, slot, sched, |service, cx| service.stop(cx)) == Some(false) {
+                return self.rearm(h, sched);
+            }
+        }
+    }
+
+    /// Stops a host abruptly by a crash, power cut or wipe.
+    pub fn kill(&mut self, id: HostId, how: StopKind, sched: &mut Kernel) {
+        if self.hosts[id.0 as usize].state != HostState::Off || how == StopKind::Wipe {
+            self.power_off(id.0 as usize, how, sched);
+        }
+        if how == StopKind::Wipe {
+            self.events.emit(sched.now(), id, DiskWiped);
+        }
+    }
+
+    pub(super) fn power_off(&mut self, h: usize, how: StopKind, sched: &mut Kernel) {
+        let was_up = self.hosts[h].is_up();
+        let host = &mut self.hosts[h];
+        host.state = HostState::Off;
+        host.armed = SimTime::MAX;
+        sched.cancel(host.timer);
+        self.net.set_interface_up(host.interface, false);
+        let parked = std::mem::take(&mut host.parked);
+        parked.into_iter().for_each(|packet| self.net.release(packet));
+        // Apply the disk fault first: closing a database would write to the disk, which a crashed
+        // host cannot do.
+        if let (Some(loss), Some(hardware)) = (how.disk_loss(), &mut host.hardware) {
+            self.rng_factory.draw(&mut hardware.disk_rng, |rng| {
+                hardware.disk.apply_loss(loss, sched.now(), rng)
+            });
+        }
+        self.call_all(h, sched, |service, cx| service.on_host_down(how, cx));
+        self.end_work(h, None, sched);
+        self.stop_bus_node(h, how, sched);
+        self.power_off_system(h, how, sched);
+        if was_up {
+            self.emit(h, HostEventKind::Down(how), sched);
+        }
+    }
+
+    /// Pauses a running host. Incoming packets are buffered up to the capacity of its sockets.
+    pub fn pause(&mut self, id: HostId, sched: &mut Kernel) {
+        let host = &mut self.hosts[id.0 as usize];
+        if host.state == HostState::On {
+            host.state = HostState::Paused;
+            host.armed = SimTime::MAX;
+            sched.cancel(host.timer);
+            if let Some(hardware) = &host.hardware {
+                sched.cancel(hardware.cpu_timer);
+            }
+            self.with_host_bus(id.0 as usize, SharedBus::pause, sched);
+            self.emit(id.0 as usize, HostEventKind::Paused(true), sched);
+        }
+    }
+
+    /// Resumes a paused host: first the interrupted work, then the buffered packets, then the
+    /// overdue deadlines.
+    pub fn resume(&mut self, id: HostId, sched: &mut Kernel) {
+        let h = id.0 as usize;
+        if self.hosts[h].state != HostState::Paused {
+            return;
+        }
+        self.hosts[h].state = HostState::On;
+        if let Some(hardware) = &self.hosts[h].hardware
+            && hardware.cpu.is_busy()
+        {
+            sched.arm(hardware.cpu_timer, sched.now());
+        }
+        self.emit(h, HostEventKind::Paused(false), sched);
+        self.with_host_bus(h, SharedBus::resume, sched);
+        self.call_all(h, sched, |service, cx| service.resumed(cx));
+        for packet in std::mem::take(&mut self.hosts[h].parked) {
+            self.receive(h, packet, sched);
+        }
+        self.system_resumed(h, sched);
+        self.on_timer(h, sched);
+    }
+
+    /// Moves a host to `address` on another subnet and notifies its services immediately. If a
+    /// service supplies the host's address, `address` is ignored and the host has none until that
+    /// service obtains one.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the address is taken or does not belong to the subnet.
+    pub fn roam(
+        &mut self,
+        id: HostId,
+        subnet: SubnetId,
+        address: Ipv4Addr,
+        sched: &mut Kernel,
+    ) -> Result<(), TopologyError> {
+        let h = id.0 as usize;
+        let from = self.hosts[h].subnet;
+        let is_brought =
+            self.hosts[h].services().next().is_some_and(|service| service.supplies_address());
+        let address = if is_brought { Ipv4Addr::UNSPECIFIED } else { address };
+        self.net.move_interface(self.hosts[h].interface, subnet, address)?;
+        self.hosts[h].subnet = subnet;
+        if !is_brought {
+            self.hosts[h].address = address;
+        }
+        self.emit(h, HostEventKind::Moved, sched);
+        self.call_all(h, sched, |service, cx| service.moved(from, cx));
+        self.rearm(h, sched);
+        Ok(())
+    }
+
+    /// Sets whether a server's disk is full. When space becomes available, services that stopped
+    /// because of a full disk may restart.
+    pub fn set_disk_full(&mut self, id: HostId, full: bool, sched: &mut Kernel) {
+        let h = id.0 as usize;
+        if let Some(hardware) = &self.hosts[h].hardware {
+            hardware.disk.set_full(full);
+        }
+        if !full && self.hosts[h].state == HostState::On {
+            self.call_all(h, sched, |service, cx| service.disk_has_room(cx));
+            self.rearm(h, sched);
+        }
+    }
+
+    /// Moves a host's clock by `nanos` nanoseconds, backward if negative.
+    pub fn clock_jump(&mut self, id: HostId, nanos: i64, sched: &mut Kernel) {
+        self.hosts[id.0 as usize].clock.jump(sched.now(), nanos);
+        self.rearm(id.0 as usize, sched);
+    }
+
+    /// Increases the drift of a host's clock by `more` nanoseconds per second.
+    pub fn clock_drift(&mut self, id: HostId, more: i64, sched: &mut Kernel) {
+        let clock = &mut self.hosts[id.0 as usize].clock;
+        let drift = i64::from(clock.drift()).saturating_add(more);
+        clock.set_drift(sched.now(), drift.clamp(i64::from(i32::MIN), i64::from(i32::MAX)) as i32);
+    }
+
+    /// Sends a raw UDP datagram from a host, using `port` as both source and destination port. Does
+    /// nothing unless the host is running normally.
+    pub fn send_datagram(
+        &mut self,
+        id: HostId,
+        to: Ipv4Addr,
+        port: u16,
+        bytes: &[u8],
+        sched: &mut Kernel,
+    ) {
+        let host = &self.hosts[id.0 as usize];
+        if host.state == HostState::On {
+            let source = SocketAddrV4::new(host.address, port);
+            let header = PacketHeader::udp(source, SocketAddrV4::new(to, port));
+            self.send(host.interface, &header, bytes, sched);
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! Connects a host's services, its TCP stack and the network.
+
+use super::host::HostId;
+use super::host_context::HostContext;
+use super::kernel::Kernel;
+use super::sockets::StreamSockets;
+use super::world::{PendingNotification, World};
+use crate::net::{StreamOutput, TcpConfig, TcpStreamId};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{Outbox, Scheduler, SimTime};
+
+impl HostContext<'_> {
+    /// Starts accepting TCP connections on `port`.
+    pub fn accept_streams(&mut self, port: u16) {
+        self.world
+            .with_sockets(self.h, self.sched, |sockets, _, _| sockets.listen(port, self.slot));
+    }
+
+    /// Opens a TCP connection from `local` to `to`. Returns `None` if too many are open or the host
+    /// has no TCP stack.
+    pub fn connect(&mut self, local: Ipv4Addr, to: SocketAddrV4) -> Option<TcpStreamId> {
+        self.world.with_sockets(self.h, self.sched, |sockets, now, out| {
+            let opened = sockets.tcp.connect(local, to, now, out).ok()?;
+            sockets.users.insert(opened, self.slot);
+            Some(opened)
+        })
+    }
+
+    /// Returns the local address of `stream`, or `None` if the stream is unknown.
+    pub fn stream_address(&self, stream: TcpStreamId) -> Option<Ipv4Addr> {
+        Some(*self.world.hosts[self.h].sockets.as_ref()?.tcp.local_end(stream)?.ip())
+    }
+
+    /// Sends bytes on a stream. If the stream cannot accept them, aborts it and returns `false`.
+    pub fn stream_send(&mut self, stream: TcpStreamId, bytes: &[u8]) -> bool {
+        self.world.with_sockets(self.h, self.sched, |sockets, now, out| {
+            let sent = sockets.tcp.send(stream, bytes, now, out).is_ok();
+            if !sent {
+                sockets.tcp.abort(stream, out);
+                sockets.users.remove(&stream);
+            }
+            sent
+        })
+    }
+
+    /// Closes a stream once its queued data has been sent.
+    pub fn stream_close(&mut self, stream: TcpStreamId) {
+        self.world.with_sockets(self.h, self.sched, |sockets, now, out| {
+            sockets.users.remove(&stream);
+            sockets.tcp.close(stream, now, out);
+        });
+    }
+}
+
+impl World {
+    /// Gives a host a TCP stack unless it already has one. A host without a modelled processor
+    /// handles segments immediately.
+    pub fn add_streams(&mut self, id: HostId, config: TcpConfig) {
+        let sockets = &mut self.hosts[id.0 as usize].sockets;
+        sockets.get_or_insert_with(|| Box::new(StreamSockets::new(config)));
+    }
+
+    /// Runs `act` on the host's TCP stack, or returns the default value if there is none. Segments
+    /// are sent immediately; stream events are delivered after the current service callback
+    /// returns.
+    pub(super) fn with_sockets<R: Default>(
+        &mut self,
+        h: usize,
+        sched: &mut Kernel,
+        act: impl FnOnce(&mut StreamSockets, SimTime, &mut Outbox<StreamOutput>) -> R,
+    ) -> R {
+        let Some(sockets) = &mut self.hosts[h].sockets else { return R::default() };
+        let mut out = self.tcp_out.take();
+        let done = act(sockets, sched.now(), &mut out);
+        self.flush_tcp_output(h, out, sched);
+        done
+    }
+
+    /// Sends the segments and queues the stream events in `out`, then keeps the outbox for reuse.
+    pub(super) fn flush_tcp_output(
+        &mut self,
+        h: usize,
+        mut out: Box<Outbox<StreamOutput>>,
+        sched: &mut Kernel,
+    ) {
+        let mut items = std::mem::take(&mut out.items);
+        for item in items.drain(..) {
+            match item {
+                StreamOutput::Segment { header, payload } => {
+                    let found = self.net.interface_at(*header.source.ip());
+                    let own = found.filter(|&found| self.net.interface(found).2.0 == h as u32);
+                    let interface = own.unwrap_or(self.hosts[h].interface);
+                    self.send(interface, &header, out.bytes(payload), sched);
+                }
+                StreamOutput::Event(stream, event) => {
+                    self.pending.push_back((h, PendingNotification::Stream(stream, event)));
+                }
+            }
+        }
+        out.items = items;
+        self.tcp_out.put_back(out);
+    }
+}

@@ -1,0 +1,565 @@
+//! Checks that one root error produces one message, regardless of what refers to or depends on the
+//! faulty item.
+
+use winstorm_scenario::load;
+
+/// A scenario in which every item is referenced from everywhere possible.
+const EVERYTHING: &str = r#"title = "everything refers to everything"
+duration = "10h"
+subnet.office = "10.1.0.0/24"
+subnet.branch = { network = "10.2.0.0/24", delay = "1ms" }
+subnet.heart = "10.9.0.0/24"
+subnet.far = "10.3.0.0/24"
+router.gate = { on = ["office", "branch"], addresses = { office = "10.1.0.1" } }
+link.wan = { joins = ["branch", "far"], delay = "20ms" }
+domain.corp = "CORP"
+
+[host.wins-a]
+on = "office"
+address = "10.1.0.5"
+nbt = { domain = "corp" }
+wins = { partners = ["wins-b"], renewal_interval = "40min" }
+
+[host.wins-b]
+on = "branch"
+wins = { pull_from = ["wins-a"], push_to = ["wins-a"], lmhosts = "office.lmhosts" }
+
+[host."desk-{1..4}"]
+on = "branch"
+nbt = { servers = ["wins-a", "wins-b"], domain = "corp" }
+
+[host.pdc]
+on = "far"
+nbt = { servers = ["wins-b", "10.1.0.5"], domain = "corp", role = "pdc" }
+
+[host."node-{1..2}"]
+on = "office"
+also_on = "heart"
+profile = "w2k"
+registry = "stock.reg"
+nbt = { servers = ["wins-a"] }
+service.Inventory = { needs = { key = 'Software\Inventory', value = "Stock" } }
+
+[cluster.mars]
+nodes = ["node-1", "node-2"]
+networks = { office = "all", heart = "internal" }
+quorum = "quorum"
+address = "10.1.0.40"
+disk.quorum = { letter = "Q" }
+disk.data = { letter = "F" }
+group.files.preferred = ["node-1"]
+group.files.failback = "immediate"
+
+[cluster.mars.group.files.resource]
+data = { type = "physical-disk" }
+ip = { type = "ip-address", address = "10.1.0.50" }
+name = { type = "network-name", name = "FILES", depends_on = ["ip"] }
+inventory = { type = "generic-service", service = "Inventory", depends_on = ["name", "data"], possible_owners = ["node-1", "node-2"], checkpoints = ['Software\Inventory'] }
+names = { type = "wins", depends_on = ["ip", "data"], database_path = 'F:\wins\', server = { partners = ["wins-a"] } }
+
+[workload.look.lookups]
+hosts = "desk-*"
+names = ["wins-a", "CORP#1C", "files", "pdc", "desk-1"]
+every = "5min"
+
+[workload.move.roaming]
+hosts = "desk-4"
+to = ["office", "branch"]
+every = "2h"
+
+[[fault]]
+label = "cut"
+at = "1h"
+lasts = "10min"
+link_down = "wan"
+
+[[fault]]
+at = "2h"
+lasts = "10min"
+router_down = "gate"
+
+[[fault]]
+label = "outage"
+at = "3h"
+lasts = "10min"
+power_cut = "owner-of files"
+
+[[fault]]
+at = "4h"
+lasts = "10min"
+partition = [["office"], ["branch", "far"]]
+
+[[fault]]
+at = "4h 30min"
+lasts = "10min"
+crash = "wins-a"
+
+[[fault]]
+at = "4h 40min"
+lasts = "10min"
+loss = { on = "wan", odds = "1/2" }
+
+[[fault]]
+at = "4h 45min"
+lasts = "1min"
+pause = "one of wins-servers"
+
+[[fault]]
+at = "4h 50min"
+lasts = "1min"
+disk_slow = { disk = "data", factor = 10 }
+
+[[fault]]
+at = "4h 55min"
+lasts = "1min"
+cut_network = "heart"
+
+[[fault]]
+at = "4h 58min"
+service_crash = { on = "both-nodes", service = "Inventory" }
+
+[[step]]
+label = "sync"
+at = "5h"
+replicate = { server = "wins-a", partner = "wins-b" }
+
+[[step]]
+at = "5h 10min"
+move_group = { group = "files", to = "node-2" }
+
+[[step]]
+at = "5h 15min"
+offline_resource = "inventory"
+
+[[step]]
+at = "5h 20min"
+online_resource = "files/inventory"
+
+[[step]]
+at = "5h 30min"
+set_registry = { on = "node-1", key = 'Software\Inventory', value = "Stock", data = 8 }
+
+[[step]]
+at = "5h 40min"
+roam = { host = "desk-3", to = "office" }
+
+[[step]]
+at = "5h 50min"
+add_static = { server = "wins-b", name = "PRINTER", addresses = ["10.1.0.200"] }
+
+[[step]]
+at = "5h 55min"
+lookup = { host = "subnet branch", name = "pdc" }
+
+[[step]]
+at = "5h 56min"
+import_reg = { on = "node-1", file = "stock.reg" }
+
+[[probe]]
+name = "records"
+every = "10min"
+records = "wins-servers"
+
+[[probe]]
+name = "one"
+every = "10min"
+lookup = { host = "desk-1", name = "files" }
+
+[[expect]]
+goal = "all agree after the cut"
+databases_agree = true
+after = "heal of cut"
+within = "2h"
+
+[[expect]]
+goal = "all agree in the end"
+databases_agree = ["wins-a", "wins-b"]
+after = "heal"
+within = "2h"
+
+[[expect]]
+always = "the desks find the controller"
+hosts_resolve = { name = "CORP#1C", hosts = "desk-1" }
+from = "sync"
+
+[[expect]]
+reach = "known"
+server_knows = { server = "wins-b", name = "wins-a", addresses = ["wins-a"], owner = "wins-a" }
+
+[[expect]]
+always = "look-ups succeed"
+lookup_success = { at_least = "50%", hosts = "domain corp" }
+until = "outage"
+
+[[expect]]
+always = "lag"
+measure = { name = "replication.lag", at_most = "9h" }
+
+[[expect]]
+always = "the server is busy"
+measure = { name = "server.wins-a.queue_peak", at_most = 20000 }
+
+[[expect]]
+reach = "online"
+group_online = "files"
+
+[[expect]]
+reach = "owner"
+group_owner = { group = "files", node = "node-2" }
+
+[[expect]]
+always = "one owner"
+one_owner = true
+
+[[expect]]
+always = "away"
+downtime = { group = "files", at_most = "9h" }
+
+[[expect]]
+reach = "up"
+nodes_up = { nodes = ["node-1", "node-2"] }
+
+[[expect]]
+reach = "kept"
+checkpoint_equals = { resource = "inventory" }
+
+[[expect]]
+reach = "value"
+registry_value = { on = "owner-of files", key = 'Software\Inventory', value = "Stock" }
+
+[[expect]]
+reach = "runs"
+service_runs = { on = "node-1", service = "Inventory" }
+
+[[expect]]
+reach = "current"
+current_server = { hosts = "desk-1", server = "wins-a" }
+"#;
+
+fn read_file(name: &str) -> Result<String, String> {
+    match name {
+        "office.lmhosts" => Ok("10.1.0.200 PRINTER\r\n".to_string()),
+        "stock.reg" => Ok("REGEDIT4\r\n\r\n[HKEY_LOCAL_MACHINE\\Software\\Inventory]\r\n\
+                           \"Stock\"=dword:7\r\n"
+            .to_string()),
+        _ => Err("No such file or directory (os error 2)".to_string()),
+    }
+}
+
+/// The test cases: the original text, its replacement, and the start of the only expected message.
+const CASES: &[(&str, &str, &str)] = &[
+    (
+        r#"on = ["office", "branch"], addresses = { office = "10.1.0.1" }"#,
+        r#"addresses = { office = "10.1.0.1" }"#,
+        "a router needs the key `on`",
+    ),
+    (r#"on = ["office", "branch"]"#, r#"on = ["office", "brnch"]"#, "unknown subnet `brnch`"),
+    ("gate = { on =", "gate = { subnets =", "unknown key `subnets`"),
+    (
+        r#"router.gate = { on = ["office", "branch"], addresses = { office = "10.1.0.1" } }"#,
+        r#"router.gate = "office""#,
+        "`gate` is a text, not a table (a router)",
+    ),
+    (
+        r#"link.wan = { joins = ["branch", "far"], "#,
+        "link.wan = { ",
+        "a link needs the key `joins`",
+    ),
+    (
+        r#"joins = ["branch", "far"]"#,
+        r#"joins = ["branch", "fr"]"#,
+        "unknown subnet or router `fr`",
+    ),
+    (r#"joins = ["branch""#, r#"jions = ["branch""#, "unknown key `jions`"),
+    (
+        r#"joins = ["branch", "far"]"#,
+        r#"joins = ["branch", "far", "office"]"#,
+        "a link joins two routers or subnets",
+    ),
+    (
+        r#"subnet.office = "10.1.0.0/24""#,
+        r#"subnet.office = "10.1.0.0/33""#,
+        "bad value `10.1.0.0/33` for `office`",
+    ),
+    (
+        r#"subnet.office = "10.1.0.0/24""#,
+        r#"subnet.office = "10.1.0/24""#,
+        "bad value `10.1.0/24` for `office`",
+    ),
+    (r#"network = "10.2.0.0/24", "#, "", "a subnet needs the key `network`"),
+    (
+        r#"subnet.office = "10.1.0.0/24""#,
+        "subnet.office = 10",
+        r#"`office` is a number, not a network such as "10.1.0.0/24""#,
+    ),
+    (
+        r#"subnet.far = "10.3.0.0/24""#,
+        r#"subnet.far = "10.2.0.0/16""#,
+        "10.2.0.0/16 overlaps with subnet `branch` (10.2.0.0/24)",
+    ),
+    ("subnet.far = ", "subnet.fra = ", "unknown subnet or router `far`"),
+    (
+        r#"corp = "CORP""#,
+        r#"corp = "A NAME OF TWENTY LETTERS""#,
+        "bad value `A NAME OF TWENTY LETTERS` for `corp`",
+    ),
+    (r#"corp = "CORP""#, "corp = 7", "`corp` is a number, not a NetBIOS name without suffix, such"),
+    ("[host.wins-a]\non = \"office\"\n", "[host.wins-a]\n", "a host needs the key `on`"),
+    ("[host.wins-a]\non = \"office\"", "[host.wins-a]\non = \"offce\"", "unknown subnet `offce`"),
+    (
+        r#"wins = { partners = ["wins-b"], renewal_interval = "40min" }"#,
+        r#"wisn = { partners = ["wins-b"] }"#,
+        "unknown key `wisn`",
+    ),
+    (
+        r#"wins = { partners = ["wins-b"], renewal_interval = "40min" }"#,
+        r#"wins = "yes""#,
+        "`wins` is a text, not true or false or a table (a WINS serve",
+    ),
+    (
+        r#"renewal_interval = "40min""#,
+        r#"renewal_interval = "40""#,
+        "bad value `40` for `renewal_interval`",
+    ),
+    (
+        r#"renewal_interval = "40min""#,
+        r#"renewal_interval = "1min""#,
+        "renewal_interval is 1min, below its minimum of 40min",
+    ),
+    (r#"partners = ["wins-b"]"#, r#"partners = ["wins-x"]"#, "unknown host `wins-x`"),
+    (
+        r#"address = "10.1.0.5""#,
+        r#"address = "10.7.0.5""#,
+        "10.7.0.5 lies outside subnet `office` (10.1.0.0/24)",
+    ),
+    (
+        r#"address = "10.1.0.5""#,
+        r#"address = "10.1.0.1""#,
+        "10.1.0.1 already belongs to router `gate`",
+    ),
+    ("desk-{1..4}", "desk-{1..x}", "bad template `desk-{1..x}`"),
+    ("desk-{1..4}", "desk-{1..4", "bad template `desk-{1..4`"),
+    (
+        "[host.\"desk-{1..4}\"]\non = \"branch\"\nnbt = { servers = [\"wins-a\", \"wins-b\"], domain = \"corp\" }",
+        "[host]\n\"desk-{1..4}\" = \"branch\"",
+        "`desk-{1..4}` is a text, not a table (a host)",
+    ),
+    (
+        "[host.pdc]\non = \"far\"",
+        "[host.pdc]\ncomputer = \"A-NAME-OF-TWENTY-LETTERS\"\non = \"far\"",
+        "`A-NAME-OF-TWENTY-LETTERS` has 24 characters, a NetBIOS name",
+    ),
+    (
+        "[host.\"desk-{1..4}\"]\n",
+        "[host.\"desk-{1..4}\"]\ncount = 9\n",
+        "`desk-{1..4}` stands for 4 hosts only",
+    ),
+    (r#"role = "pdc""#, r#"role = "bcd""#, "bad value `bcd` for `role`"),
+    (
+        "[host.pdc]",
+        "[host.far]\non = \"far\"\n[host.pdc]",
+        "the name `far` is already that of a subnet",
+    ),
+    (r#"profile = "w2k""#, r#"profile = "w2kk""#, "bad value `w2kk` for `profile`"),
+    (r#"profile = "w2k""#, r#"profil = "w2k""#, "unknown key `profil`"),
+    (r#"registry = "stock.reg""#, r#"registry = "stck.reg""#, "cannot read `stck.reg`"),
+    ("needs = { key = ", "needs = { kye = ", "unknown key `kye`"),
+    ("service.Inventory = {", "servce.Inventory = {", "unknown key `servce`"),
+    (r#"also_on = "heart""#, r#"also_on = "hart""#, "unknown subnet `hart`"),
+    (
+        r#"lmhosts = "office.lmhosts""#,
+        r#"lmhosts = "offce.lmhosts""#,
+        "cannot read `offce.lmhosts`",
+    ),
+    (
+        "nodes = [\"node-1\", \"node-2\"]\nnetworks",
+        "nodes = [\"node-1\", \"node-3\"]\nnetworks",
+        "unknown host `node-3`",
+    ),
+    ("nodes = [\"node-1\", \"node-2\"]\nnetworks", "networks", "a cluster needs the key `nodes`"),
+    (r#"heart = "internal""#, r#"hart = "internal""#, "unknown subnet `hart`"),
+    (r#"heart = "internal""#, r#"heart = "intern""#, "bad value `intern` for `heart`"),
+    (
+        "networks = { office = \"all\", heart = \"internal\" }\n",
+        "",
+        "a cluster needs the key `networks`",
+    ),
+    (r#"quorum = "quorum""#, r#"quorum = "qorum""#, "no shared disk is called `qorum`"),
+    ("quorum = \"quorum\"\n", "", "a cluster needs the key `quorum`"),
+    (
+        r#"disk.data = { letter = "F" }"#,
+        r#"disk.data = { letter = "FF" }"#,
+        "`FF` is no drive letter",
+    ),
+    (r#"disk.data = { letter = "F" }"#, r#"disk.data = { leter = "F" }"#, "unknown key `leter`"),
+    (
+        r#"address = "10.1.0.40""#,
+        r#"address = "10.7.0.40""#,
+        "10.7.0.40 fits no network of the cluster",
+    ),
+    ("[cluster.mars]\n", "[cluster.mars]\nprofile = \"w2kk\"\n", "bad value `w2kk` for `profile`"),
+    ("[cluster.mars]\n", "[cluster.mars]\nnods = 1\n", "unknown key `nods`"),
+    (r#"failback = "immediate""#, r#"failback = "immedate""#, "`immedate` is no time to go back"),
+    (r#"preferred = ["node-1"]"#, r#"preferred = ["node-9"]"#, "unknown host `node-9`"),
+    (
+        r#"data = { type = "physical-disk" }"#,
+        r#"data = { type = "phisical-disk" }"#,
+        "bad value `phisical-disk` for `type`",
+    ),
+    (r#"data = { type = "physical-disk" }"#, "data = { }", "a resource needs the key `type`"),
+    (
+        r#"address = "10.1.0.50""#,
+        r#"address = "10.1.0.500""#,
+        "bad value `10.1.0.500` for `address`",
+    ),
+    (
+        r#"address = "10.1.0.50""#,
+        r#"address = "10.7.0.50""#,
+        "10.7.0.50 fits no network of the cluster",
+    ),
+    (r#"name = "FILES", "#, "", "a network-name needs the key `name`"),
+    (r#"depends_on = ["ip"] }"#, r#"depends_on = ["pi"] }"#, "group `files` has no resource `pi`"),
+    (
+        r#"service = "Inventory", depends_on"#,
+        r#"service = "Inventry", depends_on"#,
+        "host `node-1` has no service `Inventry`",
+    ),
+    (
+        r#"possible_owners = ["node-1", "node-2"]"#,
+        r#"possible_owners = ["node-1", "node-3"]"#,
+        "unknown host `node-3`",
+    ),
+    (
+        r#"inventory = { type = "generic-service", service = "Inventory", depends_on = ["name", "data"], possible_owners = ["node-1", "node-2"], checkpoints = ['Software\Inventory'] }"#,
+        r#"inventory = "generic-service""#,
+        "`inventory` is a text, not a table (a resource)",
+    ),
+    (
+        r#"database_path = 'F:\wins\'"#,
+        r#"database_path = 'F:\wins'"#,
+        "`database_path` does not end with a backslash",
+    ),
+    (
+        r#"server = { partners = ["wins-a"] }"#,
+        r#"server = { partners = ["wins-x"] }"#,
+        "unknown host `wins-x`",
+    ),
+    (r#"every = "5min""#, r#"evry = "5min""#, "unknown key `evry`"),
+    ("[workload.look.lookups]", "[workload.look.lokups]", "unknown key `lokups`"),
+    (r#"hosts = "desk-*""#, r#"hosts = "dsk-*""#, "`dsk-*` matches no host"),
+    (r#"link_down = "wan""#, r#"link_dwn = "wan""#, "unknown key `link_dwn`"),
+    ("link_down = \"wan\"\n", "", "a fault must say what breaks"),
+    (r#"link_down = "wan""#, r#"link_down = "wn""#, "unknown link `wn`"),
+    ("at = \"1h\"\nlasts", "at = \"1hr\"\nlasts", "bad value `1hr` for `at`"),
+    ("at = \"1h\"\nlasts", "lasts", "this fault has no time"),
+    ("at = \"1h\"\nlasts = \"10min\"", "at = \"1h\"\nlasts = \"10\"", "bad value `10` for `lasts`"),
+    ("at = \"1h\"\nlasts = \"10min\"", "at = \"1h\"\nlast = \"10min\"", "unknown key `last`"),
+    (
+        "at = \"1h\"\nlasts = \"10min\"",
+        "at = \"1h\"\nduration = \"10min\"",
+        "unknown key `duration`",
+    ),
+    (r#"label = "cut""#, r#"lable = "cut""#, "unknown key `lable`"),
+    (r#"label = "outage""#, r#"label = "outge""#, "unknown moment `outage`"),
+    (r#"power_cut = "owner-of files""#, r#"power_cut = "owner-of fles""#, "unknown group `fles`"),
+    ("label = \"sync\"\nat = \"5h\"", "label = \"sync\"\nat = \"5\"", "bad value `5` for `at`"),
+    ("label = \"sync\"\nat = \"5h\"", r#"label = "sync""#, "a step needs the key `at`"),
+    (
+        r#"replicate = { server = "wins-a", partner = "wins-b" }"#,
+        r#"replicat = { server = "wins-a", partner = "wins-b" }"#,
+        "unknown key `replicat`",
+    ),
+    (
+        r#"replicate = { server = "wins-a""#,
+        r#"replicate = { server = "wins-x""#,
+        "unknown host `wins-x`",
+    ),
+    (
+        r#"replicate = { server = "wins-a", "#,
+        "replicate = { ",
+        "a forced replication needs the key `server`",
+    ),
+    (
+        "label = \"sync\"\nat = \"5h\"",
+        "label = \"sync\"\nat = \"50h\"",
+        "2d 02:00:00.000 is after the end of the run",
+    ),
+    (r#"label = "sync""#, r#"label = "snc""#, "unknown moment `sync`"),
+    (
+        r#"import_reg = { on = "node-1", file = "stock.reg" }"#,
+        r#"import_reg = { on = "node-1", file = "stok.reg" }"#,
+        "cannot read `stok.reg`",
+    ),
+    (r#"records = "wins-servers""#, r#"recrds = "wins-servers""#, "unknown key `recrds`"),
+    (r#"group_online = "files""#, r#"group_onlin = "files""#, "unknown key `group_onlin`"),
+    ("replication.lag", "replication.lga", "unknown measure `replication.lga`"),
+    (r#"reach = "known""#, r#"rech = "known""#, "unknown key `rech`"),
+    ("duration = \"10h\"\n", "", "a scenario needs the key `duration`"),
+    (r#"duration = "10h""#, r#"duration = "10""#, "bad value `10` for `duration`"),
+    ("[host.wins-a]", "[hosts.wins-a]", "unknown key `hosts`"),
+    (
+        r#"goal = "all agree after the cut""#,
+        r#"eventually = "all agree""#,
+        "unknown key `eventually`",
+    ),
+    // Unknown keys that resemble no valid key.
+    ("at = \"1h\"\n", "when = \"1h\"\n", "unknown key `when`"),
+    ("link_down = \"wan\"", "zzz = \"wan\"", "unknown key `zzz`"),
+    ("import_reg = {", "zzz = {", "unknown key `zzz`"),
+    ("on = \"far\"\nnbt", "zzz = \"far\"\nnbt", "unknown key `zzz`"),
+    (r#"reach = "known""#, r#"zzz = "known""#, "unknown key `zzz`"),
+    ("subnet.office = ", "subnets.office = ", "unknown key `subnets`"),
+];
+
+#[test]
+fn one_root_error_produces_one_message() {
+    assert!(load(&winstorm::plugins(), "case.toml", EVERYTHING, &[], &read_file).is_ok());
+    let mut wrong = String::new();
+    for (from, to, message) in CASES {
+        assert!(EVERYTHING.contains(from), "`{from}` is nowhere");
+        let text = EVERYTHING.replacen(from, to, 1);
+        let found = match load(&winstorm::plugins(), "case.toml", &text, &[], &read_file) {
+            Ok(_) => "no mistake".to_string(),
+            Err(errors) => errors.to_string(),
+        };
+        let is_it = found.starts_with(&format!("error: {message}"));
+        if !is_it || !found.ends_with("\n1 mistake in 1 file") {
+            wrong += &format!("## {from:?} as {to:?}\n{found}\n");
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong}");
+}
+
+#[test]
+fn unrelated_errors_are_all_reported() {
+    let text = EVERYTHING
+        .replacen(
+            "addresses = { office = \"10.1.0.1\" }",
+            "adresses = { office = \"10.1.0.1\" }",
+            1,
+        )
+        .replacen("renewal_interval = \"40min\"", "renewal_interval = \"40\"", 1)
+        .replacen("hosts = \"desk-4\"", "hosts = \"dsk-4\"", 1)
+        .replacen("power_cut = \"owner-of files\"", "power_cut = \"owner-of fles\"", 1)
+        .replacen("from = \"sync\"", "from = \"snc\"", 1);
+    let found = load(&winstorm::plugins(), "case.toml", &text, &[], &read_file)
+        .expect_err("five mistakes")
+        .to_string();
+    for message in ["`adresses`", "`40`", "`dsk-4`", "`fles`", "`snc`"] {
+        assert!(found.contains(message), "{message} is not told:\n{found}");
+    }
+    assert!(found.ends_with("5 mistakes in 1 file"), "{found}");
+}
+
+#[test]
+fn an_undefined_name_is_reported_once_with_all_its_locations() {
+    let text = EVERYTHING.replace("\"wins-b\"", "\"wins-bb\"");
+    let found = load(&winstorm::plugins(), "case.toml", &text, &[], &read_file)
+        .expect_err("a mistake")
+        .to_string();
+    assert!(
+        found.contains("did you mean `wins-b`?") && found.contains("the same in line "),
+        "{found}"
+    );
+    assert!(found.ends_with("1 mistake in 1 file"), "{found}");
+}

@@ -1,0 +1,190 @@
+//! Tests the catalog of injected bugs, `tests/planted.toml`: it lists every switch, each bug is
+//! caught by its invariant, and `why` identifies most bugs without knowing about them.
+//!
+//! `docs/planted.md` is generated from the catalog by `WINSTORM_REFRESH_RULES=1 cargo test --test
+//! suite injected_bugs::`. Seeds and timings are in `results/planted`.
+
+use crate::lab::digests::on_two_threads;
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+use winstorm_explore::{Diagnosis, RunOptions, run};
+use winstorm_scenario::metrics::{RunResult, Verdict, mentions};
+use winstorm_scenario::{Plan, load_file, schema};
+
+const PROTOCOLS: [&str; 5] = ["WINS", "NetBT", "DHCP", "browsers", "clusters"];
+const PAGE: &str = "docs/planted.md";
+/// The marker below which the page is generated.
+const MARK: &str =
+    "<!-- From here on written by tests/suite/injected_bugs.rs, from tests/planted.toml. -->\n";
+
+/// An entry in the catalog, whose header comment explains the fields.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct CatalogueEntry {
+    protocol: String,
+    what: String,
+    seen: String,
+    rule: String,
+    scenario: String,
+    seed: u64,
+    host: String,
+    object: String,
+    step: Vec<String>,
+}
+
+impl CatalogueEntry {
+    fn is_named_in(&self, text: &str) -> bool {
+        let text = text.to_lowercase();
+        let has = |word: &String| text.contains(&word.to_lowercase());
+        mentions(&text, &self.host.to_lowercase()) && has(&self.object) && self.step.iter().any(has)
+    }
+}
+
+fn catalogue() -> BTreeMap<String, CatalogueEntry> {
+    let text = fs::read_to_string("tests/planted.toml").expect("the catalogue is there");
+    toml::from_str(&text).unwrap_or_else(|error| panic!("{error}"))
+}
+
+fn run_with(injected: &str, scenario: &str, seed: u64) -> (Arc<Plan>, RunResult) {
+    let plan =
+        load_file(&winstorm::plugins(), Path::new(scenario), &[format!("vary.planted={injected}")]);
+    let plan = Arc::new(plan.unwrap_or_else(|bugs| panic!("{bugs}")));
+    let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
+    let result = run(scenario, &plan, options).expect("the plan makes a world");
+    (plan, result)
+}
+
+/// Returns the values that any `planted` key accepts within this part of the schema.
+fn switches(schema: &Value) -> BTreeSet<String> {
+    let own = schema["planted"]["items"]["enum"].as_array().into_iter().flatten();
+    let below = schema.as_object().into_iter().flat_map(|table| table.values());
+    let below = below.chain(schema.as_array().into_iter().flatten()).flat_map(switches);
+    own.filter_map(Value::as_str).map(String::from).chain(below).collect()
+}
+
+#[test]
+fn the_catalogue_has_every_switch_and_no_other() {
+    let schema = serde_json::from_str(&schema(&winstorm::plugins())).expect("the schema is JSON");
+    assert_eq!(switches(&schema), catalogue().into_keys().collect());
+}
+
+#[test]
+fn there_are_twenty_in_all_protocols_and_each_swarm_serves_five() {
+    let all = catalogue();
+    for (name, it) in &all {
+        let served = all.values().filter(|other| other.scenario == it.scenario).count();
+        let plan = load_file(&winstorm::plugins(), Path::new(&it.scenario), &[])
+            .expect("the scenario is sound");
+        assert!(served >= 5 && plan.swarm.is_some(), "{} serves {served}", it.scenario);
+        assert!((1..=1000).contains(&it.seed) && (1..=3).contains(&it.step.len()), "{name}");
+    }
+    assert!(all.len() >= 20, "only {}", all.len());
+    assert_eq!(BTreeSet::from_iter(all.values().map(|it| &*it.protocol)), PROTOCOLS.into());
+}
+
+#[test]
+fn each_is_found_by_its_invariant() {
+    on_two_threads(&Vec::from_iter(catalogue()), |(name, it)| {
+        let (_, result) = run_with(name, &it.scenario, it.seed);
+        let rule = result
+            .first_failure()
+            .and_then(|failure| failure.violation.as_ref()?.invariant.as_ref());
+        assert_eq!(rule, Some(&it.rule), "{name}, seed {}", it.seed);
+    });
+}
+
+#[test]
+fn the_same_seeds_pass_without_injected_bugs() {
+    let runs = BTreeSet::from_iter(catalogue().into_values().map(|it| (it.scenario, it.seed)));
+    on_two_threads(&Vec::from_iter(runs), |(scenario, seed)| {
+        let (_, result) = run_with("nothing", scenario, *seed);
+        assert_eq!(result.verdict(), Verdict::Pass, "{scenario}, seed {seed}");
+    });
+}
+
+#[test]
+fn why_names_three_quarters_in_its_three_lines() {
+    let all = Vec::from_iter(catalogue());
+    let missed = on_two_threads(&all, |(name, it)| {
+        let (plan, result) = run_with(name, &it.scenario, it.seed);
+        let failure = result.first_failure().unwrap_or_else(|| panic!("{name} is not found"));
+        let diagnosis = Diagnosis::new(&plan, &result, failure, &|| false).expect("it has failed");
+        let brief = diagnosis.why().expect("the run can be repeated").brief;
+        let lines = String::from_iter(
+            brief.iter().take(3).map(|it| format!("  {} {}\n", it.who, it.description)),
+        );
+        let wanted = format!("{name}: {}, {}, {:?}", it.host, it.object, it.step);
+        (!it.is_named_in(&lines)).then(|| format!("{wanted} are not all in\n{lines}"))
+    });
+    let missed = Vec::from_iter(missed.into_iter().flatten());
+    println!("{}", missed.concat());
+    assert!(missed.len() * 4 <= all.len(), "{} of {} are not named", missed.len(), all.len());
+}
+
+fn files_below(path: PathBuf) -> Vec<PathBuf> {
+    let Ok(folder) = fs::read_dir(&path) else { return vec![path] };
+    folder.flat_map(|entry| files_below(entry.expect("it can be read").path())).collect()
+}
+
+#[test]
+fn checkers_diagnosis_and_server_do_not_refer_to_them() {
+    let blind = ["src/explore/", "src/serve/", "narrator", "witness", "/rules", "/watch"];
+    let spellings = |name: String| [name.replace('-', "_"), name.replace('-', ""), name];
+    // The ways to access the switches and the catalog. `shrink` may know that scenarios have such a
+    // key.
+    let ways = [".planted", ".makes(", "planted.toml"];
+    let words =
+        Vec::from_iter(catalogue().into_keys().flat_map(spellings).chain(ways.map(String::from)));
+    let mut files = files_below("src".into());
+    files.retain(|file| blind.iter().any(|part| file.to_string_lossy().contains(part)));
+    assert!(files.len() > blind.len());
+    for file in files {
+        let text = fs::read_to_string(&file).expect("a text").to_lowercase();
+        assert_eq!(words.iter().find(|word| text.contains(*word)), None, "{}", file.display());
+    }
+}
+
+#[test]
+fn the_page_is_current() {
+    let (all, old) = (catalogue(), fs::read_to_string(PAGE).expect("the page is there"));
+    let mut new = format!("{}{MARK}", old.split_once(MARK).expect("it has its mark").0);
+    for plugin in PROTOCOLS {
+        new += &format!("\n## In {plugin}\n");
+        for (name, it) in all.iter().filter(|(_, it)| it.protocol == plugin) {
+            let CatalogueEntry { what, seen, rule, scenario, seed, host, object, step, .. } = it;
+            new += &format!(
+                "\n### {name}\n\n{what}\n\n- In the field: {seen}\n- Caught by the rule `{rule}`: \
+                 `winstorm why {scenario} --seed {seed} --set vary.planted={name}`\n\
+                 - Expected of `why`: host `{host}`, object `{object}`, step `{}`\n",
+                step.join("` or `")
+            );
+        }
+    }
+    match std::env::var_os("WINSTORM_REFRESH_RULES") {
+        Some(_) => fs::write(PAGE, new).expect("the page can be written"),
+        None => assert!(old == new, "{PAGE} is out of date: see the top of this file"),
+    }
+}
+
+/// A violated invariant fails a scenario even if the scenario does not ask for it, so authors need
+/// not know the invariants.
+#[test]
+fn a_violation_fails_a_scenario_that_does_not_ask_for_it() {
+    let it = &catalogue()["late-rearm"];
+    assert!(!fs::read_to_string(&it.scenario).expect("it is there").contains("violation"));
+    for (injected, code) in [("nothing", 0), ("late-rearm", 1)] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
+        command.args(["run", &it.scenario, "--seed", &it.seed.to_string(), "--set"]);
+        let output =
+            command.arg(format!("vary.planted={injected}")).output().expect("the program starts");
+        let said = String::from_utf8_lossy(&output.stdout).into_owned();
+        assert_eq!(output.status.code(), Some(code), "{injected}:\n{said}");
+        let named = said.contains("FAIL  mars: changes-are-saved");
+        assert_eq!(named, code == 1, "{injected}: the rule is named if it is broken:\n{said}");
+    }
+}

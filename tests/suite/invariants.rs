@@ -1,0 +1,93 @@
+//! Tests `rules_hold`: which invariants it checks and when, and which exceptions they allow. The
+//! injected-bug tests show that each invariant catches its bug.
+
+use crate::lab::run;
+use winstorm_scenario::load;
+
+const ALL: &str = "rules_hold = true";
+
+fn office(story: &str, expected: &str) -> String {
+    format!(
+        "title = 't'\nduration = '30min'\nsubnet.lan = '10.1.0.0/24'\n{story}\n\
+         [[expect]]\nalways = 'rules'\n{expected}\n"
+    )
+}
+
+/// Returns the first violated invariant and a description of the violation.
+fn first_violation(story: &str, expected: &str) -> Option<String> {
+    let violation = run(&office(story, expected)).first_failure()?.violation.clone()?;
+    Some(format!("{}: {}", violation.invariant.unwrap_or_default(), violation.description))
+}
+
+/// Two B nodes want the same name, and the first does not defend it.
+const QUIET: &str = "
+host.first = { on = 'lan', nbt = { planted = ['no-defence'] } }
+host.second = { on = 'lan', nbt = {} }
+step = [{ at = '00:10', register = { host = 'second', name = 'FIRST#20' } }]
+";
+
+#[test]
+fn only_requested_invariants_count_and_only_in_their_period() {
+    let said = "unique-on-subnet: second holds FIRST<20>, and so does its neighbour first";
+    assert_eq!(first_violation(QUIET, ALL).as_deref(), Some(said));
+    assert_eq!(first_violation(QUIET, "rules_hold = ['unique-on-subnet']").as_deref(), Some(said));
+    assert_eq!(first_violation(QUIET, "rules_hold = ['granted-only']"), None);
+    assert_eq!(first_violation(QUIET, "rules_hold = true\nfrom = '00:11'"), None);
+}
+
+#[test]
+fn invariant_checking_changes_no_run() {
+    let [with, without] = [ALL, "registered = {}"].map(|expected| run(&office(QUIET, expected)));
+    assert_eq!(with.digest, without.digest);
+}
+
+#[test]
+fn a_host_that_cannot_receive_a_claim_need_not_object() {
+    for fault in [
+        "pause = 'first'",
+        "partition = ['first', 'second']",
+        "loss = { on = 'lan', odds = '99%' }",
+    ] {
+        let story = format!("{QUIET}fault = [{{ at = '00:09', lasts = '2min', {fault} }}]");
+        assert_eq!(first_violation(&story, ALL), None, "{fault}");
+    }
+}
+
+#[test]
+fn a_server_that_is_wiped_while_it_is_off_owes_nothing() {
+    let story = "
+        host.desk = { on = 'lan', boot = '00:01', dhcp = true }
+        fault = [
+            { at = '00:10', lasts = '5min', power_cut = 'server' },
+            { at = '00:11', lasts = '1min', wipe = 'server' },
+        ]
+        [host.server]
+        on = 'lan'
+        wins = { commit = 'strict' }
+        dhcp_server = { wins = ['server'], scopes = [{ subnet = 'lan', range = '10.1.0.100..10.1.0.120' }] }";
+    assert_eq!(first_violation(story, ALL), None);
+}
+
+#[test]
+fn unknown_or_inapplicable_invariants_are_rejected() {
+    for (rules, said) in [
+        ("['lease-keeps']", "unknown rule `lease-keeps`"),
+        ("['lease-kept']", "nothing that the rule `lease-kept` is about"),
+        ("[]", "no rule to hold"),
+    ] {
+        let text = office(QUIET, &format!("rules_hold = {rules}"));
+        let bugs = load(&winstorm::plugins(), "office.toml", &text, &[], &|_| Err(String::new()))
+            .expect_err("a mistake")
+            .to_string();
+        assert!(bugs.contains(said), "{bugs}");
+    }
+}
+
+#[test]
+fn every_invariant_is_documented() {
+    let page = include_str!("../../docs/rules.md");
+    let books = winstorm::plugins().iter().flat_map(|plugin| plugin.instrumentation.invariant_sets);
+    for rule in books.flat_map(|book| book.invariants) {
+        assert!(page.contains(&format!("| `{}` | {} |", rule.name, rule.description)), "{rule:?}");
+    }
+}

@@ -1,0 +1,70 @@
+//! Checks that every keyword for faults, steps and workloads, including those of protocols, is
+//! exercised somewhere and documented in the reference.
+
+use crate::lab::running_scenarios;
+use winstorm_scenario::{KeywordSelector, reference};
+
+const PAGE: &str = "docs/reference.md";
+const REFRESH: &str = "WINSTORM_REFRESH_REFERENCE";
+
+/// The tests that run scenarios and check the results. Tests of error messages do not count.
+const RUN: &[&str] = &[
+    include_str!("browsers.rs"),
+    include_str!("cluster_reports.rs"),
+    include_str!("each_of.rs"),
+    include_str!("expectations.rs"),
+    include_str!("fault_effects.rs"),
+    include_str!("unfinished_intervals.rs"),
+    include_str!("registries.rs"),
+    include_str!("workloads_and_steps.rs"),
+];
+
+#[test]
+fn every_keyword_is_run_by_a_scenario_or_a_test() {
+    fn missing<T>(told: &str, of: KeywordSelector<T>) -> Vec<&'static str> {
+        let is_told = |word: &str| {
+            told.contains(&format!("{word} = ")) || told.contains(&format!(".{word}]"))
+        };
+        winstorm::plugins()
+            .keywords(of)
+            .map(|word| word.key.name)
+            .filter(|word| !is_told(word))
+            .collect()
+    }
+    let read = |path| std::fs::read_to_string(path).expect("a scenario");
+    let told = running_scenarios().iter().map(read).collect::<String>() + &RUN.concat();
+    let missing = [
+        missing(&told, |p| p.faults),
+        missing(&told, |p| p.steps),
+        missing(&told, |p| p.workloads),
+        missing(&told, |p| p.probes),
+        missing(&told, |p| p.conditions),
+        missing(&told, |p| p.hosts),
+        missing(&told, |p| p.routers),
+    ];
+    assert_eq!(missing.concat(), [""; 0], "no run has these words");
+}
+
+#[test]
+fn the_reference_is_current() {
+    let text = reference(&winstorm::plugins());
+    if std::env::var_os(REFRESH).is_some() {
+        std::fs::write(PAGE, &text).expect("the page can be written");
+    }
+    let known = std::fs::read_to_string(PAGE).unwrap_or_default();
+    assert!(known == text, "{PAGE} is old: {REFRESH}=1 cargo test --test suite keywords::");
+}
+
+#[test]
+fn keys_that_hold_tables_lead_to_the_keys_of_those() {
+    let text = reference(&winstorm::plugins());
+    for key in ["scopes", "nbt", "wins", "clock", "cpu", "disk"] {
+        let mut lines = text.lines().filter(|line| line.starts_with(&format!("- `{key}`")));
+        assert!(lines.any(|line| line.contains("](#keys-of-")), "{key}");
+    }
+    for link in text.split("](#").skip(1).filter_map(|rest| rest.split(')').next()) {
+        let headings = text.lines().filter_map(|line| line.split_once("## "));
+        let found = headings.filter(|(_, title)| title.to_lowercase().replace(' ', "-") == link);
+        assert_eq!(found.count(), 1, "{link}");
+    }
+}

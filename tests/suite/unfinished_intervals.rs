@@ -1,0 +1,142 @@
+//! Checks that an interval still open at the end of a run is measured up to the end, so that a
+//! limit on each duration sees the worst case. Also checks that a fault keeps its own effects,
+//! whatever other faults occur.
+
+use crate::lab::{count, figure, run, verdict};
+use winstorm_report::{Style, SummaryExtras};
+use winstorm_scenario::metrics::{RunResult, Verdict};
+
+/// A scenario with two sites that share no router, in which `remote` can find the file server only
+/// through WINS.
+const APART: &str = r#"
+title = "two sites"
+duration = "2h"
+subnet.office = "10.0.0.0/24"
+subnet.far = "10.1.0.0/24"
+link.wan = { joins = ["office", "far"] }
+host.wins = { on = "office", wins = true }
+host.files = { on = "office", nbt = { servers = ["wins"] } }
+host.spare = { on = "office" }
+host.remote = { on = "far", nbt = { servers = ["wins"], node_type = "P" } }
+[workload.w.lookups]
+hosts = "remote"
+names = ["files"]
+every = "1min"
+from = "2min"
+cache = false
+"#;
+
+fn fault(label: &str, at: &str, what: &str) -> String {
+    format!("[[fault]]\nlabel = \"{label}\"\nat = \"{at}\"\n{what}\n")
+}
+
+fn at_most(measure: &str, limit: &str) -> String {
+    let measure = format!("{{ name = \"{measure}\", at_most = \"{limit}\" }}");
+    format!("[[expect]]\nalways = \"it\"\nmeasure = {measure}\n")
+}
+
+fn apart(more: &[String]) -> RunResult {
+    run(&format!("{APART}{}", more.concat()))
+}
+
+#[test]
+fn a_host_that_never_resolves_again_counts_to_the_end() {
+    let out = |at| fault("out", at, "power_cut = \"wins\"");
+    for measure in ["fault.out.unresolved_time", "name.unresolved_time", "fault.out.recover_time"] {
+        let result = apart(&[out("1h"), at_most(measure, "50min")]);
+        assert_eq!(verdict(&result, "it"), Verdict::Fail, "{measure}");
+        assert!((3400.0..=3600.0).contains(&figure(&result, measure)), "{measure}");
+    }
+    let result = apart(&[out("110min"), at_most("fault.out.recover_time", "50min")]);
+    assert_eq!(verdict(&result, "it"), Verdict::Inconclusive, "it had ten minutes only");
+    let detail = &result.expectations[0].detail;
+    assert!(detail.ends_with("; 1 pair had not recovered when the run ended"), "{detail}");
+    let said = winstorm_report::text(&result, &SummaryExtras::default(), Style::PLAIN);
+    assert!(said.contains("not recovered 1 pair"), "{said}");
+    assert_eq!(figure(&result, "fault.out.not_recovered"), 1.0);
+    let back = apart(&[fault("out", "1h", "lasts = \"5min\"\npower_cut = \"wins\"")]);
+    assert_eq!(figure(&back, "fault.out.not_recovered"), 0.0);
+    let said = winstorm_report::text(&back, &SummaryExtras::default(), Style::PLAIN);
+    assert!(said.contains("recover time") && !said.contains("not recovered"), "{said}");
+}
+
+#[test]
+fn another_fault_takes_nothing_away() {
+    let first = fault("first", "1h", "lasts = \"30min\"\npower_cut = \"wins\"");
+    let of_first = |result: &RunResult| -> Vec<(String, f64)> {
+        let own = result.metrics.iter().filter(|m| m.name.starts_with("fault.first."));
+        let about = own.filter(|m| !m.name.ends_with("messages_spent"));
+        // Round off the millisecond differences that the other faults cause.
+        about.map(|m| (m.name.clone(), m.max.round())).collect()
+    };
+    let alone = apart(std::slice::from_ref(&first));
+    assert!(figure(&alone, "fault.first.unresolved_time") > 1600.0);
+    assert!(figure(&alone, "fault.first.failed_lookups") > 10.0);
+    for (at, what) in [
+        ("61min", "lasts = \"1min\"\ndelay = { on = \"office\", by = \"1ms\" }"),
+        ("80min", "lasts = \"1min\"\nreboot = \"spare\""),
+        ("89min", "delay = { on = \"office\", by = \"1ms\" }"),
+    ] {
+        let both = apart(&[first.clone(), fault("harmless", at, what)]);
+        assert_eq!(of_first(&both), of_first(&alone), "{what}");
+    }
+}
+
+#[test]
+fn a_record_that_never_reaches_the_partner_counts_to_the_end() {
+    let result = run(&format!(
+        r#"
+title = "a link that stays cut"
+duration = "4h"
+subnet.a = "10.0.0.0/24"
+subnet.b = "10.1.0.0/24"
+link.wan = {{ joins = ["a", "b"] }}
+host.wa = {{ on = "a", wins = {{ partners = ["wb"] }} }}
+host.wb = {{ on = "b", wins = {{ partners = ["wa"] }} }}
+host.files = {{ on = "a", nbt = {{ servers = ["wa"] }} }}
+[[step]]
+at = "100min"
+register = {{ host = "files", name = "SQL" }}
+{}{}"#,
+        fault("cut", "90min", "link_down = \"wan\""),
+        at_most("replication.lag", "45min")
+    ));
+    assert_eq!(verdict(&result, "it"), Verdict::Fail);
+    assert!((8395.0..=8405.0).contains(&figure(&result, "replication.lag")));
+}
+
+#[test]
+fn a_host_that_never_gets_its_names_counts_to_the_end() {
+    let cut = fault("cut", "0s", "link_down = \"wan\"");
+    let result = apart(&[cut, at_most("client.register_time", "1min")]);
+    assert_eq!(verdict(&result, "it"), Verdict::Fail);
+    assert!(figure(&result, "client.register_time") > 7100.0);
+}
+
+#[test]
+fn a_group_that_never_gets_online_counts_to_the_end() {
+    let text = format!(
+        r#"
+title = "a disk that never works"
+duration = "30min"
+subnet.office = "10.1.0.0/24"
+subnet.heart = "10.9.0.0/24"
+host."node-{{1..2}}" = {{ on = "office", also_on = "heart", profile = "w2k" }}
+[cluster.mars]
+nodes = ["node-1", "node-2"]
+networks = {{ office = "all", heart = "internal" }}
+quorum = "quorum"
+address = "10.1.0.40"
+disk.quorum = {{ letter = "Q" }}
+disk.data = {{ letter = "F" }}
+group.files.resource.data = {{ type = "physical-disk" }}
+{}"#,
+        at_most("cluster.online", "1min")
+    );
+    let broken = run(&format!("{text}{}", fault("disk", "0s", "disk_failed = \"data\"")));
+    assert_eq!(verdict(&broken, "it"), Verdict::Fail);
+    assert!(figure(&broken, "cluster.online") > 1600.0);
+    let well = run(&text);
+    assert_eq!(verdict(&well, "it"), Verdict::Pass);
+    assert_eq!(count(&well, "cluster.online"), count(&broken, "cluster.online"));
+}
