@@ -45,7 +45,7 @@ pub(super) fn group(describer: &Describer<'_>, cluster: &ClusterPlan, place: usi
     if !group.preferred_owners.is_empty() {
         policy.push(format!(
             "prefers {}",
-            describe_nodes(&describer, cluster, &group.preferred_owners)
+            describe_nodes(describer, cluster, &group.preferred_owners)
         ));
     }
     policy.push(match group.failback {
@@ -108,7 +108,7 @@ fn resource_line(
     if !resource.possible_owners.is_empty() {
         text.push_str(&format!(
             "; only on {}",
-            describe_nodes(&describer, cluster, &resource.possible_owners)
+            describe_nodes(describer, cluster, &resource.possible_owners)
         ));
     }
     let profile = &config.profile;
@@ -178,7 +178,7 @@ pub fn describe_node<'a>(
 }
 
 pub fn describe_nodes(describer: &Describer<'_>, cluster: &ClusterPlan, ids: &[NodeId]) -> String {
-    Vec::from_iter(ids.iter().map(|id| describe_node(&describer, cluster, *id))).join(", ")
+    Vec::from_iter(ids.iter().map(|id| describe_node(describer, cluster, *id))).join(", ")
 }
 
 pub fn describe_quorum_of(describer: &Describer<'_>, cluster: ClusterRef) -> String {

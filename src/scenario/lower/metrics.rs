@@ -36,7 +36,7 @@ impl PlanBuilder<'_> {
             at_most: self.limit(text.at_most, table.span("at_most"), &what, unit),
         };
         Some(MetricCondition {
-            definition: self.plugins.catalogue().find(&name),
+            definition: self.plugins.catalogue().find(name),
             name: name.to_string(),
             figure,
             limit,

@@ -51,7 +51,7 @@ fn client(describer: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
     }
     let all = nbt.server_addresses.iter().zip(&nbt.server_hosts);
     let servers = Vec::from_iter(
-        all.map(|(at, host)| host.map_or(at.to_string(), |h| describe_server(&describer, h))),
+        all.map(|(at, host)| host.map_or(at.to_string(), |h| describe_server(describer, h))),
     );
     if !servers.is_empty() {
         text.push_str(&format!(", asks {}", servers.join(", then ")));

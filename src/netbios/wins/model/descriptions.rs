@@ -17,7 +17,7 @@ pub fn describe_server(describer: &Describer<'_>, server: HostRef) -> String {
 pub fn describe_servers(describer: &Describer<'_>, servers: &[HostRef]) -> String {
     match servers.iter().any(|server| describer.plan.wins_cluster(*server).is_some()) {
         true => {
-            servers.iter().map(|s| describe_server(&describer, *s)).collect::<Vec<_>>().join(", ")
+            servers.iter().map(|s| describe_server(describer, *s)).collect::<Vec<_>>().join(", ")
         }
         false => describer.hosts(servers),
     }
@@ -28,7 +28,7 @@ pub fn name_of_address(describer: &Describer<'_>, address: Ipv4Addr) -> String {
     let host = describer.plan.hosts.iter().find(|host| host.address == address);
     let name = host.map(|host| host.name.clone());
     name.or_else(|| {
-        describer.plan.server_at(address).map(|server| describe_server(&describer, server))
+        describer.plan.server_at(address).map(|server| describe_server(describer, server))
     })
     .unwrap_or_else(|| address.to_string())
 }
@@ -52,22 +52,22 @@ pub fn server_lines(describer: &Describer<'_>, wins: &WinsPlan) -> Vec<String> {
     lines.extend(
         wins.pull_from
             .iter()
-            .map(|pull| describe_pull(&pull.settings, &describe_server(&describer, pull.host))),
+            .map(|pull| describe_pull(&pull.settings, &describe_server(describer, pull.host))),
     );
     lines.extend(
         wins.push_to
             .iter()
-            .map(|push| describe_push(&push.settings, &describe_server(&describer, push.host))),
+            .map(|push| describe_push(&push.settings, &describe_server(describer, push.host))),
     );
     for mapping in &wins.statics {
-        lines.push(format!("static {}", describe_mapping(&describer, mapping)));
+        lines.push(format!("static {}", describe_mapping(describer, mapping)));
     }
     if !wins.profile.persona_non_grata.is_empty() {
         let owners: Vec<String> = wins
             .profile
             .persona_non_grata
             .iter()
-            .map(|owner| name_of_address(&describer, *owner))
+            .map(|owner| name_of_address(describer, *owner))
             .collect();
         lines.push(format!("never pulls records of {}", owners.join(", ")));
     }
