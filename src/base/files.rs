@@ -1,5 +1,7 @@
 //! Reading of input files with a size limit. Only loaders call this; no run does.
 
+#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "reads input files")]
+
 use std::io::Read;
 use std::path::Path;
 

@@ -4,6 +4,8 @@
 //! delivered in job order, whichever job finishes first, so a sweep's output does not depend on the
 //! number of threads.
 
+#![expect(clippy::disallowed_methods, reason = "each run of a sweep stays on one thread")]
+
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};

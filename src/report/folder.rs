@@ -9,6 +9,8 @@
 //! because they are all 1 in containers. The next process removes whatever a killed one left
 //! half-written.
 
+#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "locks output folders")]
+
 use super::output::{Batch, OutputError, PendingFile, RealDisk, create_dir, failed, write_batch};
 use super::sweep::unfinished_sweep_message;
 use std::fs::{File, OpenOptions, TryLockError};

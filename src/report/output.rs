@@ -8,6 +8,8 @@
 //! Long files that are written incrementally, such as captures, use [`PendingFile`]. [`Folder`]
 //! determines who owns the folder.
 
+#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "writes output files")]
+
 use super::folder::{Folder, MANIFEST, list, part_name};
 use super::sweep::run_files;
 use super::{Chart, charts, json_pretty, page, timeline};

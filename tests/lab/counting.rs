@@ -1,5 +1,6 @@
 //! A wrapper around the system allocator that counts live bytes and allocations.
 
+#![expect(unsafe_code, reason = "a global allocator cannot be written without it")]
 #![allow(dead_code, reason = "each program uses its part")]
 
 use std::alloc::{GlobalAlloc, Layout, System};

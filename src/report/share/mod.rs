@@ -10,6 +10,12 @@
 //! removes all its claims. No clock, process ID or lock therefore decides what is run. A single
 //! lock serializes the writing of the results.
 
+#![expect(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "stores the blocks of a shared sweep"
+)]
+
 mod blocks;
 
 pub use blocks::{BlockList, SeedBlock};
