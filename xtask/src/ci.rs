@@ -1,0 +1,292 @@
+//! The steps of continuous integration, and the order in which they run.
+//!
+//! Steps that mostly wait for outside programs run in the background, beside the steps that
+//! compile. A failed step does not stop the others, so one run reports every failure.
+
+use std::fs::File;
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail, ensure};
+use xshell::{Shell, cmd};
+
+use self::Action::{Background, Foreground};
+use self::Tier::{Always, Full};
+use crate::{layers, scenarios, target_dir};
+
+#[derive(Copy, Clone, PartialEq)]
+enum Tier {
+    Always,
+    /// Runs only with `--full` or `--only`.
+    Full,
+}
+
+enum Action {
+    Foreground(fn(&Shell) -> Result<()>),
+    /// Scripts that run one after the other, beside the following steps.
+    Background(&'static [&'static str]),
+}
+
+struct Step {
+    name: &'static str,
+    tier: Tier,
+    action: Action,
+}
+
+const fn step(name: &'static str, tier: Tier, action: Action) -> Step {
+    Step { name, tier, action }
+}
+
+/// Scripts that are sensitive to timing. They run beside the lints, which have a low priority.
+const SAMBA_PEERS: &[&str] =
+    &["tests/samba/names.sh", "tests/samba/replication.sh", "tests/samba/clients.sh"];
+
+const STEPS: &[Step] = &[
+    step("format", Always, Foreground(|sh| Ok(cmd!(sh, "cargo fmt --all --check").run()?))),
+    step("layers", Always, Foreground(layers::check)),
+    step("main-job", Always, Foreground(main_job)),
+    step("samba-suites", Always, Background(&["tests/samba/suites.sh"])),
+    step("samba-browser", Always, Background(&["tests/samba/browser.sh"])),
+    step("samba-import", Always, Background(&["tests/samba/import.sh"])),
+    step("samba-peers", Always, Background(SAMBA_PEERS)),
+    step("clippy", Always, Foreground(clippy)),
+    step("doc", Always, Foreground(doc)),
+    step("features", Always, Foreground(layers::check_without_simulator)),
+    step("test", Always, Foreground(|sh| Ok(cmd!(sh, "cargo test --no-fail-fast").run()?))),
+    step("dhcp-clients", Always, Background(&["tests/dhcp/clients.sh"])),
+    step("scenarios", Always, Foreground(scenarios::run_twice)),
+    step("pages", Always, Foreground(pages)),
+    step("tables", Always, Foreground(tables)),
+    step("test-release", Always, Foreground(test_release)),
+    step("benches", Always, Foreground(benches)),
+    step("sweeps", Full, Foreground(sweeps)),
+    step("million", Full, Foreground(scenarios::million)),
+    step("each-entry", Full, Foreground(scenarios::each_entry)),
+    step("fuzz", Full, Foreground(fuzz)),
+    step("deny", Full, Foreground(deny)),
+    step("msrv", Full, Foreground(msrv)),
+];
+
+/// Runs the steps that `options` select, and prints the time that each one took.
+pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
+    if options.contains(&"--list") {
+        for step in STEPS {
+            println!("{}{}", step.name, if step.tier == Full { " (--full)" } else { "" });
+        }
+        return Ok(());
+    }
+    let steps = select(options)?;
+    sh.create_dir("out")?;
+    let namespaces = cmd!(sh, "unshare --net --mount --pid --fork true").quiet().ignore_stderr();
+    if namespaces.run().is_ok() {
+        sh.set_var("WINSTORM_MUST_RUN", "yes");
+    } else {
+        println!("Scripts that need root and private namespaces are SKIPPED on this machine.");
+    }
+
+    let start = Instant::now();
+    let outcomes = std::thread::scope(|scope| {
+        let (mut outcomes, mut running) = (Vec::new(), Vec::new());
+        for Step { name, action, .. } in steps {
+            println!("\n== {name} (at {} s)", start.elapsed().as_secs());
+            match action {
+                Foreground(action) => outcomes.push((name, timed(|| action(sh)))),
+                Background(scripts) => match prepare(sh, name, scripts) {
+                    Ok(commands) => {
+                        running.push((name, scope.spawn(|| timed(|| run_all(commands)))))
+                    }
+                    Err(error) => outcomes.push((name, (Duration::ZERO, Err(error)))),
+                },
+            }
+        }
+        for (name, thread) in running {
+            outcomes.push((name, thread.join().expect("running a script does not panic")));
+            println!("\n== {name}\n{}", sh.read_file(log_path(name)).unwrap_or_default());
+        }
+        outcomes
+    });
+
+    println!("\n== summary: {} s", start.elapsed().as_secs());
+    for (name, (time, result)) in &outcomes {
+        let verdict = result.as_ref().map_or_else(|e| format!("FAILED: {e:#}"), |()| "ok".into());
+        println!("{name:14} {:5} s  {verdict}", time.as_secs());
+    }
+    let failed = outcomes.iter().filter(|(_, (_, result))| result.is_err()).count();
+    ensure!(failed == 0, "{failed} of {} steps failed", outcomes.len());
+    Ok(())
+}
+
+fn select(options: &[&str]) -> Result<Vec<&'static Step>> {
+    let (mut full, mut only, mut skip) = (false, Vec::new(), Vec::new());
+    let mut options = options.iter();
+    while let Some(&option) = options.next() {
+        let mut names = || options.next().with_context(|| format!("{option} needs step names"));
+        match option {
+            "--full" => full = true,
+            "--only" => only.extend(names()?.split(',')),
+            "--skip" => skip.extend(names()?.split(',')),
+            _ => bail!("unknown option `{option}`\n{}", crate::USAGE),
+        }
+    }
+    for name in only.iter().chain(&skip) {
+        ensure!(STEPS.iter().any(|step| step.name == *name), "unknown step `{name}`; see --list");
+    }
+    let is_wanted = |step: &&Step| {
+        if only.is_empty() { full || step.tier == Always } else { only.contains(&step.name) }
+    };
+    Ok(STEPS.iter().filter(is_wanted).filter(|step| !skip.contains(&step.name)).collect())
+}
+
+fn timed(action: impl FnOnce() -> Result<()>) -> (Duration, Result<()>) {
+    let start = Instant::now();
+    let result = action();
+    (start.elapsed(), result)
+}
+
+fn log_path(step: &str) -> String {
+    format!("out/{step}.log")
+}
+
+/// Builds what the scripts of a background step need, and directs their output to its log.
+fn prepare(sh: &Shell, step: &str, scripts: &[&str]) -> Result<Vec<Command>> {
+    if step == "dhcp-clients" {
+        cmd!(sh, "cargo build --example dhcp-server").run()?;
+    } else {
+        pin_program(sh)?;
+    }
+    let log = File::create(sh.current_dir().join(log_path(step)))?;
+    let prepare = |script: &&str| {
+        let mut command = Command::from(sh.cmd(sh.current_dir().join(script)));
+        command.stdout(log.try_clone()?).stderr(log.try_clone()?);
+        Ok(command)
+    };
+    scripts.iter().map(prepare).collect()
+}
+
+fn run_all(commands: Vec<Command>) -> Result<()> {
+    for mut command in commands {
+        let status = command.status()?;
+        ensure!(status.success(), "{}: {status}", command.get_program().display());
+    }
+    Ok(())
+}
+
+/// Points `WINSTORM` to a copy of the release build, because `cargo test --release` replaces the
+/// original while scripts are still using it.
+fn pin_program(sh: &Shell) -> Result<()> {
+    if sh.var_os("WINSTORM").is_none() {
+        let copy = sh.create_dir(target_dir(sh).join("ci"))?.join("winstorm");
+        sh.copy_file(crate::winstorm(sh, "release")?, &copy)?;
+        sh.set_var("WINSTORM", copy);
+    }
+    Ok(())
+}
+
+/// Runs the README's first command.
+fn main_job(sh: &Shell) -> Result<()> {
+    let scenario = scenarios::MAIN_JOB;
+    cmd!(sh, "cargo run --release -- run {scenario} --out out/primary-failover").run()?;
+    pin_program(sh)
+}
+
+fn clippy(sh: &Shell) -> Result<()> {
+    Ok(cmd!(sh, "nice cargo clippy --workspace --all-targets --keep-going -- -D warnings").run()?)
+}
+
+fn doc(sh: &Shell) -> Result<()> {
+    let doc = cmd!(sh, "nice cargo doc --workspace --lib --no-deps --keep-going");
+    Ok(doc.env("RUSTDOCFLAGS", "-D warnings").run()?)
+}
+
+/// Opens the HTML reports in headless Chromium.
+fn pages(sh: &Shell) -> Result<()> {
+    pin_program(sh)?;
+    Ok(cmd!(sh, "bash tests/page/pages.sh").run()?)
+}
+
+/// Runs the queries of `docs/tables.md` in DuckDB and polars.
+fn tables(sh: &Shell) -> Result<()> {
+    let winstorm = crate::winstorm(sh, "release")?;
+    let read = cmd!(sh, "python3 tests/tables/read.py {winstorm}");
+    Ok(read.env("PYTHONPATH", target_dir(sh).join("tables")).run()?)
+}
+
+/// Runs all tests, including those that need outside programs or many seeds.
+fn test_release(sh: &Shell) -> Result<()> {
+    let test = cmd!(sh, "cargo test --release --workspace --no-fail-fast -- --include-ignored");
+    Ok(test.args(["--skip", "needs_captures", "--skip", "on_request"]).run()?)
+}
+
+/// Runs each benchmark once at a small size, on the artifacts of [`test_release`].
+fn benches(sh: &Shell) -> Result<()> {
+    Ok(cmd!(sh, "cargo test --release --workspace --no-fail-fast --bench '*'").run()?)
+}
+
+fn sweeps(sh: &Shell) -> Result<()> {
+    let stale = scenarios::readme_sweeps(sh, false)?;
+    ensure!(stale.is_empty(), "{stale:?} are out of date; run `cargo xtask regenerate`");
+    Ok(())
+}
+
+fn fuzz(sh: &Shell) -> Result<()> {
+    Ok(cmd!(sh, "cargo test --tests fuzz::").env("WINSTORM_FUZZ_SECONDS", "120").run()?)
+}
+
+/// Checks the dependencies against `deny.toml`. Advisories are left out: they need the internet.
+fn deny(sh: &Shell) -> Result<()> {
+    let _path = match cmd!(sh, "cargo deny --version").quiet().ignore_stderr().run() {
+        Ok(()) => None,
+        Err(_) => Some(sh.push_env("PATH", conda_path(sh, "cargo-deny")?)),
+    };
+    Ok(cmd!(sh, "cargo deny --workspace check bans licenses sources").run()?)
+}
+
+/// Compiles the workspace with the `rust-version` that the manifest states.
+fn msrv(sh: &Shell) -> Result<()> {
+    let version = env!("CARGO_PKG_RUST_VERSION");
+    let _target = sh.push_env("CARGO_TARGET_DIR", target_dir(sh).join("msrv"));
+    let check = ["check", "--workspace", "--all-targets", "--locked"];
+    let toolchains = cmd!(sh, "rustup toolchain list").read().unwrap_or_default();
+    match toolchains.split_whitespace().find(|name| name.starts_with(version)) {
+        Some(toolchain) => cmd!(sh, "rustup run {toolchain} cargo {check...}").run()?,
+        None => {
+            let _path = sh.push_env("PATH", conda_path(sh, &format!("rust={version}"))?);
+            let rustc = cmd!(sh, "env rustc --version").read()?;
+            ensure!(rustc.starts_with(&format!("rustc {version}")), "{rustc} is not {version}");
+            cmd!(sh, "env cargo {check...}").run()?;
+        }
+    }
+    Ok(())
+}
+
+/// Installs `package` from conda-forge in the target directory, and returns a `PATH` that has it.
+fn conda_path(sh: &Shell, package: &str) -> Result<String> {
+    let prefix = target_dir(sh).join("conda").join(package.replace('=', "-"));
+    if !prefix.join("bin").exists() {
+        cmd!(sh, "micromamba create --yes --quiet --prefix {prefix} -c conda-forge {package}")
+            .run()
+            .with_context(|| format!("install {package}, or micromamba to fetch it"))?;
+    }
+    Ok(format!("{}:{}", prefix.join("bin").display(), sh.var("PATH")?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn names(options: &str) -> Result<Vec<&'static str>> {
+        let options: Vec<_> = options.split_whitespace().collect();
+        Ok(select(&options)?.iter().map(|step| step.name).collect())
+    }
+
+    #[test]
+    fn options_select_steps() -> Result<()> {
+        assert_eq!(names("--full")?.len(), STEPS.len());
+        assert!(names("")?.contains(&"test") && !names("")?.contains(&"msrv"));
+        assert_eq!(names("--only msrv,doc,format --skip doc")?, ["format", "msrv"]);
+        for bad in ["--only", "--only tset", "--skip tset", "--fast"] {
+            assert!(names(bad).is_err(), "{bad}");
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,69 @@
+//! Project automation, invoked as `cargo xtask`: continuous integration, regeneration of generated
+//! files, and the measurements in `results/`.
+
+mod ci;
+mod layers;
+mod measure;
+mod process;
+mod scenarios;
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Result, bail};
+use xshell::{Shell, cmd};
+
+const USAGE: &str = "\
+usage: cargo xtask ci [--full] [--only STEP,..] [--skip STEP,..] [--list]
+       cargo xtask regenerate
+       cargo xtask measure [TOPIC [ARGUMENT..]]";
+
+fn main() -> Result<()> {
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let args: Vec<&str> = args.iter().map(String::as_str).collect();
+    let sh = Shell::new()?;
+    sh.change_dir(root());
+    match args[..] {
+        ["ci", ref options @ ..] => ci::run(&sh, options),
+        ["regenerate"] => regenerate(&sh),
+        ["measure", ref args @ ..] => measure::run(&sh, args),
+        ["help" | "--help" | "-h"] => {
+            println!("{USAGE}");
+            Ok(())
+        }
+        _ => bail!("{USAGE}"),
+    }
+}
+
+/// Rewrites every generated file.
+fn regenerate(sh: &Shell) -> Result<()> {
+    let _regenerate = sh.push_env("WINSTORM_REGENERATE", "1");
+    let tests = || cmd!(sh, "cargo test --release --workspace --tests --no-fail-fast");
+    let generators = ["--", "generated_", "--include-ignored"];
+    // The saved sweeps quote the digests, and the README quotes the saved sweeps. After a digest
+    // has changed, the README's test therefore fails until the sweeps have been saved again.
+    let first_pass = tests().args(generators).run();
+    let sweeps_changed = !scenarios::readme_sweeps(sh, true)?.is_empty();
+    if first_pass.is_err() || sweeps_changed {
+        tests().args(generators).run()?;
+    }
+    Ok(())
+}
+
+/// Returns the root of the workspace.
+fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("xtask is inside the workspace")
+}
+
+/// Returns Cargo's target directory.
+fn target_dir(sh: &Shell) -> PathBuf {
+    sh.current_dir().join(sh.var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
+}
+
+/// Returns the program named by `WINSTORM`, or else builds the program with `profile`.
+fn winstorm(sh: &Shell, profile: &str) -> Result<PathBuf> {
+    if let Some(program) = sh.var_os("WINSTORM") {
+        return Ok(sh.current_dir().join(program));
+    }
+    cmd!(sh, "cargo build --profile {profile} --bin winstorm").run()?;
+    Ok(target_dir(sh).join(profile).join("winstorm"))
+}

@@ -1,0 +1,78 @@
+//! The measurements recorded in `results/`. Each topic prints its figures, mostly as Markdown.
+//!
+//! `WINSTORM` names a program to measure instead of a fresh build.
+
+mod build;
+mod cost;
+mod swarms;
+
+use std::path::PathBuf;
+
+use anyhow::{Result, bail};
+use xshell::{Shell, cmd};
+
+use crate::{target_dir, winstorm};
+
+const TOPICS: &str = "\
+topics (see results/README.md):
+  audit [MEGABYTES [ROUNDS]]   `winstorm audit` beside tshark
+  browsers                     time and memory of the large browser scenarios
+  build COMMIT                 build and test times of HEAD against COMMIT, and then `speed`
+  cluster [SEEDS]              what the cluster swarms find, and what they cover
+  engines [ENGINE..]           one sweep on GNU parallel, HyperQueue and Slurm
+  import [RECORDS]             an import from a live WINS server
+  kernel | net | wins [ARG..]  the benchmark of that name
+  page                         what --out costs, and how soon the page opens
+  planted [BUG..]              how well injected bugs are found, shrunk and explained
+  real-traffic FOLDER          our codecs and profiles against a folder of captures
+  scale                        100,000 and 1,000,000 clients
+  serve [FOLDER]               the throughput of `winstorm serve wins` beside Samba
+  speed COMMIT                 the main job and the network benchmark of HEAD against COMMIT";
+
+/// Measures the topic that `args` name, or lists the topics.
+pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
+    match *args {
+        [] => println!("{TOPICS}"),
+        [topic @ ("audit" | "engines" | "page"), ref args @ ..] => {
+            let profile = if topic == "audit" { "dist" } else { "release" };
+            sh.set_var("WINSTORM", winstorm(sh, profile)?);
+            let script = cmd!(sh, "python3 tests/measure/{topic}.py {args...}");
+            script.env("PYTHONPATH", target_dir(sh).join("playwright")).run()?;
+        }
+        ["browsers"] => cost::browsers(sh)?,
+        ["build", commit] => build::build(sh, commit)?,
+        ["cluster"] => swarms::cluster(sh, None)?,
+        ["cluster", seeds] => swarms::cluster(sh, Some(seeds.parse()?))?,
+        ["import"] => cost::import(sh, 100_000)?,
+        ["import", records] => cost::import(sh, records.parse()?)?,
+        [bench @ ("kernel" | "net" | "wins"), ref args @ ..] => {
+            cmd!(sh, "cargo bench --workspace --bench {bench} -- {args...}").run()?;
+        }
+        ["planted", ref bugs @ ..] => swarms::injected_bugs(sh, bugs)?,
+        ["real-traffic", folder] => real_traffic(sh, std::fs::canonicalize(folder)?)?,
+        ["scale"] => cost::scale(sh)?,
+        ["serve", ref args @ ..] => cmd!(sh, "bash tests/samba/throughput.sh {args...}").run()?,
+        ["speed", commit] => build::speed(&build::Checkout::pair(sh, commit)?)?,
+        _ => bail!("unknown topic or wrong arguments\n{TOPICS}"),
+    }
+    Ok(())
+}
+
+/// Prints the tables of `results/real-traffic/tables.md`.
+fn real_traffic(sh: &Shell, captures: PathBuf) -> Result<()> {
+    sh.set_var("WINSTORM_CAPTURES", captures);
+    for (title, test) in [("What was read", "every_packet"), ("What systems send", "profiles_send")]
+    {
+        let output =
+            cmd!(sh, "cargo test --tests -- {test} --include-ignored --nocapture").read()?;
+        println!("# {title}\n");
+        output.lines().filter(|line| line.starts_with('|')).for_each(|line| println!("{line}"));
+        println!();
+    }
+    Ok(())
+}
+
+/// Prints the head of a Markdown table whose `columns` are separated by `|`.
+fn table_head(columns: &str) {
+    println!("\n| {columns} |\n{}|", "|---".repeat(columns.split('|').count()));
+}

@@ -1,0 +1,105 @@
+//! Runs of the shipped scenarios with the release build.
+
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+use xshell::{Shell, cmd};
+
+use crate::winstorm;
+
+pub(crate) const MAIN_JOB: &str = "scenarios/wins/primary-failover.toml";
+pub(crate) const MILLION: &str = "scenarios/storms/million.toml";
+/// The scenario that demonstrates a configuration error.
+const REFUSED: &str = "scenarios/cluster/nt40-refuses-wins.toml";
+
+/// Runs every scenario twice, and compares its digest with the one in `tests/digests.txt`.
+pub(crate) fn run_twice(sh: &Shell) -> Result<()> {
+    let winstorm = winstorm(sh, "release")?;
+    let refusal = cmd!(sh, "{winstorm} check {REFUSED}").ignore_status().output()?;
+    ensure!(refusal.status.code() == Some(2), "{REFUSED} is not refused");
+    let digests = sh.read_file("tests/digests.txt")?;
+    for scenario in shipped(sh)?.iter().filter(|scenario| *scenario != MILLION) {
+        let run = cmd!(sh, "{winstorm} run {scenario} --twice --format json");
+        let output = run.ignore_status().output()?;
+        let [json, errors] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+        ensure!(output.status.success(), "{scenario}: {}\n{json}{errors}", output.status);
+        let summary: Value = serde_json::from_str(&json)?;
+        let digest = summary["digest"].as_str().context("the summary has no digest")?;
+        ensure!(
+            digest_line(&digests, scenario)?.ends_with(&format!(" {digest}")),
+            "{scenario}: the digest {digest} is not the one in tests/digests.txt"
+        );
+        println!("pass {scenario} {digest}");
+    }
+    Ok(())
+}
+
+/// Runs a million clients on two threads, and again on one.
+pub(crate) fn million(sh: &Shell) -> Result<()> {
+    let winstorm = winstorm(sh, "release")?;
+    Ok(cmd!(sh, "{winstorm} run {MILLION} --threads 2 --twice").run()?)
+}
+
+/// Checks that removing any entry of a scenario fails an expectation, unless the file says why not.
+pub(crate) fn each_entry(sh: &Shell) -> Result<()> {
+    let (winstorm, scenarios) = (winstorm(sh, "release")?, shipped(sh)?);
+    let output =
+        cmd!(sh, "{winstorm} check --each-entry {scenarios...}").ignore_status().output()?;
+    let report = String::from_utf8(output.stdout)?;
+    sh.write_file("out/each-entry.txt", &report)?;
+    eprint!("{}", String::from_utf8_lossy(&output.stderr));
+    let mut scenario = "";
+    for line in report.lines() {
+        if line.starts_with("scenarios") {
+            scenario = line;
+        } else if line.starts_with("  WRONG") {
+            println!("{scenario}\n{line}");
+        }
+    }
+    ensure!(output.status.success(), "{}; see out/each-entry.txt", output.status);
+    println!("{} entries removed", report.matches("\n  ok").count());
+    Ok(())
+}
+
+/// Runs the sweeps that the README shows, and returns the files in `results/` that differ from
+/// their output. If `save` is set, those files are replaced.
+pub(crate) fn readme_sweeps(sh: &Shell, save: bool) -> Result<Vec<String>> {
+    let winstorm = winstorm(sh, "release")?;
+    let (readme, digests) = (sh.read_file("README.md")?, sh.read_file("tests/digests.txt")?);
+    let mut files = Vec::new();
+    for sweep in readme.lines().filter_map(|it| it.strip_prefix("cargo run --release -- sweep ")) {
+        let args: Vec<&str> = sweep.split(' ').collect();
+        let (_, name) = sweep.split_once(" --out out/").context("a sweep has no --out")?;
+        // The scenario's digest comes first, so that the README's test notices a stale file.
+        let mut text = format!("{}\n", digest_line(&digests, args[0])?);
+        sh.remove_path(format!("out/{name}"))?;
+        let printed = cmd!(sh, "{winstorm} sweep {args...}").read()?;
+        // The heading holds the wall time, and the last section lists the output files.
+        let body = printed.lines().skip_while(|line| !line.is_empty()).skip(1);
+        text.extend(body.take_while(|line| !line.starts_with("files ")).flat_map(|it| [it, "\n"]));
+        files.push((format!("results/{name}/printed.txt"), text.into_bytes()));
+        let chart = format!("results/{name}/losses.png");
+        if readme.contains(&chart) {
+            files.push((chart, sh.read_binary_file(format!("out/{name}/charts/losses.png"))?));
+        }
+    }
+    ensure!(!files.is_empty(), "the README shows no sweep");
+    files.retain(|(path, bytes)| !sh.read_binary_file(path).is_ok_and(|saved| saved == *bytes));
+    if save {
+        files.iter().try_for_each(|(path, bytes)| sh.write_file(path, bytes))?;
+    }
+    Ok(files.into_iter().map(|(path, _)| path).collect())
+}
+
+/// Lists the scenarios that must pass. Regressions are left to the tests, because some must fail.
+fn shipped(sh: &Shell) -> Result<Vec<String>> {
+    let all = cmd!(sh, "find scenarios -name '*.toml'").read()?;
+    let must_pass = |path: &&str| *path != REFUSED && !path.starts_with("scenarios/regressions/");
+    let mut paths: Vec<String> = all.lines().filter(must_pass).map(String::from).collect();
+    paths.sort();
+    Ok(paths)
+}
+
+fn digest_line<'a>(digests: &'a str, scenario: &str) -> Result<&'a str> {
+    let line = digests.lines().find(|line| line.starts_with(&format!("{scenario} end 1 ")));
+    line.with_context(|| format!("tests/digests.txt does not list {scenario}"))
+}
