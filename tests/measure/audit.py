@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Makes captures, and has `winstorm audit` and `tshark -T fields` read them in turn. Prints a table.
 
-    WINSTORM=target/dist/winstorm results/audit/measure.py [MEGABYTES [ROUNDS]]
+    cargo xtask measure audit [MEGABYTES [ROUNDS]]
 
-Needs tshark, GNU time, and room for the largest file in TMPDIR. README.md says what the files hold.
+Needs tshark, GNU time, and room for the largest file in TMPDIR. results/audit/README.md says what the files hold.
 """
 import json, os, random, struct, subprocess, sys, tempfile
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Prints README.md: what --out costs, how large the page is, and how soon Chromium shows it.
+"""Prints results/page/README.md: what --out costs, how large the page is, and how soon Chromium shows it.
 
-    cargo build --release && PYTHONPATH=target/playwright results/page/costs.py > results/page/README.md
+    cargo xtask measure page > results/page/README.md
 
 From the repository's folder, on a quiet machine, with what .ci/run installs. WINSTORM names another program.
 """
@@ -58,7 +58,7 @@ with sync_playwright() as playwright:
     model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())[1]
     print(f"""# What the page costs
 
-Written by `results/page/costs.py` on {os.cpu_count()} cores of {model}, with a release build and Chromium
+Written by `cargo xtask measure page` on {os.cpu_count()} cores of {model}, with a release build and Chromium
 {browser.version}. Seconds, each the median of {ROUNDS} taken in turns. *Allowed*: 10 % and half a second more than
 without `--out`. *Open*: from a new tab until the message diagram is drawn.
 

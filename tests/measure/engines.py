@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """One sweep on GNU parallel, HyperQueue and Slurm, each with workers killed, against that of one process.
 
-    results/engines/try.py [parallel] [hyperqueue] [slurm] > results/engines/printed.txt
+    cargo xtask measure engines [parallel] [hyperqueue] [slurm] > results/engines/printed.txt
 
 Needs root (for slurmd), Debian's parallel, slurmctld, slurmd, slurm-client and munge, and `pip install hyperqueue`.
 WINSTORM names the program; a faster one than the debug build needs more SEEDS, or it ends before the kills.
