@@ -2,7 +2,7 @@
 //!
 //! A processor's TLB holds a few thousand pages, about 10 MB of small ones. Beyond that, a cache
 //! miss also costs a page table walk, which is twice as deep in a virtual machine. Linux usually
-//! provides large pages only on request; `results/kernel-2026-12-25` records the measured gain. No
+//! provides large pages only on request; `results/kernel` records the measured gain. No
 //! request is made on other systems.
 
 /// Minimum allocation size for requesting large pages. Smaller arrays contain at most one whole 2

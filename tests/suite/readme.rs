@@ -5,7 +5,7 @@
 //!   first lines and the named sections, without the elapsed time.
 //! - A block below `<!-- file: FILE -->` is that file.
 //! - A block below `<!-- swept: NAME; SECTION; METRICS -->` is a section of the output of the
-//!   sweep into `out/NAME`. `results/sweeps.sh` saves that output, because the sweep takes minutes.
+//!   sweep into `out/NAME`. `cargo xtask regenerate` saves that output, because it is slow.
 //!
 //! `WINSTORM_REFRESH_README=1 cargo test readme` regenerates all blocks and the chart of the first
 //! run.
@@ -61,7 +61,7 @@ fn swept(name: &str, section: &str, groups: &[&str]) -> String {
     let (history, printed) = kept.split_once('\n').expect("lines");
     let digests = std::fs::read_to_string("tests/digests.txt").expect("digests");
     let same = digests.lines().any(|line| line == history);
-    assert!(same, "{file} tells of a scenario that has changed since: run results/sweeps.sh");
+    assert!(same, "{file} tells of a scenario that has changed since: cargo xtask regenerate");
     let part = printed.split("\n\n").find(|part| part.trim_start().starts_with(section));
     let part = part.unwrap_or_else(|| panic!("{file} has no {section:?}"));
     let part = part.trim_matches('\n');

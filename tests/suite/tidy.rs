@@ -1,7 +1,5 @@
-//! What no compiler keeps: module edges, banned calls, line length, scenarios that nobody lists.
-//!
-//! The checks read the source as text, line by line, without comments and string literals. Every exception
-//! stands in a table here, with its reason; one that is not needed any more is a failure too.
+//! Repository conventions that neither Cargo nor Clippy can check: portability, line length, file
+//! comments and the index of scenarios. The checks read the files as text.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -90,11 +88,9 @@ fn sources(folder: &str) -> Vec<(String, String)> {
         let end = text.find("\nmod tests {").unwrap_or(text.len());
         (shown(path, "src"), text[..end].to_string())
     };
-    files(&[folder], &[".rs"])
-        .iter()
-        .map(product)
-        .filter(|(file, _)| !file.contains("tests"))
-        .collect()
+    let paths = files(&[folder], &[".rs"]);
+    assert!(!paths.is_empty(), "{folder} has no source files");
+    paths.iter().map(product).filter(|(file, _)| !file.contains("tests")).collect()
 }
 
 #[test]
@@ -180,9 +176,9 @@ fn lines_are_not_too_long() {
 #[test]
 fn every_file_says_what_it_is_for() {
     let mut complaints = Vec::new();
-    for path in files(&["src", "tests", "benches"], &[".rs"]) {
+    for path in files(&["src", "tests", "benches", "examples", "xtask"], &[".rs"]) {
         let text = read(&path);
-        if shown(&path, "") != "src/lib.rs" && !text.starts_with("//!") {
+        if !text.starts_with("//!") {
             complaints.push(format!("{} does not open with `//!`", shown(&path, "")));
         }
     }
@@ -226,11 +222,10 @@ fn nothing_points_outside_the_repository() {
         .chain([format!("..{}shared", "/")])
         .collect();
     let ends = [".rs", ".toml", ".md", ".lmhosts", ".txt", ".run", ".hex"];
-    let mut all = files(&["src", "tests", "benches", "scenarios", "results", ".ci"], &ends);
-    all.extend(
-        ["Cargo.toml", "README.md", "clippy.toml", "rustfmt.toml", ".ci/run"]
-            .map(|f| root().join(f)),
-    );
+    let folders = ["src", "tests", "benches", "examples", "xtask", "scenarios", "results", "docs"];
+    let mut all = files(&folders, &ends);
+    let top = ["Cargo.toml", "README.md", "CONTRIBUTING.md", "CHANGELOG.md", ".ci/run"];
+    all.extend(top.map(|file| root().join(file)));
     let mut complaints = Vec::new();
     for path in all.iter().filter(|path| path.is_file()) {
         if path.ends_with("suite/tidy.rs") {
