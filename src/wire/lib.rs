@@ -3,6 +3,9 @@
 //! Decoding never panics and is lossless: a decoded value encodes to the same bytes. Unknown codes
 //! are preserved.
 
+// Clippy accepts this attribute only at the crate level.
+#![allow(clippy::disallowed_macros, reason = "debug builds count decoded packets for a test")]
+
 mod address;
 mod captured;
 mod code_page;

@@ -1,5 +1,7 @@
 //! Tests the cost of a packet by counting: it enters the world once per hop, and each host that it
-//! concerns decodes it once.
+//! concerns decodes it once. Only debug builds count decoded packets.
+
+#![cfg(debug_assertions)]
 
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, TraceLine, run};
