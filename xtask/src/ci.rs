@@ -12,7 +12,7 @@ use xshell::{Shell, cmd};
 
 use self::Action::{Background, Foreground};
 use self::Tier::{Always, Full};
-use crate::{layers, scenarios, target_dir};
+use crate::{RELEASE_TESTS, layers, scenarios, target_dir};
 
 #[derive(Copy, Clone, PartialEq)]
 enum Tier {
@@ -213,13 +213,13 @@ fn tables(sh: &Shell) -> Result<()> {
 
 /// Runs all tests, including those that need outside programs or many seeds.
 fn test_release(sh: &Shell) -> Result<()> {
-    let test = cmd!(sh, "cargo test --release --workspace --no-fail-fast -- --include-ignored");
+    let test = cmd!(sh, "cargo test {RELEASE_TESTS...} -- --include-ignored");
     Ok(test.args(["--skip", "needs_captures", "--skip", "on_request"]).run()?)
 }
 
-/// Runs each benchmark once at a small size, on the artifacts of [`test_release`].
+/// Runs each benchmark once at a small size, without optimization.
 fn benches(sh: &Shell) -> Result<()> {
-    Ok(cmd!(sh, "cargo test --release --workspace --no-fail-fast --bench '*'").run()?)
+    Ok(cmd!(sh, "cargo test --package winstorm-benches --benches --no-fail-fast").run()?)
 }
 
 fn sweeps(sh: &Shell) -> Result<()> {

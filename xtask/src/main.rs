@@ -17,6 +17,11 @@ usage: cargo xtask ci [--full] [--only STEP,..] [--skip STEP,..] [--list]
        cargo xtask regenerate
        cargo xtask measure [TOPIC [ARGUMENT..]]";
 
+/// The options of `cargo test` for optimized tests. The benchmarks are excluded because their peers
+/// enable more features of `syn`, which would rebuild nearly all of the release build.
+const RELEASE_TESTS: &[&str] =
+    &["--release", "--workspace", "--exclude", "winstorm-benches", "--no-fail-fast"];
+
 fn main() -> Result<()> {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
@@ -37,7 +42,7 @@ fn main() -> Result<()> {
 /// Rewrites every generated file.
 fn regenerate(sh: &Shell) -> Result<()> {
     let _regenerate = sh.push_env("WINSTORM_REGENERATE", "1");
-    let tests = || cmd!(sh, "cargo test --release --workspace --tests --no-fail-fast");
+    let tests = || cmd!(sh, "cargo test {RELEASE_TESTS...} --tests");
     let generators = ["--", "generated_", "--include-ignored"];
     // The saved sweeps quote the digests, and the README quotes the saved sweeps. After a digest
     // has changed, the README's test therefore fails until the sweeps have been saved again.

@@ -46,7 +46,8 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
         ["import"] => cost::import(sh, 100_000)?,
         ["import", records] => cost::import(sh, records.parse()?)?,
         [bench @ ("kernel" | "net" | "wins"), ref args @ ..] => {
-            cmd!(sh, "cargo bench --workspace --bench {bench} -- {args...}").run()?;
+            cmd!(sh, "cargo bench --package winstorm-benches --bench {bench} -- {args...}")
+                .run()?;
         }
         ["planted", ref bugs @ ..] => swarms::injected_bugs(sh, bugs)?,
         ["real-traffic", folder] => real_traffic(sh, std::fs::canonicalize(folder)?)?,

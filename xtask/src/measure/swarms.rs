@@ -33,7 +33,8 @@ pub(super) fn cluster(sh: &Shell, seeds: Option<u32>) -> Result<()> {
             values.sort_by(f64::total_cmp);
             let first = hits.first().map_or("-", |run| &run["seed"]);
             let (median, most) = (values[(values.len() - 1) / 2], values[values.len() - 1]);
-            let total: f64 = values.iter().sum();
+            let [median, most, total] =
+                [median, most, values.iter().sum()].map(|it| (it * 1000.0).round() / 1000.0);
             println!("| {column} | {} | {first} | {median} | {most} | {total} |", hits.len());
         }
     }
