@@ -27,7 +27,7 @@ done
 if [ "${WINSTORM_PRIVATE_NETWORK:-}" != yes ]; then
     # Built out here, where cargo may need the network.
     if [ -z "${LOAD:-}" ]; then
-        LOAD=$(cd "$root" && cargo bench --quiet --bench serve --no-run --message-format=json |
+        LOAD=$(cd "$root" && cargo bench --quiet -p winstorm-benches --bench serve --no-run --message-format=json |
             sed -n 's/.*"executable":"\([^"]*\/serve-[^"]*\)".*/\1/p')
         [ -x "$LOAD" ] || die "benches/serve was not built"
     fi
