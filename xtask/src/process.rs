@@ -28,7 +28,7 @@ pub(crate) fn cost(command: Cmd<'_>, accepted: &[i32]) -> Result<Cost> {
 /// processor times in seconds. The commands must print less than a pipe holds.
 pub(crate) fn side_by_side(commands: [Cmd<'_>; 2]) -> Result<[f64; 2]> {
     let [first, second] = commands.map(|command| start(command, &["taskset", "-c", "0"]));
-    let [first, second] = [first, second].map(|child| finish(child?, &[0]));
+    let [first, second] = [first, second].map(|child| finish(child?, ANY_VERDICT));
     Ok([first?.cpu, second?.cpu])
 }
 
