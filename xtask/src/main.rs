@@ -8,6 +8,7 @@ mod process;
 mod scenarios;
 
 use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use xshell::{Shell, cmd};
@@ -22,7 +23,12 @@ usage: cargo xtask ci [--full] [--only STEP,..] [--skip STEP,..] [--list]
 const RELEASE_TESTS: &[&str] =
     &["--release", "--workspace", "--exclude", "winstorm-benches", "--no-fail-fast"];
 
-fn main() -> Result<()> {
+fn main() -> ExitCode {
+    let result = run().inspect_err(|error| eprintln!("error: {error:#}"));
+    if result.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+fn run() -> Result<()> {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     let sh = Shell::new()?;
