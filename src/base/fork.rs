@@ -1,19 +1,13 @@
 //! Forking a run: the run is unchanged up to a given time and uses different random numbers
 //! afterwards.
 //!
-//! Random streams are scattered over all state machines and cannot be enumerated, so the fork is
-//! stored in a thread-local that every draw consults. The thread-local is set only while a
-//! [`ForkGuard`] is alive.
+//! Random streams are scattered over all state machines and cannot be enumerated, so the streams
+//! of a forked run share one switch, which their [`RngFactory`](crate::RngFactory) owns. The streams
+//! of an ordinary run have no switch.
 
 use super::time::SimTime;
-use std::cell::Cell;
-
-/// Maximum number of attempts to redraw a pre-drawn time so that it falls after the fork.
-const REDRAWS_MAX: usize = 1000;
-
-thread_local! {
-    static SALT: Cell<u64> = const { Cell::new(0) };
-}
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The time at which a run diverges from its seed, and the alternative random sequence that it then
 /// follows.
@@ -31,56 +25,47 @@ impl Default for Fork {
     }
 }
 
-/// A guard that makes every random stream on this thread yield different numbers until it is
-/// dropped.
-#[derive(Debug)]
-pub struct ForkGuard(u64);
-
-impl Drop for ForkGuard {
-    fn drop(&mut self) {
-        SALT.set(self.0);
-    }
-}
-
 impl Fork {
     /// Creates the `n`-th alternative continuation from time `at`.
     pub fn new(at: SimTime, n: u64) -> Fork {
         Fork { at, salt: mix_bits(n.wrapping_add(1)) }
     }
+}
 
-    /// Activates the fork on this thread until the guard is dropped. Returns `None` if `now` is
-    /// before the fork.
-    pub fn activate(self, now: SimTime) -> Option<ForkGuard> {
-        (now >= self.at).then(|| ForkGuard(SALT.replace(self.salt)))
-    }
+/// The fork of one run, and whether it currently applies to the run's random streams.
+#[derive(Debug)]
+pub(super) struct ForkSwitch {
+    pub(super) fork: Fork,
+    /// Atomic only so that streams are `Send`; one thread makes all draws of a run.
+    is_active: AtomicBool,
+}
 
-    /// Draws a future time in advance, taking the fork into account.
-    ///
-    /// A time after the fork is redrawn with the fork's random numbers until the result is also
-    /// after the fork. If no attempt succeeds, the original time is kept.
-    pub fn draw_future_time<S: Clone>(
-        self,
-        stream: &mut S,
-        draw: impl Fn(&mut S) -> SimTime,
-    ) -> SimTime {
-        let drawn = draw(stream);
-        if drawn <= self.at {
-            return drawn;
-        }
-        // Redraw from a clone, so that the original stream advances exactly as it would without the
-        // fork.
-        let (_fresh, mut stream) = (self.activate(drawn), stream.clone());
-        (0..REDRAWS_MAX).map(|_| draw(&mut stream)).find(|&at| at > self.at).unwrap_or(drawn)
+/// A guard that makes every random stream of one run yield different numbers until it is dropped.
+#[derive(Debug)]
+pub struct ForkGuard {
+    switch: Arc<ForkSwitch>,
+    was_active: bool,
+}
+
+impl Drop for ForkGuard {
+    fn drop(&mut self) {
+        self.switch.is_active.store(self.was_active, Ordering::Relaxed);
     }
 }
 
-/// Scrambles `bits` with the salt of this thread's active fork, or returns them unchanged if no
-/// fork is active.
-#[inline]
-pub(super) fn apply_fork(bits: u64) -> u64 {
-    match SALT.get() {
-        0 => bits,
-        salt => mix_bits(bits ^ salt),
+impl ForkSwitch {
+    /// Creates an inactive switch, or returns `None` if the fork is never reached.
+    pub(super) fn new(fork: Fork) -> Option<Arc<ForkSwitch>> {
+        (fork != Fork::default()).then(|| Arc::new(ForkSwitch { fork, is_active: false.into() }))
+    }
+
+    pub(super) fn activate(self: &Arc<Self>) -> ForkGuard {
+        ForkGuard { switch: self.clone(), was_active: self.is_active.swap(true, Ordering::Relaxed) }
+    }
+
+    /// Scrambles `bits` with the fork's salt while the fork is active.
+    pub(super) fn apply(&self, bits: u64) -> u64 {
+        if self.is_active.load(Ordering::Relaxed) { mix_bits(bits ^ self.fork.salt) } else { bits }
     }
 }
 

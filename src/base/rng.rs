@@ -6,15 +6,25 @@
 //! ratios, never floats.
 
 use super::digest::hash_path;
-use super::fork::apply_fork;
-use super::time::SimDuration;
+use super::fork::{Fork, ForkGuard, ForkSwitch};
+use super::time::{SimDuration, SimTime};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use std::sync::Arc;
 
-/// A factory for the random streams of one run.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct RngFactory {
+/// Maximum number of attempts to redraw a pre-drawn time so that it falls after the fork.
+const REDRAWS_MAX: usize = 1000;
+
+/// A factory for the random streams of one run. Clones share the run's [`Fork`].
+///
+/// The factory is a single pointer, because every DHCP client and browser holds one.
+#[derive(Clone, Debug)]
+pub struct RngFactory(Arc<RunRandomness>);
+
+#[derive(Debug)]
+struct RunRandomness {
     seed: u64,
+    switch: Option<Arc<ForkSwitch>>,
 }
 
 /// A probability expressed as a ratio of integers.
@@ -32,6 +42,7 @@ pub struct RngStream {
     path_hash: u64,
     ordinal: u64,
     rng: ChaCha8Rng,
+    switch: Option<Arc<ForkSwitch>>,
 }
 
 /// A rarely used random stream stored as just its position: 16 bytes instead of a generator's 300.
@@ -81,7 +92,18 @@ impl RngStreamPool {
 impl RngFactory {
     /// Creates the factory for the run with this seed.
     pub fn new(seed: u64) -> RngFactory {
-        RngFactory { seed }
+        RngFactory::with_fork(seed, Fork::default())
+    }
+
+    /// Creates the factory for a run that diverges from its seed at `fork`.
+    pub fn with_fork(seed: u64, fork: Fork) -> RngFactory {
+        RngFactory(Arc::new(RunRandomness { seed, switch: ForkSwitch::new(fork) }))
+    }
+
+    /// Activates the fork for all streams of this factory until the guard is dropped. Returns `None`
+    /// if `now` is before the fork.
+    pub fn activate_fork(&self, now: SimTime) -> Option<ForkGuard> {
+        self.0.switch.as_ref().filter(|switch| now >= switch.fork.at).map(ForkSwitch::activate)
     }
 
     /// Returns the stream named `path`, positioned at its start.
@@ -90,11 +112,11 @@ impl RngFactory {
     }
 
     /// Returns a pool with one stream for each of `paths`, indexed in the same order.
-    pub fn pool(self, mut paths: impl Iterator<Item = String>) -> RngStreamPool {
+    pub fn pool(&self, mut paths: impl Iterator<Item = String>) -> RngStreamPool {
         let awake =
             paths.by_ref().take(RngStreamPool::ACTIVE_MAX).map(|p| self.stream(&p)).collect();
         RngStreamPool {
-            factory: self,
+            factory: self.clone(),
             active: awake,
             suspended: paths.map(|p| SuspendedRngStream::new(&p)).collect(),
         }
@@ -121,13 +143,13 @@ impl RngFactory {
     #[inline]
     fn stream_at(&self, path_hash: u64, ordinal: u64) -> RngStream {
         let mut key = [0u8; 32];
-        key[..8].copy_from_slice(&self.seed.to_le_bytes());
+        key[..8].copy_from_slice(&self.0.seed.to_le_bytes());
         key[8..16].copy_from_slice(b"winstorm");
         let mut rng = ChaCha8Rng::from_seed(key);
         rng.set_stream(path_hash);
         // ChaCha counts 32-bit words, and each draw consumes two.
         rng.set_word_pos(u128::from(ordinal) * 2);
-        RngStream { path_hash, ordinal, rng }
+        RngStream { path_hash, ordinal, rng, switch: self.0.switch.clone() }
     }
 }
 
@@ -151,7 +173,22 @@ impl RngStream {
     /// Returns the next 64 random bits.
     pub fn next_u64(&mut self) -> u64 {
         self.ordinal += 1;
-        apply_fork(self.rng.next_u64())
+        let bits = self.rng.next_u64();
+        self.switch.as_ref().map_or(bits, |switch| switch.apply(bits))
+    }
+
+    /// Draws a future time in advance, taking the run's [`Fork`] into account.
+    ///
+    /// A time after the fork is redrawn with the fork's random numbers until the result is also
+    /// after the fork. If no attempt succeeds, the original time is kept.
+    pub fn draw_future_time(&mut self, draw: impl Fn(&mut RngStream) -> SimTime) -> SimTime {
+        let drawn = draw(self);
+        let Some(switch) = self.switch.as_ref().filter(|switch| drawn > switch.fork.at) else {
+            return drawn;
+        };
+        // Redraw from a clone, so that this stream advances exactly as it would without the fork.
+        let (_active, mut stream) = (switch.activate(), self.clone());
+        (0..REDRAWS_MAX).map(|_| draw(&mut stream)).find(|&at| at > switch.fork.at).unwrap_or(drawn)
     }
 
     /// Returns a uniformly distributed number less than `bound`, or zero if `bound` is zero.
@@ -263,6 +300,19 @@ mod tests {
             assert_eq!(resumed.next_u64(), whole.next_u64());
             resting = resumed.suspend();
         }
+    }
+
+    #[test]
+    fn a_fork_changes_only_the_streams_of_its_own_factory() {
+        let forked = RngFactory::with_fork(1, Fork::new(SimTime(5), 0));
+        let mut streams = [&forked, &RngFactory::new(1)].map(|it| it.stream("host/wins-2/challenge"));
+        let mut draw = || streams.each_mut().map(RngStream::next_u64);
+        assert!(forked.activate_fork(SimTime(4)).is_none());
+        assert_eq!(draw(), [PINNED[0]; 2]);
+        let active = forked.activate_fork(SimTime(5));
+        assert_eq!(draw().map(|bits| bits == PINNED[1]), [false, true]);
+        drop(active);
+        assert_eq!(draw(), [PINNED[2]; 2]);
     }
 
     #[test]

@@ -8,7 +8,7 @@
 use super::swarm::Budgets;
 use super::timeline::Timeline;
 use std::sync::Arc;
-use winstorm_base::{ActorId, Event, Fork, RngFactory, RngStreamPool, Scheduler, SimTime};
+use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime};
 use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::{
     ActionContext, ActionState, Boot, DrawnFault, EntryRef, HostRef, Occurrence, Plan, PlanActors,
@@ -35,7 +35,7 @@ pub(super) struct Driver {
 impl Driver {
     pub(super) fn new(
         plan: Arc<Plan>,
-        streams: RngFactory,
+        streams: &RngFactory,
         places: PlanActors,
         occurrences: Vec<Occurrence>,
     ) -> Driver {
@@ -49,9 +49,9 @@ impl Driver {
                 streams.pool(workload.workload.hosts.iter().map(path))
             })
             .collect();
-        let state = ActionState::new(places, streams);
+        let state = ActionState::new(places, streams.clone());
         Driver {
-            rng_factory: streams,
+            rng_factory: streams.clone(),
             action_state: state,
             occurrences,
             workload_rngs: chances,
@@ -64,15 +64,14 @@ impl Driver {
 
     /// Schedules everything that is known before the run: boots, faults, steps and first lookups.
     /// Each event belongs to the actor that causes it.
-    pub(super) fn schedule(&mut self, sched: &mut Kernel, fork: Fork) {
+    pub(super) fn schedule(&mut self, sched: &mut Kernel) {
         let (plan, places) = (self.plan.clone(), &self.action_state.actors);
         for (index, host) in plan.hosts.iter().enumerate() {
             let actor = ActorId(index as u32);
             if let Boot::Between { low, high } = host.boot {
                 let mut stream = self.rng_factory.stream(&format!("host/{}/first-boot", host.name));
                 sched.set_lane(actor);
-                let at = fork
-                    .draw_future_time(&mut stream, |stream| SimTime(stream.between(low.0, high.0)));
+                let at = stream.draw_future_time(|stream| SimTime(stream.between(low.0, high.0)));
                 sched.schedule(at, actor, kind::BOOT);
             }
         }
@@ -96,7 +95,7 @@ impl Driver {
             sched.set_lane(places.workload_actors[index]);
             for (place, host) in workload.workload.hosts.iter().enumerate() {
                 let at = self.workload_rngs[index]
-                    .draw(place, |stream| fork.draw_future_time(stream, &workload.workload.first));
+                    .draw(place, |stream| stream.draw_future_time(&workload.workload.first));
                 let works = workload.workload.work.is_some();
                 let payload = if works { kind::WORK | index as u32 } else { kind::BOOT };
                 sched.schedule(at, ActorId(host.0), payload);

@@ -13,19 +13,19 @@ use winstorm_scenario::{FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, 
 const OCCURRENCES_MAX: usize = 100_000;
 
 /// Returns all fault occurrences of a run, in order of start time.
-pub(super) fn occurrences(plan: &Plan, streams: RngFactory, fork: Fork) -> Vec<Occurrence> {
+pub(super) fn occurrences(plan: &Plan, streams: &RngFactory, fork: Fork) -> Vec<Occurrence> {
     let mut all = Vec::new();
     for (index, fault) in plan.faults.iter().enumerate() {
         let mut when = streams.stream(&format!("fault/{}/when", fault.label));
         let mut target = streams.stream(&format!("fault/{}/target", fault.label));
         let mut lasts = streams.stream(&format!("fault/{}/lasts", fault.label));
-        for from in start_times(fault, plan.duration, &mut when, fork) {
+        for from in start_times(fault, plan.duration, &mut when) {
             let until = fault.length().map(|range| {
-                fork.draw_future_time(&mut lasts, |lasts| {
+                lasts.draw_future_time(|lasts| {
                     from + lasts.duration(range.low, range.high)
                 })
             });
-            let _fresh = fork.activate(from).filter(|_| from > fork.at);
+            let _fresh = streams.activate_fork(from).filter(|_| from > fork.at);
             let hosts = fault.what.hosts.as_ref();
             let hosts = hosts.map_or(Vec::new(), |t| t.draw(&mut target));
             all.push(Occurrence::new(FaultRef(index as u32), from, until, hosts));
@@ -41,13 +41,12 @@ fn start_times(
     fault: &FaultPlan,
     duration: SimDuration,
     stream: &mut RngStream,
-    fork: Fork,
 ) -> Vec<SimTime> {
     let end = SimTime::ZERO + duration;
     match fault.schedule {
         FaultSchedule::At(at) => vec![at],
         FaultSchedule::Between(low, high) => {
-            vec![fork.draw_future_time(stream, |stream| SimTime(stream.between(low.0, high.0)))]
+            vec![stream.draw_future_time(|stream| SimTime(stream.between(low.0, high.0)))]
         }
         FaultSchedule::Every { first, every, until } => {
             let mut times = Vec::new();
@@ -55,7 +54,7 @@ fn start_times(
             while at < until.min(end) && times.len() < OCCURRENCES_MAX {
                 times.push(at);
                 // A gap of zero would never advance the time.
-                at = fork.draw_future_time(stream, |stream| {
+                at = stream.draw_future_time(|stream| {
                     at + stream.duration(every.low, every.high).max(SimDuration(1))
                 });
             }

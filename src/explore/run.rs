@@ -161,9 +161,9 @@ fn run_observed<O: Observer>(
     mut observer: O,
 ) -> Result<(RunResult, O), BuildError> {
     let seed = options.seed.unwrap_or(plan.seed);
-    let streams = RngFactory::new(seed);
     let fork = options.fork;
-    let mut fresh = fork.activate(SimTime::ZERO);
+    let streams = &RngFactory::with_fork(seed, fork);
+    let mut fresh = streams.activate_fork(SimTime::ZERO);
     let BuiltWorld { mut kernel, mut world, actors: places, actor_names } = build(plan, streams)?;
     let occurrences = occurrences(plan, streams, fork);
     world.net.set_capture(options.capture.take());
@@ -176,7 +176,7 @@ fn run_observed<O: Observer>(
     driver.without = options.without;
     driver.skipped = options.skipped;
     driver.action_state.drawn = options.drawn.is_some().then(DrawnActions::default);
-    driver.schedule(&mut kernel, fork);
+    driver.schedule(&mut kernel);
     watch.with_evaluator(&world, |judge, view| judge.begin(view));
     let mut running = RunState { world, driver, watch };
     let faults: Vec<_> =
@@ -190,7 +190,7 @@ fn run_observed<O: Observer>(
     };
     let mut at = SimTime::ZERO;
     while at < end {
-        fresh = fresh.or_else(|| fork.activate(at));
+        fresh = fresh.or_else(|| streams.activate_fork(at));
         at = (at + step).min(if fresh.is_some() { end } else { end.min(fork.at) });
         if options.tracers.is_empty() {
             kernel.run_observed(at, &mut running, &mut observer);

@@ -9,7 +9,7 @@ use winstorm_scenario::metrics::{
 use winstorm_scenario::{FaultBudget, HostRef, Occurrence, Plan};
 
 /// Removes the occurrences that this seed does not enable, and ends the others at the healing time.
-pub(super) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: RngFactory) {
+pub(super) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: &RngFactory) {
     let Some(swarm) = &plan.swarm else { return };
     let on = swarm.families_of(streams);
     all.retain_mut(|one| {
@@ -33,7 +33,7 @@ pub(super) struct Budgets {
 }
 
 impl Budgets {
-    pub fn new(plan: &Plan, streams: RngFactory) -> Budgets {
+    pub fn new(plan: &Plan, streams: &RngFactory) -> Budgets {
         let families =
             plan.swarm.iter().flat_map(|swarm| swarm.families_of(streams)).map(String::from);
         Budgets {

@@ -35,7 +35,7 @@ pub(super) struct BuiltWorld {
     pub actor_names: Vec<String>,
 }
 
-pub(super) fn build(plan: &Plan, streams: RngFactory) -> Result<BuiltWorld, BuildError> {
+pub(super) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, BuildError> {
     let mut kernel = Kernel::new();
     let mut actor_names = Vec::new();
     let mut actor = |kernel: &mut Kernel, name: String| {
@@ -45,7 +45,7 @@ pub(super) fn build(plan: &Plan, streams: RngFactory) -> Result<BuiltWorld, Buil
     for host in &plan.hosts {
         actor(&mut kernel, host.name.clone());
     }
-    let mut net = Network::new(streams);
+    let mut net = Network::new(streams.clone());
     for subnet in &plan.subnets {
         let actor = actor(&mut kernel, format!("subnet {}", subnet.name));
         net.add_subnet(&subnet.name, actor, subnet.prefix, subnet.medium)
@@ -64,7 +64,7 @@ pub(super) fn build(plan: &Plan, streams: RngFactory) -> Result<BuiltWorld, Buil
         plan.workloads.iter().map(|w| actor(&mut kernel, format!("workload {}", w.name))).collect();
     let operator = actor(&mut kernel, "operator".into());
     net.start(&mut kernel);
-    let mut world = World::new(net, streams);
+    let mut world = World::new(net, streams.clone());
     for host in &plan.hosts {
         world.add_host(host_spec(plan, host, streams), &mut kernel).map_err(failed(&host.name))?;
     }
@@ -98,7 +98,7 @@ fn install(plan: &Plan, first: bool, raw: &mut WorldBuilder<'_>) {
 }
 
 /// Returns the specification of a host, drawing the offset and drift of its clock.
-fn host_spec(plan: &Plan, host: &HostPlan, streams: RngFactory) -> HostSpec {
+fn host_spec(plan: &Plan, host: &HostPlan, streams: &RngFactory) -> HostSpec {
     let clock = plan.groups[host.group.index()].clock;
     let mut stream = streams.stream(&format!("host/{}/clock", host.name));
     let offset = draw_signed(&mut stream, clock.offset_ns);

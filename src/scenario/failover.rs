@@ -29,7 +29,6 @@ index_type!(
 );
 
 /// A network name that belongs to whichever node currently runs it.
-#[derive(Debug)]
 pub struct VirtualServer {
     /// The name, with the server suffix `<20>`.
     pub name: NetbiosName,
@@ -39,6 +38,13 @@ pub struct VirtualServer {
     pub id: u32,
     /// Returns the current state of the server with the given `id`.
     pub state_now: fn(u32, &World) -> VirtualServerState,
+}
+
+// The plan digest hashes this text, so it must not contain the address of `state_now`.
+impl std::fmt::Debug for VirtualServer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "virtual server {}: {} at {}", self.id, self.name, self.address)
+    }
 }
 
 /// The state of a [`VirtualServer`] at one moment of a run.

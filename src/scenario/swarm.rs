@@ -46,7 +46,7 @@ pub struct FaultBudget {
 impl SwarmPlan {
     /// Returns the names of the families enabled in a run. Each family draws from its own random
     /// number stream.
-    pub fn families_of(&self, streams: RngFactory) -> Vec<&str> {
+    pub fn families_of(&self, streams: &RngFactory) -> Vec<&str> {
         let is_on =
             |it: &&FaultFamily| streams.stream(&format!("swarm/{}", it.name)).bernoulli(it.odds);
         self.families.iter().filter(is_on).map(|family| family.name.as_str()).collect()

@@ -58,8 +58,8 @@ impl HostContext<'_> {
     }
 
     /// Returns the run's factory of random number streams.
-    pub fn rng_factory(&self) -> RngFactory {
-        self.world.rng_factory
+    pub fn rng_factory(&self) -> &RngFactory {
+        &self.world.rng_factory
     }
 
     /// Returns the host's registry, disk and programs, or `None` if nothing is installed on the

@@ -226,7 +226,7 @@ impl ProgramContext<'_> {
     }
 
     fn draw<T>(&mut self, draw: impl FnOnce(&mut RngStream) -> T) -> T {
-        self.world.rng_factory().draw(&mut self.program().rng, draw)
+        self.world.rng_factory().clone().draw(&mut self.program().rng, draw)
     }
 
     /// Sets the program's state and invalidates all steps scheduled so far.

@@ -146,8 +146,8 @@ impl World {
     }
 
     /// Returns the run's factory of random number streams.
-    pub fn rng_factory(&self) -> RngFactory {
-        self.rng_factory
+    pub fn rng_factory(&self) -> &RngFactory {
+        &self.rng_factory
     }
 
     /// Returns the host with the given ID.

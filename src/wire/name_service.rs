@@ -12,7 +12,7 @@ mod codec;
 pub mod compose;
 mod node_status;
 
-#[cfg(feature = "count-decodes")]
+#[cfg(debug_assertions)]
 pub use codec::DECODED;
 pub use codec::{peek, peek_is_group_claim, peek_name};
 pub use node_status::{NameFlags, NodeStatistics, NodeStatus, NodeStatusName};

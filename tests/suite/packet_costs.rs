@@ -1,6 +1,9 @@
 //! Tests the cost of a packet by counting: it enters the world once per hop, and each host that it
 //! concerns decodes it once.
 
+// Only debug builds count decoded packets.
+#![cfg(debug_assertions)]
+
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, TraceLine, run};
 use winstorm_sim::net::NETWORK_EVENT;

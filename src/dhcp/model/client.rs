@@ -53,7 +53,7 @@ pub(super) fn install_client(
         let computer = plan.hosts[host.index()].computer.as_bytes();
         let machine =
             |streams| DhcpClient::new(profile, adapter_of(host.0), computer, streams, rng);
-        let client = machine(world.rng_factory());
+        let client = machine(world.rng_factory().clone());
         world.add_service(
             host.id(),
             Box::new(ClientService { client, remembered: None, was_moved: false }),

@@ -76,7 +76,7 @@ impl Medium {
     pub(super) fn new(
         config: MediumConfig,
         place: FrameLocation,
-        streams: RngFactory,
+        streams: &RngFactory,
         path: &str,
     ) -> Medium {
         let is_fixed = config.delay.0 == config.delay.1 && config.jitter.is_zero();

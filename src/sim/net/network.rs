@@ -101,9 +101,9 @@ impl Network {
         let nowhere = FrameLocation::Subnet(SubnetId(u32::MAX));
         let still = MediumConfig::fixed(SimDuration::ZERO);
         Network {
-            rng_factory: streams,
+            rng_factory: streams.clone(),
             packets: Packets::default(),
-            media: vec![Medium::new(still, nowhere, streams, "loopback")],
+            media: vec![Medium::new(still, nowhere, &streams, "loopback")],
             interfaces: Vec::new(),
             subnets: Vec::new(),
             prefixes: PrefixTable::default(),
@@ -329,7 +329,7 @@ impl Network {
     }
 
     fn add_medium(&mut self, config: MediumConfig, place: FrameLocation, path: &str) -> u32 {
-        self.media.push(Medium::new(config, place, self.rng_factory, path));
+        self.media.push(Medium::new(config, place, &self.rng_factory, path));
         self.media.len() as u32 - 1
     }
 
@@ -879,7 +879,7 @@ impl Network {
 
     /// Adds a fault rule, which takes effect automatically during its time window.
     pub fn add_rule(&mut self, rule: Rule) -> RuleId {
-        self.rules.add(rule, self.rng_factory)
+        self.rules.add(rule, &self.rng_factory)
     }
 
     /// Ends a rule early, at `now`.

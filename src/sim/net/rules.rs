@@ -194,7 +194,7 @@ impl SideMembers {
 }
 
 impl Rules {
-    pub(super) fn add(&mut self, rule: Rule, streams: RngFactory) -> RuleId {
+    pub(super) fn add(&mut self, rule: Rule, streams: &RngFactory) -> RuleId {
         let stream = streams.stream(&format!("fault/{}", rule.name));
         self.unfinished.push(self.entries.len() as u32);
         self.entries.push(RuleEntry { rule, counters: RuleCounters::default(), rng: stream });
@@ -355,7 +355,7 @@ mod tests {
         let effect =
             RuleEffect::Block(PacketFilter { from, to, ports: vec![7], only_broadcasts: true });
         let (begin, end) = (SimTime::ZERO, SimTime::MAX);
-        rules.add(Rule { name: "wall".into(), begin, end, effect }, RngFactory::new(1));
+        rules.add(Rule { name: "wall".into(), begin, end, effect }, &RngFactory::new(1));
         let mut stops = |from, to, port| {
             let (source, destination) = ((here, ActorId(from)), (Some(here), Some(ActorId(to))));
             rules.blocks(
@@ -383,7 +383,7 @@ mod tests {
             let (from, to) = (SideMembers::subnet(here), SideMembers::subnet(here));
             let effect = RuleEffect::Partition { from, to, both_ways: true };
             let (begin, end) = (SimTime(n), SimTime::MAX);
-            let id = rules.add(Rule { name: "cut".into(), begin, end, effect }, RngFactory::new(1));
+            let id = rules.add(Rule { name: "cut".into(), begin, end, effect }, &RngFactory::new(1));
             assert!(rules.blocks(&packet, begin));
             assert_eq!((rules.unfinished.len(), rules.get(id).1.acted), (1, 1));
             rules.end(id, SimTime(n + 1));

@@ -39,9 +39,10 @@ pub fn peek_is_group_claim(bytes: &[u8]) -> bool {
     has_claim && NbFlags(u16::from_be_bytes([f0, f1])).is_group()
 }
 
-#[cfg(feature = "count-decodes")]
+#[cfg(debug_assertions)]
 thread_local! {
-    /// The number of packets that this thread has decoded.
+    /// The number of packets that this thread has decoded. Only tests read the counter, and
+    /// release builds omit it.
     pub static DECODED: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
 }
 
@@ -54,7 +55,7 @@ impl<'a> NamePacket<'a> {
     /// a section count above one.
     #[inline(always)]
     pub fn decode(bytes: &'a [u8]) -> Result<NamePacket<'a>, DecodeError> {
-        #[cfg(feature = "count-decodes")]
+        #[cfg(debug_assertions)]
         DECODED.set(DECODED.get() + 1);
         let mut reader = ByteReader::<DecodeError>::new(bytes);
         let (id, flags, counts) = (reader.u16()?, Flags(reader.u16()?), reader.u64()?);

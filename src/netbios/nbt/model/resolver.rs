@@ -9,12 +9,18 @@ use winstorm_wire::name_calls::CallerKind;
 ///
 /// A plugin that installs one records it with `WorldPlan::set_part_of_group`. Hosts without one pass their
 /// lookups straight to NetBT.
-#[derive(Debug)]
 pub struct ResolverHook {
     /// Starts a lookup on a host that is running and has an address.
     pub resolve: fn(HostId, LookupRequest, &mut World, &mut Kernel),
     /// Returns whether the first label of the host's current DNS domain is the given name, ignoring case.
     pub is_in_domain: fn(HostId, &str, &World) -> bool,
+}
+
+// The plan digest hashes this text, so it must not contain the addresses of the functions.
+impl std::fmt::Debug for ResolverHook {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("ResolverHook")
+    }
 }
 
 /// A lookup that is passed to a [`ResolverHook`].
