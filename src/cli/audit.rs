@@ -37,11 +37,8 @@ pub(super) struct AuditArguments {
 }
 
 pub(super) fn main(arguments: &AuditArguments) -> Result<Exit, Exit> {
-    let seen = super::traffic::read(&arguments.captures)?;
-    if let Some(page) = arguments.code_page {
-        page.make_current();
-    }
-    let audit = WinsAudit::new(&seen, arguments.persons);
+    let (seen, code_page) = super::traffic::read(&arguments.captures, arguments.code_page)?;
+    let audit = WinsAudit::new(&seen, arguments.persons, code_page);
     let (mut buffer, mut written) = (String::new(), Ok(()));
     let mut out = |piece: &str| {
         buffer.push_str(&if arguments.json {

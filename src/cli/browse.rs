@@ -47,11 +47,10 @@ pub(super) struct BrowseArguments {
 }
 
 pub(super) fn main(arguments: &BrowseArguments) -> Result<Exit, Exit> {
-    arguments.code_page.make_current();
     let order = survey_options(arguments).map_err(|error| usage_error!("{error}"))?;
     let Survey { subnets, workgroups, problems } = survey(&order).map_err(report_request_error)?;
     let subnets = Vec::from_iter(subnets.iter().map(Prefix::to_string));
-    let mut silent = Vec::from_iter(order.workgroups.iter().map(NetbiosName::text));
+    let mut silent = Vec::from_iter(order.workgroups.iter().map(|it| it.text_in(order.code_page)));
     silent.retain(|name| workgroups.iter().all(|found| found.name != *name));
     let mut lines = vec![format!("asked {}", subnets.join(", "))];
     lines.extend(workgroups.iter().flat_map(workgroup_lines));
@@ -71,13 +70,22 @@ pub(super) fn main(arguments: &BrowseArguments) -> Result<Exit, Exit> {
 }
 
 fn survey_options(arguments: &BrowseArguments) -> Result<SurveyOptions, NameError> {
-    let workgroups =
-        arguments.workgroup.iter().map(|name| NetbiosName::new(name, Suffix::WORKSTATION));
+    let code_page = arguments.code_page;
+    let workgroups = arguments
+        .workgroup
+        .iter()
+        .map(|name| NetbiosName::new_in(name, Suffix::WORKSTATION, code_page));
     Ok(SurveyOptions {
+        code_page,
         subnets: arguments.subnet.clone(),
         workgroups: workgroups.collect::<Result<_, _>>()?,
         wins: arguments.wins,
-        scope: arguments.scope.as_deref().map(ScopeId::parse).transpose()?.unwrap_or_default(),
+        scope: arguments
+            .scope
+            .as_deref()
+            .map(|it| ScopeId::parse_in(it, code_page))
+            .transpose()?
+            .unwrap_or_default(),
         timeout: arguments.timeout,
     })
 }

@@ -56,7 +56,6 @@ pub(super) struct ImportArguments {
 }
 
 pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
-    arguments.code_page.make_current();
     let paths = expand_folders(&arguments.files)?;
     if let Some(out) = &arguments.out {
         let sources = paths.iter().map(|path| PathArgument::read("the source", path));
@@ -70,14 +69,14 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
     }
     let (mut exports, mut notes) = read_sources(arguments, &paths)?;
     if arguments.anonymous {
-        anonymous::anonymize(&mut exports);
+        anonymous::anonymize(&mut exports, arguments.code_page);
         for note in &mut notes {
             eprintln!("warning: {note}");
             *note = "one about the captures is withheld, for it has true names".into();
         }
         notes.dedup();
     }
-    let scenario = ImportedScenario::from_exports(&exports, &notes);
+    let scenario = ImportedScenario::from_exports(&exports, &notes, arguments.code_page);
     let Some(out) = &arguments.out else {
         eprint!("{}", scenario.summary);
         return print(&scenario.toml).map(|()| Exit::Success);
@@ -128,7 +127,9 @@ fn read_sources(
 ) -> Result<(Vec<Export>, Vec<String>), Exit> {
     let (mut exports, mut files, mut captures) = (Vec::new(), Vec::new(), Vec::new());
     // Read the files first, so that an unreadable file is reported before any server is contacted.
-    for (path, read) in Vec::from_iter(paths.iter().map(|path| (path, read_export(path)))) {
+    for (path, read) in
+        Vec::from_iter(paths.iter().map(|path| (path, read_export(path, arguments.code_page))))
+    {
         match read? {
             Some(export) => files.push(export),
             None => captures.push(path.clone()),
@@ -146,8 +147,12 @@ fn read_sources(
         exports.push(export);
     }
     exports.extend(files);
-    let seen = if captures.is_empty() { Default::default() } else { traffic::read(&captures)? };
-    exports.extend(Export::from_traffic(&seen));
+    let seen = if captures.is_empty() {
+        Default::default()
+    } else {
+        traffic::read(&captures, Some(arguments.code_page))?.0
+    };
+    exports.extend(Export::from_traffic(&seen, arguments.code_page));
     if exports.iter().all(Export::is_empty) {
         let warnings = exports
             .iter()
@@ -160,7 +165,7 @@ fn read_sources(
 }
 
 /// Parses the file at `path` as an export, or returns `None` if it is a capture.
-fn read_export(path: &Path) -> Result<Option<Export>, Exit> {
+fn read_export(path: &Path, page: CodePage) -> Result<Option<Export>, Exit> {
     let name = path.display().to_string();
     let unread = |error: io::Error| usage_error!("cannot read {name}: {error}");
     let (mut file, mut bytes) = (File::open(path).map_err(unread)?, Vec::new());
@@ -171,5 +176,5 @@ fn read_export(path: &Path) -> Result<Option<Export>, Exit> {
     if file.take(EXPORT_LEN_MAX).read_to_end(&mut bytes).map_err(unread)? as u64 == EXPORT_LEN_MAX {
         return Err(usage_error!("{name} is no capture, and too large for an export"));
     }
-    formats::read(&name, &bytes).map(Some).map_err(|error| usage_error!("{name}: {error}"))
+    formats::read(&name, &bytes, page).map(Some).map_err(|error| usage_error!("{name}: {error}"))
 }

@@ -78,16 +78,15 @@ impl PartnerArguments {
 }
 
 pub(super) fn main(arguments: &PullArguments) -> Result<Exit, Exit> {
-    arguments.code_page.make_current();
     let pulling = arguments.partner.pull_options(arguments.server, arguments.owner);
     match &arguments.store {
         Some(path) => pull_into_database(pulling, path, arguments.format),
-        None => show(pulling, arguments.format),
+        None => show(arguments.code_page, pulling, arguments.format),
     }
 }
 
 /// Pulls and prints the owner-version map and the records.
-fn show(pulling: PullOptions, format: ReplyFormat) -> Result<Exit, Exit> {
+fn show(page: CodePage, pulling: PullOptions, format: ReplyFormat) -> Result<Exit, Exit> {
     let mut all = Vec::new();
     let mut sink = |owner, records: Vec<_>| {
         all.extend(records.into_iter().map(|record| (owner, record)));
@@ -95,31 +94,36 @@ fn show(pulling: PullOptions, format: ReplyFormat) -> Result<Exit, Exit> {
     };
     let map = pull(pulling, &mut sink).map_err(report_request_error)?;
     match format {
-        ReplyFormat::Text => print(&tables(pulling.server, &map, &all))?,
+        ReplyFormat::Text => print(&tables(page, pulling.server, &map, &all))?,
         ReplyFormat::Json => {
-            let records = all.iter().map(|(owner, record)| record_json(*owner, record));
+            let records = all.iter().map(|(owner, record)| record_json(*owner, record, page));
             print_json(&pulled_json(pulling.server, &map, records.collect()))?;
         }
     }
     Ok(Exit::Success)
 }
 
-fn tables(server: SocketAddrV4, map: &[OwnerRecord], all: &[(Ipv4Addr, ReplicaRecord)]) -> String {
+fn tables(
+    page: CodePage,
+    server: SocketAddrV4,
+    map: &[OwnerRecord],
+    all: &[(Ipv4Addr, ReplicaRecord)],
+) -> String {
     let mut text = format!("owners at {server}: {}\n", map.len());
     for owner in map {
         let _ = writeln!(text, "  {:<15}  highest version {}", owner.owner, owner.version_max);
     }
     let _ = writeln!(text, "records: {}", all.len());
-    text.extend(all.iter().map(|(owner, record)| record_line(*owner, record) + "\n"));
+    text.extend(all.iter().map(|(owner, record)| record_line(*owner, record, page) + "\n"));
     text
 }
 
 /// Formats one record: name, kind, state, origin, owner, version and addresses.
-fn record_line(owner: Ipv4Addr, record: &ReplicaRecord) -> String {
+fn record_line(owner: Ipv4Addr, record: &ReplicaRecord, page: CodePage) -> String {
     let origin = if record.is_static { "static" } else { "dynamic" };
     let scope = match record.scope.is_none() {
         true => String::new(),
-        false => format!(".{}", record.scope.text()),
+        false => format!(".{}", record.scope.text_in(page)),
     };
     let addresses: Vec<String> = addresses(owner, &record.addresses)
         .iter()
@@ -130,7 +134,7 @@ fn record_line(owner: Ipv4Addr, record: &ReplicaRecord) -> String {
         .collect();
     format!(
         "  {:<19}  {:<14}  {:<9}  {origin:<7}  {owner:<15}  {:>8}  {}",
-        format!("{}{scope}", record.name),
+        format!("{}{scope}", record.name.to_string_in(page)),
         kind_name(&record.addresses),
         state_name(record.state),
         record.version,
@@ -176,12 +180,12 @@ fn pulled_json(server: SocketAddrV4, map: &[OwnerRecord], records: Value) -> Val
     json!({ "server": server, "owners": owners.collect::<Value>(), "records": records })
 }
 
-fn record_json(owner: Ipv4Addr, record: &ReplicaRecord) -> Value {
+fn record_json(owner: Ipv4Addr, record: &ReplicaRecord, page: CodePage) -> Value {
     let members = addresses(owner, &record.addresses);
     let member = |(by, address): &(Ipv4Addr, Ipv4Addr)| json!({ "address": address.to_string(), "owner": by.to_string() });
     json!({
-        "name": record.name.to_string(),
-        "scope": record.scope.text(),
+        "name": record.name.to_string_in(page),
+        "scope": record.scope.text_in(page),
         "kind": kind_name(&record.addresses),
         "state": state_name(record.state),
         "static": record.is_static,

@@ -29,7 +29,7 @@ pub(super) fn main(arguments: &QueryArguments) -> Result<Exit, Exit> {
     let QueryArguments { name, server, transport } = arguments;
     let subject = transport.parse_name(name)?;
     let reply = transport.send(*server, &Request::Query, &subject)?;
-    let name = &subject.name;
+    let name = &subject.text;
     let positive = reply.rcode == Rcode::Ok;
     let mut text = String::new();
     if !positive {

@@ -130,8 +130,8 @@ pub(super) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
         };
         positive &= kept == Some(true);
         let _ =
-            writeln!(text, "{}  {address:<15}  {result}{}", subject.name, describe_wacks(reply));
-        let mut object = reply_json(&subject.name, *server, reply);
+            writeln!(text, "{}  {address:<15}  {result}{}", subject.text, describe_wacks(reply));
+        let mut object = reply_json(&subject.text, *server, reply);
         object["address"] = json!(address.to_string());
         object["registered"] = json!(kept.unwrap_or(false));
         objects.push(object);

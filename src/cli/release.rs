@@ -38,7 +38,7 @@ pub(super) struct ReleaseArguments {
 pub(super) fn main(arguments: &ReleaseArguments) -> Result<Exit, Exit> {
     let ReleaseArguments { name, server, transport, .. } = arguments;
     let subject = transport.parse_name(name)?;
-    let name = &subject.name;
+    let name = &subject.text;
     let before = transport.send(*server, &Request::Query, &subject)?;
     let is_group = before.entries.iter().any(|entry| entry.flags.is_group());
     if before.rcode != Rcode::Ok || (arguments.group && !is_group) {

@@ -39,7 +39,7 @@ pub(super) struct RequestArguments {
     scope: Option<String>,
     /// The code page of names: 850, 437, 852, 866, 1252 and others.
     #[arg(long, value_name = "PAGE", default_value_t)]
-    code_page: CodePage,
+    pub(super) code_page: CodePage,
     /// What to print.
     #[arg(long, value_enum, default_value_t = ReplyFormat::Text)]
     pub(super) format: ReplyFormat,
@@ -49,6 +49,8 @@ pub(super) struct RequestArguments {
 #[derive(Clone, Debug)]
 pub(super) struct RequestedName {
     pub(super) name: NetbiosName,
+    /// The name as displayed in the command's code page.
+    pub(super) text: String,
     scope: ScopeId,
 }
 
@@ -116,10 +118,11 @@ pub(super) fn local_address(from: Option<SocketAddrV4>) -> SocketAddrV4 {
 impl RequestArguments {
     /// Selects the requested code page, then parses `name` and the scope.
     pub(super) fn parse_name(&self, name: &str) -> Result<RequestedName, Exit> {
-        self.code_page.make_current();
         let problem = |error: NameError| usage_error!("{error}");
-        let scope = self.scope.as_deref().map(ScopeId::parse).transpose().map_err(problem)?;
-        Ok(RequestedName { name: name.parse().map_err(problem)?, scope: scope.unwrap_or_default() })
+        let scope = self.scope.as_deref().map(|it| ScopeId::parse_in(it, self.code_page));
+        let scope = scope.transpose().map_err(problem)?.unwrap_or_default();
+        let name = NetbiosName::parse_in(name, self.code_page).map_err(problem)?;
+        Ok(RequestedName { name, text: name.to_string_in(self.code_page), scope })
     }
 
     /// Sends the request and returns the reply. Reports a missing answer on standard error.
@@ -180,7 +183,7 @@ pub(super) fn addresses(reply: &Reply) -> Vec<String> {
 }
 
 /// Converts a reply to a JSON object that also names the queried name and the server.
-pub(super) fn reply_json(name: &NetbiosName, server: Ipv4Addr, reply: &Reply) -> Value {
+pub(super) fn reply_json(name: &str, server: Ipv4Addr, reply: &Reply) -> Value {
     let entry = |entry: &NbEntry| {
         let mut object = json!({ "address": entry.address, "group": entry.flags.is_group() });
         if let Some(node) = reported_node_type(entry.flags) {
@@ -190,7 +193,7 @@ pub(super) fn reply_json(name: &NetbiosName, server: Ipv4Addr, reply: &Reply) ->
     };
     let (rcode_name, meaning) = rcode_text(reply.rcode);
     json!({
-        "name": name.to_string(),
+        "name": name,
         "server": server.to_string(),
         "answer": if reply.rcode == Rcode::Ok { "positive" } else { "negative" },
         "rcode": reply.rcode.code(),

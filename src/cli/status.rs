@@ -8,7 +8,7 @@ use std::fmt::Write;
 use std::net::Ipv4Addr;
 use winstorm_serve::client::{Reply, Request, Status, node_letter};
 use winstorm_wire::name_service::{NameFlags, NodeStatusName};
-use winstorm_wire::{NetbiosName, Suffix};
+use winstorm_wire::{CodePage, Suffix};
 
 #[derive(Args, Debug)]
 #[command(
@@ -30,21 +30,25 @@ pub(super) fn main(arguments: &StatusArguments) -> Result<Exit, Exit> {
     let StatusArguments { machine, transport, name } = arguments;
     let subject = transport.parse_name(name)?;
     let reply = transport.send(*machine, &Request::Status, &subject)?;
-    let name = &subject.name;
+    let name = &subject.text;
     let Some(status) = &reply.status else {
         let text = format!("{machine}  {}\n", describe_rcode(reply.rcode));
         return transport.show(false, &text, &reply_json(name, *machine, &reply));
     };
-    transport.show(true, &table(*machine, status), &as_json(name, *machine, &reply, status))
+    transport.show(
+        true,
+        &table(*machine, status, transport.code_page),
+        &as_json(name, *machine, &reply, status, transport.code_page),
+    )
 }
 
-fn table(machine: Ipv4Addr, status: &Status) -> String {
+fn table(machine: Ipv4Addr, status: &Status, page: CodePage) -> String {
     let mut text = format!("names of {machine}\n");
     for entry in &status.names {
         let what = status_labels(entry.flags).join(", ");
         let node = node_letter(entry.flags.node_type());
         // The suffix gets its own column so that the names line up.
-        let (base, Suffix(suffix)) = (entry.name.text(), entry.name.suffix());
+        let (base, Suffix(suffix)) = (entry.name.text_in(page), entry.name.suffix());
         let _ =
             writeln!(text, "  {base:<15} <{suffix:02X}>  {:<6}  {node} node  {what}", kind(entry));
     }
@@ -77,10 +81,10 @@ fn mac(unit_id: &[u8; 6]) -> String {
     unit_id.map(|byte| format!("{byte:02X}")).join("-")
 }
 
-fn as_json(name: &NetbiosName, machine: Ipv4Addr, reply: &Reply, status: &Status) -> Value {
+fn as_json(name: &str, machine: Ipv4Addr, reply: &Reply, status: &Status, page: CodePage) -> Value {
     let names = status.names.iter().map(|entry| {
         json!({
-            "name": entry.name.to_string(),
+            "name": entry.name.to_string_in(page),
             "group": entry.flags.is_group(),
             "node_type": node_letter(entry.flags.node_type()).to_string(),
             "active": entry.flags.is_active(),

@@ -9,6 +9,7 @@ use winstorm_import::traffic::{
     CaptureReadError, CaptureSummary, SeenTraffic, TrafficDigest, has_capture_magic,
 };
 use winstorm_serve::{Recording, ReplayVerdict, has_recording_magic, replay_tapped};
+use winstorm_wire::CodePage;
 
 /// Returns whether `start`, the first 16 bytes of a file, identifies a format that [`read`]
 /// accepts.
@@ -17,7 +18,12 @@ pub(super) fn is_traffic_file(start: &[u8]) -> bool {
 }
 
 /// Reads all files and returns a combined summary of their traffic.
-pub(super) fn read(paths: &[PathBuf]) -> Result<SeenTraffic, Exit> {
+///
+/// Also returns the code page of the names: `page` if given, or else that of the last recording.
+pub(super) fn read(
+    paths: &[PathBuf],
+    page: Option<CodePage>,
+) -> Result<(SeenTraffic, CodePage), Exit> {
     // Check all paths before the slow work begins.
     for (at, path) in paths.iter().enumerate() {
         path.metadata().map_err(|error| read_failure(path, &error))?;
@@ -25,12 +31,12 @@ pub(super) fn read(paths: &[PathBuf]) -> Result<SeenTraffic, Exit> {
             return Err(usage_error!("{} is named twice", path.display()));
         }
     }
-    let mut digest = TrafficDigest::default();
+    let (mut digest, mut recorded) = (TrafficDigest::default(), CodePage::DEFAULT);
     for path in paths {
         let mut file =
             BufReader::new(File::open(path).map_err(|error| read_failure(path, &error))?);
         if has_recording_magic(file.fill_buf().map_err(|error| read_failure(path, &error))?) {
-            read_recording(path, &mut digest)?;
+            recorded = read_recording(path, &mut digest)?;
             continue;
         }
         let bar = progress_bar(
@@ -44,14 +50,18 @@ pub(super) fn read(paths: &[PathBuf]) -> Result<SeenTraffic, Exit> {
             error => usage_error!("{}: {error}", path.display()),
         })?;
     }
-    Ok(digest.finish())
+    let (mut seen, page) = (digest.finish(), page.unwrap_or(recorded));
+    seen.notes.iter_mut().for_each(|note| page.decode_escapes(note));
+    Ok((seen, page))
 }
 
 /// Adds the traffic of a recording to `digest`. A recording contains only the requests, so it is
 /// replayed to obtain the responses.
-fn read_recording(path: &Path, digest: &mut TrafficDigest) -> Result<(), Exit> {
+fn read_recording(path: &Path, digest: &mut TrafficDigest) -> Result<CodePage, Exit> {
     let (name, mut end) = (path.display().to_string(), CaptureSummary::default());
+    let mut page = CodePage::DEFAULT;
     let replayed = Recording::read(path).and_then(|recording| {
+        page = recording.header.settings.code_page;
         replay_tapped(recording, &mut |packet| {
             end.packets += 1;
             digest.packet(packet);
@@ -66,7 +76,7 @@ fn read_recording(path: &Path, digest: &mut TrafficDigest) -> Result<(), Exit> {
         verdict => end.is_broken = verdict == ReplayVerdict::CutOff,
     }
     digest.end_file(&name, &end);
-    Ok(())
+    Ok(page)
 }
 
 fn read_failure(path: &Path, error: &io::Error) -> Exit {

@@ -21,9 +21,7 @@ pub(super) fn occurrences(plan: &Plan, streams: &RngFactory, fork: Fork) -> Vec<
         let mut lasts = streams.stream(&format!("fault/{}/lasts", fault.label));
         for from in start_times(fault, plan.duration, &mut when) {
             let until = fault.length().map(|range| {
-                lasts.draw_future_time(|lasts| {
-                    from + lasts.duration(range.low, range.high)
-                })
+                lasts.draw_future_time(|lasts| from + lasts.duration(range.low, range.high))
             });
             let _fresh = streams.activate_fork(from).filter(|_| from > fork.at);
             let hosts = fault.what.hosts.as_ref();
@@ -37,11 +35,7 @@ pub(super) fn occurrences(plan: &Plan, streams: &RngFactory, fork: Fork) -> Vec<
     all
 }
 
-fn start_times(
-    fault: &FaultPlan,
-    duration: SimDuration,
-    stream: &mut RngStream,
-) -> Vec<SimTime> {
+fn start_times(fault: &FaultPlan, duration: SimDuration, stream: &mut RngStream) -> Vec<SimTime> {
     let end = SimTime::ZERO + duration;
     match fault.schedule {
         FaultSchedule::At(at) => vec![at],

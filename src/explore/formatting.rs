@@ -25,9 +25,12 @@ pub fn describe_packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Pa
             .plugins()
             .iter()
             .find_map(|plugin| (plugin.instrumentation.packet)(plan, header, payload));
-        known.unwrap_or_else(|| {
+        let mut words = known.unwrap_or_else(|| {
             PacketDescription::new("unknown", format!("{} bytes of port {port}", payload.len()))
-        })
+        });
+        let texts = words.about.iter_mut().chain([&mut words.description, &mut words.label]);
+        texts.for_each(|text| plan.code_page.decode_escapes(text));
+        words
     };
     let Transport::Tcp(segment) = header.transport else { return of_protocol() };
     let words = match [TcpSegment::RST, TcpSegment::SYN, TcpSegment::ACK]

@@ -64,8 +64,9 @@ impl ImpactCollector {
             let host = |host: &HostRef| &plan.hosts[host.index()];
             for hosts in workload.hosts.chunk_by(|a, b| host(a).group == host(b).group) {
                 let names = workload.facts.of::<NamesWanted>().flat_map(|wanted| &wanted.0);
-                let others =
-                    names.filter(|name| hosts.iter().any(|it| host(it).computer != name.text()));
+                let others = names.filter(|name| {
+                    hosts.iter().any(|it| host(it).computer != name.text_in(plan.code_page))
+                });
                 needs.extend(
                     others.map(|&name| ((host(&hosts[0]).group, name), TrackedNeed::default())),
                 );

@@ -235,7 +235,7 @@ fn run_observed<O: Observer>(
     let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, &world);
     let faults = watch.timeline.spans(end, occurrences, hit);
     let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
-    let result = RunResult {
+    let mut result = RunResult {
         catalogue: plan.plugins().catalogue().clone(),
         scenario: name.to_string(),
         title: plan.title.clone(),
@@ -264,6 +264,7 @@ fn run_observed<O: Observer>(
         excerpts: Vec::new(),
         swarm: driver.budgets.result(plan),
     };
+    result.decode_names(plan.code_page);
     if options.is_last && result.first_failure().is_none() {
         std::mem::forget(world);
     }

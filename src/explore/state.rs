@@ -23,6 +23,8 @@ pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostRef]) -> Vec<
             tell(&HostView { plan, world, me, at }, &mut out);
         }
     }
+    let cells = out.tables.iter_mut().flat_map(|table| &mut table.rows).flatten();
+    cells.for_each(|cell| plan.code_page.decode_escapes(cell));
     out.tables
 }
 

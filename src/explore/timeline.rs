@@ -147,7 +147,11 @@ impl Timeline {
         annotation: impl FnOnce() -> Annotation,
     ) {
         let Some(incidents) = &mut self.incidents else { return };
-        let (kind, description, about) = annotation();
+        let (kind, mut description, mut about) = annotation();
+        about
+            .iter_mut()
+            .chain([&mut description])
+            .for_each(|it| self.plan.code_page.decode_escapes(it));
         // Skip duplicates: a protocol may describe a generic host event for its own servers too.
         if !incidents
             .iter()

@@ -22,9 +22,10 @@ use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 ///
 /// Suffixes, times, counts, the last 16 bits of addresses and the trailing digits of names are
 /// kept.
-pub fn anonymize(exports: &mut [Export]) {
+pub fn anonymize(exports: &mut [Export], page: CodePage) {
     let (addresses, files) = Default::default();
-    let mut masks = Anonymizer { is_learning: true, names: Pseudonyms::new(), addresses, files };
+    let mut masks =
+        Anonymizer { is_learning: true, names: Pseudonyms::new(page), addresses, files };
     exports.iter_mut().for_each(|export| export.hide(&mut masks));
     masks.addresses.settle();
     masks.is_learning = false;
@@ -59,7 +60,7 @@ macro_rules! telltale {
 }
 
 telltale! {
-    Export { file database_of records servers dhcp lmhosts zones clients lookups answers warnings; format }
+    Export { file database_of records servers dhcp lmhosts zones clients lookups answers warnings; format code_page }
     Citation { file; line }
     RecordFact { at name scope addresses owner; kind state is_static node_type version expires }
     WinsServerFact { at name address settings partners persona_non_grata; is_samba is_silent }
@@ -90,7 +91,7 @@ impl Anonymize for String {
 /// Anonymizes the bytes that are letters or digits in the code page, and keeps all others.
 impl Anonymize for [u8] {
     fn hide(&mut self, masks: &mut Anonymizer) {
-        let page = CodePage::current();
+        let page = masks.names.page;
         let letter = |&byte| page.decode(byte).unwrap_or(char::REPLACEMENT_CHARACTER);
         let mut text: String = self.iter().map(letter).collect();
         text.hide(masks);

@@ -11,11 +11,13 @@ use winstorm_base::{Prefix, SimDuration, WallTime};
 use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{NetbiosName, ScopeId};
+use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 
 /// All facts from one export.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Export {
+    /// The code page in which the names of a text file were encoded.
+    pub code_page: CodePage,
     /// The file name as the user gave it.
     pub file: Arc<str>,
     /// The name of the detected format, such as "WINSDMP list".

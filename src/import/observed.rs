@@ -10,7 +10,7 @@ use winstorm_netbios::wins::replication::from_wire;
 use winstorm_netbios::wins::{NameKind, Owner, WinsProfile, WinsVersion};
 use winstorm_netbios::wire::replication::ReplicaRecord;
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{NetbiosName, Suffix, is_host_address};
+use winstorm_wire::{CodePage, NetbiosName, Suffix, is_host_address};
 
 impl Export {
     /// Creates an empty export for the database of `server` as received by replication.
@@ -66,9 +66,13 @@ impl Export {
 
     /// Converts observed traffic into one export per file, plus one for each server that replicates
     /// in it.
-    pub fn from_traffic(seen: &SeenTraffic) -> Vec<Export> {
-        let empty =
-            |file: &str| Export { file: file.into(), format: Export::CAPTURE, ..Export::default() };
+    pub fn from_traffic(seen: &SeenTraffic, code_page: CodePage) -> Vec<Export> {
+        let empty = |file: &str| Export {
+            file: file.into(),
+            format: Export::CAPTURE,
+            code_page,
+            ..Export::default()
+        };
         let mut files = Vec::from_iter(seen.files.iter().map(|file| empty(&file.name)));
         // Skip link-local addresses: a host that was briefly without a lease also appears under its
         // real address.
@@ -146,7 +150,7 @@ impl Export {
             |name: &NetbiosName| !names.values().flatten().any(|(it, _)| it.base() == name.base());
         self.clients.push(ClientFact {
             at: self.cite_file(),
-            name: host.computer().filter(is_own).map(|name| name.text()),
+            name: host.computer().filter(is_own).map(|name| name.text_in(self.code_page)),
             addresses: vec![(
                 address,
                 by_mask.or_else(|| by_broadcast(address, host.broadcast_address?)),

@@ -11,16 +11,33 @@ use super::language::{
 use super::values;
 use super::values::ParseError;
 use crate::grammar::Vocabulary;
-use winstorm_wire::{ParsedName, Suffix};
+use winstorm_wire::{CodePage, ParsedName, Suffix, UnknownCodePage};
 
 /// The maximum number of allowed keys or keywords listed in a message.
 const KEYS_LISTED: usize = 16;
 /// The maximum number of tables listed as accepting a key.
 const TABLES_LISTED: usize = 3;
 
+/// Checks the structure of a whole scenario, reading its names in its own code page.
+pub fn check_scenario(vocabulary: &Vocabulary, root: &Table, start: Span, out: &mut Diagnostics) {
+    let page = code_page(root).unwrap_or_else(|error| {
+        out.add(Diagnostic::new(root.span_or("code_page", start), error.to_string()));
+        CodePage::DEFAULT
+    });
+    check_table(vocabulary, page, root, &crate::language::SCENARIO, start, out);
+}
+
+/// Returns the code page in which the scenario's names are written.
+pub(crate) fn code_page(root: &Table) -> Result<CodePage, UnknownCodePage> {
+    // Structural validation reports a value that is not a valid number.
+    let number = root.count("code_page").and_then(|number| u16::try_from(number).ok());
+    number.map_or(Ok(CodePage::DEFAULT), CodePage::try_from)
+}
+
 /// Checks a table against its specification. Missing keys are reported at `span`.
-pub fn check_table(
+fn check_table(
     vocabulary: &Vocabulary,
+    page: CodePage,
     table: &Table,
     spec: &'static Spec,
     span: Span,
@@ -32,7 +49,9 @@ pub fn check_table(
     let mut is_unclear = false;
     for entry in &table.entries {
         match spec.find(vocabulary, &entry.key) {
-            Some(key) => check(vocabulary, &entry.node, &key.kind, &entry.key, entry.key_span, out),
+            Some(key) => {
+                check(vocabulary, page, &entry.node, &key.kind, &entry.key, entry.key_span, out)
+            }
             None => {
                 let (diagnostic, key) =
                     unknown_key(vocabulary, &entry.key, entry.key_span, spec, table);
@@ -145,6 +164,7 @@ fn belongs_in(
 /// Checks a value. `key` and `key_span` name it in messages.
 fn check(
     vocabulary: &Vocabulary,
+    page: CodePage,
     node: &Item,
     kind: &Kind,
     key: &str,
@@ -154,16 +174,16 @@ fn check(
     match (kind, &node.value) {
         (Kind::Any | Kind::Vary, _) => {}
         (Kind::Table(spec), Toml::Table(table)) => {
-            check_table(vocabulary, table, spec, key_span, out)
+            check_table(vocabulary, page, table, spec, key_span, out)
         }
         (Kind::List(item), Toml::List(items)) => {
             for node in items {
-                check(vocabulary, node, item, key, node.span, out);
+                check(vocabulary, page, node, item, key, node.span, out);
             }
         }
         (Kind::Hosts | Kind::Refs(_), Toml::List(items)) => {
             for node in items {
-                check(vocabulary, node, &Kind::Text, key, node.span, out);
+                check(vocabulary, page, node, &Kind::Text, key, node.span, out);
             }
         }
         (Kind::Named(what, item), Toml::Table(table)) => {
@@ -171,14 +191,14 @@ fn check(
                 if entry.key.trim().is_empty() {
                     out.add(Diagnostic::new(entry.key_span, format!("a {what} needs a name")));
                 }
-                check(vocabulary, &entry.node, item, &entry.key, entry.key_span, out);
+                check(vocabulary, page, &entry.node, item, &entry.key, entry.key_span, out);
             }
         }
-        (Kind::Either(kinds), _) => check_either(vocabulary, node, kinds, key, key_span, out),
+        (Kind::Either(kinds), _) => check_either(vocabulary, page, node, kinds, key, key_span, out),
         _ => {
-            if let Err(error) = check_scalar(vocabulary, node, kind) {
+            if let Err(error) = check_scalar(vocabulary, page, node, kind) {
                 out.add(
-                    parse_error_diagnostic(vocabulary, node, kind, key, error)
+                    parse_error_diagnostic(vocabulary, page, node, kind, key, error)
                         .based_on(Basis::Value),
                 );
             }
@@ -188,6 +208,7 @@ fn check(
 
 fn check_either(
     vocabulary: &Vocabulary,
+    page: CodePage,
     node: &Item,
     kinds: &[Kind],
     key: &str,
@@ -205,13 +226,14 @@ fn check_either(
     };
     let candidates: Vec<&Kind> = kinds.iter().filter(same_type).collect();
     match candidates.as_slice() {
-        [one] => check(vocabulary, node, one, key, key_span, out),
+        [one] => check(vocabulary, page, node, one, key, key_span, out),
         [] => {
             let wanted: Vec<String> = kinds.iter().map(describe).collect();
             let message = format!("`{key}` is {}, not {}", node.type_name(), wanted.join(" or "));
             out.add(Diagnostic::new(node.span, message));
         }
-        several if several.iter().any(|kind| check_scalar(vocabulary, node, kind).is_ok()) => {}
+        several
+            if several.iter().any(|kind| check_scalar(vocabulary, page, node, kind).is_ok()) => {}
         several => {
             let wanted: Vec<String> = several.iter().map(|kind| describe(kind)).collect();
             let message = format!("bad value for `{key}`");
@@ -224,6 +246,7 @@ fn check_either(
 
 fn parse_error_diagnostic(
     vocabulary: &Vocabulary,
+    page: CodePage,
     node: &Item,
     kind: &Kind,
     key: &str,
@@ -249,7 +272,7 @@ fn parse_error_diagnostic(
     if why.is_empty() && error.meant.is_none() || is_self_explanatory(&diagnostic) {
         let is_entry =
             SCENARIO.find(vocabulary, key).is_some_and(|outer| std::ptr::eq(&outer.kind, kind));
-        return match (&node.value, wrapped(vocabulary, node, kind)) {
+        return match (&node.value, wrapped(vocabulary, page, node, kind)) {
             (Toml::Table(_), _) if is_entry => {
                 diagnostic.hint(format!("write [[{key}]] above the keys of each"))
             }
@@ -268,9 +291,9 @@ fn parse_error_diagnostic(
 
 /// Suggests how to wrap a value in the list or table that it lacks, as in `["wins"]` or
 /// `{ at_least = "99%" }`.
-fn wrapped(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Option<String> {
+fn wrapped(vocabulary: &Vocabulary, page: CodePage, node: &Item, kind: &Kind) -> Option<String> {
     match kind {
-        Kind::List(item) if check_scalar(vocabulary, node, item).is_ok() => {
+        Kind::List(item) if check_scalar(vocabulary, page, node, item).is_ok() => {
             Some(format!("[{}]", write_value(node)))
         }
         Kind::Table(spec) => {
@@ -278,8 +301,8 @@ fn wrapped(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Option<String> 
             // meant.
             let any = Item { span: node.span, value: Toml::Text("?".to_string()) };
             let takes = |key: &&Key| {
-                check_scalar(vocabulary, node, &key.kind).is_ok()
-                    && check_scalar(vocabulary, &any, &key.kind).is_err()
+                check_scalar(vocabulary, page, node, &key.kind).is_ok()
+                    && check_scalar(vocabulary, page, &any, &key.kind).is_err()
             };
             let key = spec.all_keys(vocabulary).find(takes)?;
             Some(format!("{{ {} = {} }}", key.name, write_value(node)))
@@ -298,7 +321,12 @@ fn is_self_explanatory(diagnostic: &Diagnostic) -> bool {
 /// # Errors
 ///
 /// Fails if the value has the wrong type, in which case the reason is empty, or cannot be parsed.
-pub fn check_scalar(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Result<(), ParseError> {
+pub fn check_scalar(
+    vocabulary: &Vocabulary,
+    page: CodePage,
+    node: &Item,
+    kind: &Kind,
+) -> Result<(), ParseError> {
     let wrong_type = Err(ParseError { why: String::new(), meant: None });
     let text = match (&node.value, kind) {
         (Toml::Switch(_), Kind::Switch) => return Ok(()),
@@ -345,7 +373,7 @@ pub fn check_scalar(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Result
                 .or_else(|| nearest(text, words.iter().copied()))
                 .map(str::to_string),
         }),
-        Kind::Name | Kind::BareName => check_name(text, matches!(kind, Kind::BareName)),
+        Kind::Name | Kind::BareName => check_name(text, page, matches!(kind, Kind::BareName)),
         Kind::Text
         | Kind::Ref(_)
         | Kind::HostOrAddress
@@ -366,10 +394,10 @@ pub fn check_scalar(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Result
 /// # Errors
 ///
 /// Fails if the name is malformed or has a suffix that is not allowed.
-pub fn check_name(text: &str, bare: bool) -> Result<(), ParseError> {
-    match text.parse::<ParsedName>() {
+pub fn check_name(text: &str, page: CodePage, bare: bool) -> Result<(), ParseError> {
+    match ParsedName::parse_in(text, page) {
         Ok(name) if bare && name.suffix().is_some() => {
-            let meant = Some(name.with_default_suffix(Suffix::SERVER).text());
+            let meant = Some(name.with_default_suffix(Suffix::SERVER).text_in(page));
             Err(ParseError { why: "no suffix here".to_string(), meant })
         }
         Ok(_) => Ok(()),

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::fmt::Write;
 use winstorm_base::figures::pluralize;
+use winstorm_wire::CodePage;
 
 /// The parts of a scenario that must be correct for an error to be real, rather than a consequence
 /// of another error.
@@ -150,6 +151,13 @@ impl Diagnostic {
 }
 
 impl Diagnostics {
+    /// Converts the names in all messages and hints to the characters of `page`.
+    pub(crate) fn decode_names(&mut self, page: CodePage) {
+        let all = self.list.iter_mut().chain(&mut self.warnings);
+        all.flat_map(|it| [&mut it.message].into_iter().chain(&mut it.hint))
+            .for_each(|text| page.decode_escapes(text));
+    }
+
     /// Creates an empty collection for the file `path` with content `text`, and for the `--set` and
     /// `--vary` arguments.
     pub fn new(path: &str, text: &str, overrides: &[String], varied: &[String]) -> Diagnostics {

@@ -1,11 +1,10 @@
 //! Loads a scenario file into a plan, or reports all its errors.
 
 use super::cascading_errors::plan_of;
-use super::check::check_table;
+use super::check::check_scenario;
 use super::diagnose::{Diagnostic, Diagnostics};
 use super::document;
 use super::document::{Span, Table};
-use super::language::SCENARIO;
 use super::lower::ReadFile;
 use super::overrides::{apply_override, vary_override};
 use super::plan::Plan;
@@ -15,7 +14,6 @@ use crate::plugins::Plugins;
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
-use winstorm_wire::CodePage;
 
 /// The maximum size of a scenario file in bytes. Scenarios are written by hand.
 pub const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -64,28 +62,14 @@ fn load_checked(
         vary_override(plugins.vocabulary(), &mut root, n as u32 + 1, vary)
             .unwrap_or_else(|diagnostic| diagnostics.add(diagnostic));
     }
-    // Set the process-wide code page before any name is parsed. A scenario has only one code page.
-    code_page(&root, &mut diagnostics).make_current();
     let start = Span { source: 0, start: 0, end: text.lines().next().map_or(0, str::len) as u32 };
-    check_table(plugins.vocabulary(), &root, &SCENARIO, start, &mut diagnostics);
+    check_scenario(plugins.vocabulary(), &root, start, &mut diagnostics);
     let mut plan = plan_of(plugins, &root, opening_comment(text), &mut diagnostics, read_file);
     (plan.notes, plan.text) = (diagnostics.notes(), text.into());
     check_vary(plugins, &root, plan.hosts.len(), start, &mut diagnostics, read_file);
     check_small(plugins, &root, start, &mut diagnostics, read_file);
     check_kb(plugins, &root, start, &mut diagnostics, read_file);
     if diagnostics.is_empty() { Ok((plan, root)) } else { Err(diagnostics) }
-}
-
-/// Returns the code page in which the scenario's names are written.
-fn code_page(root: &Table, diagnostics: &mut Diagnostics) -> CodePage {
-    let Some(node) = root.get("code_page") else { return CodePage::DEFAULT };
-    // Structural validation reports a value that is not a valid number.
-    let number = root.count("code_page").and_then(|number| u16::try_from(number).ok());
-    let page = number.map_or(Ok(CodePage::DEFAULT), CodePage::try_from);
-    page.unwrap_or_else(|error| {
-        diagnostics.add(Diagnostic::new(node.span, error.to_string()));
-        CodePage::DEFAULT
-    })
 }
 
 /// Loads a scenario file. The files it refers to are read relative to its folder.

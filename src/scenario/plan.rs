@@ -18,7 +18,6 @@ use std::any::Any;
 use std::path::PathBuf;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_wire::CodePage;
 
 /// A scenario, fully expanded and checked.
 #[derive(Default, Debug)]
@@ -36,8 +35,6 @@ pub struct Plan {
     /// The calendar time of 00:00 of the first day, in seconds since 1970. Hosts' clocks,
     /// captures and the timeline count from it.
     pub epoch_unix_s: u64,
-    /// The code page in which the scenario's names are written.
-    pub code_page: CodePage,
     /// The network and its hosts.
     pub world: WorldPlan,
     /// The services that plugins install.
@@ -75,6 +72,18 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// Converts the names in all descriptions to the characters of the plan's code page.
+    pub(crate) fn decode_names(&mut self) {
+        let expects = self.expects.iter_mut().map(|it| Arc::get_mut(it).expect("not yet shared"));
+        (expects.map(|it| &mut it.condition.description))
+            .chain(self.workloads.iter_mut().map(|it| &mut it.workload.description))
+            .chain(self.faults.iter_mut().map(|it| &mut it.what.description))
+            .chain(self.steps.iter_mut().map(|it| &mut it.action.description))
+            .chain(self.probes.iter_mut().map(|it| &mut it.probe.description))
+            .chain(self.installed.iter_mut().map(|it| &mut it.what.description))
+            .for_each(|text| self.world.code_page.decode_escapes(text));
+    }
+
     /// Returns `true` if any workload, step or probe performs lookups.
     pub fn has_lookups(&self) -> bool {
         self.facts::<PerformsLookups>().next().is_some()

@@ -3,10 +3,9 @@
 //! failure.
 
 use super::cascading_errors::plan_of;
-use super::check::check_table;
+use super::check::check_scenario;
 use super::diagnose::{Diagnostic, Diagnostics};
 use super::document::{Item, Span, Table, override_value};
-use super::language::SCENARIO;
 use super::lower::ReadFile;
 use super::paths::{put, split_assignment};
 use super::vary::{Variant, apply, axes, base, combinations, combined, small};
@@ -175,7 +174,7 @@ impl<'a> VariantChecker<'a> {
 
     fn diagnostics(&self, root: &Table) -> Diagnostics {
         let mut found = self.empty_diagnostics.emptied();
-        check_table(self.plugins.vocabulary(), root, &SCENARIO, self.start, &mut found);
+        check_scenario(self.plugins.vocabulary(), root, self.start, &mut found);
         plan_of(self.plugins, root, Vec::new(), &mut found, self.read_file);
         found
     }

@@ -117,17 +117,9 @@ pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Vec
                 out.refuse(variant.span, message, "each is run once");
             }
         }
-        for (path, span, _) in variants.iter().flat_map(|variant| &variant.set) {
-            let (message, hint) = match &path[..] {
-                "code_page" => (
-                    "all runs of a sweep read and show names in one code page",
-                    "set `code_page` for the whole scenario",
-                ),
-                "seed" => ("every setting is run with the same seeds", "give them with --seeds"),
-                _ => continue,
-            };
-            out.refuse(*span, message, hint);
-            break;
+        let mut settings = variants.iter().flat_map(|variant| &variant.set);
+        if let Some((_, span, _)) = settings.find(|(path, ..)| path == "seed") {
+            out.refuse(*span, "every setting is run with the same seeds", "give them with --seeds");
         }
         axes.push(Axis { name: name.clone(), variants });
     }

@@ -15,10 +15,13 @@ use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::{MediumConfig, RouterConfig, RouterId, SubnetId, TcpConfig};
 use winstorm_sim::{AdapterSpec, HardwareSpec, ProgramSpec};
+use winstorm_wire::CodePage;
 
 /// The initial network and hosts of a scenario.
 #[derive(Default, Debug)]
 pub struct WorldPlan {
+    /// The code page in which the scenario's names are written.
+    pub code_page: CodePage,
     /// The subnets, each of which is a broadcast domain.
     pub subnets: Vec<SubnetPlan>,
     /// The routers, including those implied by links.

@@ -16,12 +16,14 @@ use winstorm_netbios::nbt::NbtOutput;
 use winstorm_netbios::wins::{
     BackupReason, NameRecord, Observation, StoreOp, StreamId, WinsEvent, WinsOutput,
 };
-use winstorm_wire::NetbiosName;
 use winstorm_wire::name_service::PORT;
+use winstorm_wire::{CodePage, NetbiosName};
 
 /// The I/O resources through which a served host acts.
 #[derive(Debug)]
 pub(super) struct LiveEffects {
+    /// The code page in which names are logged.
+    pub(super) code_page: CodePage,
     pub(super) socket: UdpSocket,
     pub(super) address: Ipv4Addr,
     /// The name service port used by this server and its partners.
@@ -138,7 +140,11 @@ impl Effects for LiveEffects {
             Observation::Pulled { from, owner, records } if owner.address() == self.address => {
                 tracing::info!(peer = %from, records, "a partner gave back records of this server");
             }
-            Observation::StaticRefused { error } => tracing::warn!("static mapping: {error}"),
+            Observation::StaticRefused { error } => {
+                let mut error = error.to_string();
+                self.code_page.decode_escapes(&mut error);
+                tracing::warn!("static mapping: {error}");
+            }
             Observation::StaticsKept { from } => {
                 if let Some(left_out) = self.statics_log.admit(self.now.time) {
                     let left_out = (left_out > 0).then_some(left_out);
@@ -151,18 +157,18 @@ impl Effects for LiveEffects {
             }
             // Lines skipped during an import are logged with file and reason when the file is read.
             Observation::State { name, kind, before, after } => {
-                tracing::debug!(%name, ?kind, ?before, ?after, "record");
+                tracing::debug!(name = %name.to_string_in(self.code_page), ?kind, ?before, ?after, "record");
             }
             // A record can change without changing state.
             Observation::ReplicaApplied { name, owner, version } => {
                 let (owner, version) = (owner.address(), version.0);
-                tracing::debug!(%name, %owner, version, "replica stored");
+                tracing::debug!(name = %name.to_string_in(self.code_page), %owner, version, "replica stored");
             }
             Observation::VersionAssigned { name, version, .. } => {
-                tracing::debug!(%name, version = version.0, "record has a new version");
+                tracing::debug!(name = %name.to_string_in(self.code_page), version = version.0, "record has a new version");
             }
             Observation::MembersChanged { name } => {
-                tracing::debug!(%name, "addresses of a record changed");
+                tracing::debug!(name = %name.to_string_in(self.code_page), "addresses of a record changed");
             }
             _ => {}
         }

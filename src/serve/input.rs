@@ -87,8 +87,10 @@ pub fn served_host(
 ) -> Result<NameHost, NameError> {
     let streams = RngFactory::new(settings.seed);
     let mut wins = WinsServer::new(config, streams.stream("serve/wins"));
+    wins.code_page = settings.code_page;
     wins.load(loaded);
-    let identity = Identity::new(&settings.name, &settings.workgroup, Role::Server)?;
+    let identity =
+        Identity::new(&settings.name, &settings.workgroup, Role::Server, settings.code_page)?;
     let mut profile = NbtProfile::named(&settings.profile).unwrap_or_else(NbtProfile::w2k3);
     // All services of one process start at the same time.
     profile.service_spacing = SimDuration::ZERO;

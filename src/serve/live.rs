@@ -109,9 +109,8 @@ struct LiveServer {
 impl LiveServer {
     fn start(options: &LiveOptions) -> Result<LiveServer, ServeError> {
         let settings = &options.settings;
-        settings.code_page.make_current();
         let config = settings.config().map_err(ServeError::Settings)?;
-        let statics = read_statics(&options.statics)?;
+        let statics = read_statics(&options.statics, settings.code_page)?;
         let hook = options.on_change.as_deref().map(Hook::start).transpose().map_err(|error| {
             ServeError::Hook(options.on_change.clone().unwrap_or_default(), error)
         })?;
@@ -145,6 +144,7 @@ impl LiveServer {
         let mut clock = RealClock::start();
         let now = clock.now();
         let outside = LiveEffects {
+            code_page: settings.code_page,
             socket,
             address: settings.listen,
             name_port: settings.name_port,
@@ -202,7 +202,7 @@ impl LiveServer {
         self.commit_and_wait()?;
         self.input(HostInput::Boot);
         for text in statics {
-            if !is_imported(&text, self.wins_server().core()) {
+            if !is_imported(&text, self.wins_server()) {
                 self.input(HostInput::Statics { text: &text });
             }
         }
@@ -244,7 +244,7 @@ impl LiveServer {
             && let Some(name) = names.iter().find(|record| record.is_static()).map(|it| it.name)
         {
             tracing::warn!(
-                %name,
+                name = %name.to_string_in(settings.code_page),
                 peers = partners.join(" "),
                 "static mappings go to all of these partners. A Samba 4 among them ends each pull at the first \
                  one and learns nothing that came later: give it --only-dynamic IP"

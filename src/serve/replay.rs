@@ -96,7 +96,6 @@ pub fn replay_tapped(
     each: &mut dyn FnMut(&SniffedPacket<'_>),
 ) -> Result<ReplayReport, RecordingError> {
     let settings = recording.header.settings.clone();
-    settings.code_page.make_current();
     let config = settings.config().map_err(|all| RecordingError::Settings(all.join("; ")))?;
     let other_config = config_digest(&config) != recording.header.config;
     let file = MemoryFile::new(recording.store());

@@ -150,7 +150,7 @@ impl Settings {
                 .push(format!("--listen {}: give one address of this machine; {why}", self.listen));
         }
         for (option, text) in [("--name", &self.name), ("--workgroup", &self.workgroup)] {
-            if let Err(source) = NetbiosName::new(text, Suffix::WORKSTATION) {
+            if let Err(source) = NetbiosName::new_in(text, Suffix::WORKSTATION, self.code_page) {
                 errors.push(format!("{option} {source}"));
             }
         }

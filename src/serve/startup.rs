@@ -16,10 +16,10 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
 use winstorm_netbios::wins::{
-    Core, LmhostsWarning, NameKind, RecordState, StaticMapping, StoreError, WinsConfig, WinsStore,
-    lmhosts_warnings, mappings_from_lmhosts, parse_lmhosts,
+    LmhostsWarning, NameKind, RecordState, StaticMapping, StoreError, WinsConfig, WinsServer,
+    WinsStore, lmhosts_warnings, mappings_from_lmhosts, parse_lmhosts,
 };
-use winstorm_wire::ScopeId;
+use winstorm_wire::{CodePage, ScopeId};
 
 /// Maximum number of skipped lines logged per static mappings file. Further lines are only counted.
 const SKIPS_SHOWN: usize = 20;
@@ -139,18 +139,18 @@ pub(super) fn create_poll(
 ///
 /// Skipped lines are logged here, where file and reason are known, even if the database already has
 /// the other mappings.
-pub(super) fn read_statics(files: &[PathBuf]) -> Result<Vec<Vec<u8>>, ServeError> {
+pub(super) fn read_statics(files: &[PathBuf], page: CodePage) -> Result<Vec<Vec<u8>>, ServeError> {
     let read = |file: &PathBuf| {
         let wrong = |why: String| ServeError::Statics(file.clone(), why);
         let text = read_bytes(file, NAMED_BYTES_MAX).map_err(wrong)?;
-        let (_, skips) = parse_lmhosts(&text).map_err(|error| wrong(error.to_string()))?;
+        let (_, skips) = parse_lmhosts(&text, page).map_err(|error| wrong(error.to_string()))?;
         for skip in skips.iter().take(SKIPS_SHOWN) {
             tracing::warn!("--static {}: {skip}; the line is left out", file.display());
         }
         if let Some(more @ 1..) = skips.len().checked_sub(SKIPS_SHOWN) {
             tracing::warn!("--static {}: {more} more lines are left out", file.display());
         }
-        let warnings = lmhosts_warnings(&text);
+        let warnings = lmhosts_warnings(&text, page);
         for LmhostsWarning { line, message: what, .. } in warnings.iter().take(SKIPS_SHOWN) {
             tracing::warn!("--static {}: line {line}: {what}", file.display());
         }
@@ -164,8 +164,9 @@ pub(super) fn read_statics(files: &[PathBuf]) -> Result<Vec<Vec<u8>>, ServeError
 
 /// Returns `true` if the database already contains every mapping in `text`. Skipping such a file
 /// keeps a restart from assigning new versions to unchanged records.
-pub(super) fn is_imported(text: &[u8], core: &Core) -> bool {
-    let Ok((entries, _)) = parse_lmhosts(text) else { return false };
+pub(super) fn is_imported(text: &[u8], server: &WinsServer) -> bool {
+    let (core, page) = (server.core(), server.code_page);
+    let Ok((entries, _)) = parse_lmhosts(text, page) else { return false };
     let is_stored = |mapping: &StaticMapping| {
         // If the list exceeds a record's capacity, only the newest addresses are stored.
         let kept = || mapping.addresses.iter().rev().take(core.profile.members_max.max(1));

@@ -5,13 +5,11 @@
 //! Converting between text and names therefore requires a code page. The lower half of every
 //! supported page is ASCII, so ASCII names are the same in all of them.
 //!
-//! Like a real host, the program has one current code page. Code that reads a command line,
-//! scenario or recording calls [`CodePage::make_current`] before parsing the first name.
+//! There is no current code page: callers take the page from the plan or from a command's option.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use thiserror::Error;
 
 /// A single-byte code page.
@@ -24,9 +22,6 @@ pub struct CodePage(usize);
 #[error("`{0}` is no code page; there are {all}", all = CodePage::supported_numbers())]
 pub struct UnknownCodePage(pub String);
 
-/// The index of the current code page in [`PAGES`].
-static CURRENT: AtomicUsize = AtomicUsize::new(CodePage::DEFAULT.0);
-
 impl CodePage {
     /// Code page 850, the default in western Europe and in Samba.
     pub const DEFAULT: CodePage = CodePage(4);
@@ -34,16 +29,6 @@ impl CodePage {
     /// Returns the code page number, such as 850.
     pub fn number(self) -> u16 {
         PAGES[self.0].0
-    }
-
-    /// Returns the code page currently used to parse and display names.
-    pub fn current() -> CodePage {
-        CodePage(CURRENT.load(Ordering::Relaxed))
-    }
-
-    /// Selects this code page for parsing and displaying names throughout the process.
-    pub fn make_current(self) {
-        CURRENT.store(self.0, Ordering::Relaxed);
     }
 
     /// Returns the character for `byte`, or `None` if the byte is unassigned.

@@ -67,6 +67,9 @@ pub enum NameError {
     /// The name contains a character that the code page lacks.
     #[error("`{0}`: code page {2} has no `{1}`")]
     NotInPage(String, char, CodePage),
+    /// The name contains a non-ASCII character, but was parsed without a code page.
+    #[error("`{0}`: `{1}` is not an ASCII character and needs a code page")]
+    NotAscii(String, char),
     /// The scope has an empty label, a label over 63 bytes, or more than [`ScopeId::LEN_MAX`]
     /// bytes.
     #[error("`{0}` is no scope: labels of 1 to 63 bytes joined by dots, {max} bytes at most", max = ScopeId::LEN_MAX)]

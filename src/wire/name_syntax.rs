@@ -9,8 +9,10 @@
 //! *                the wildcard name, padded with zeros (RFC 1002 4.2.17)
 //! ```
 //!
-//! Characters are converted with the current [`CodePage`]. Parsing a displayed name yields the same
-//! 16 bytes.
+//! A name does not know its [`CodePage`]. The methods whose names end in `_in` take one. All others,
+//! including `Display` and `FromStr`, use ASCII and write every other byte as an escape, which is
+//! exact in every page; [`CodePage::decode_escapes`] turns those escapes into characters where a
+//! message leaves the simulator. Parsing a displayed name yields the same 16 bytes.
 
 use super::code_page::CodePage;
 use super::name::{NameError, NetbiosName, ScopeId, Suffix};
@@ -41,13 +43,36 @@ impl FromStr for ParsedName {
     type Err = NameError;
 
     fn from_str(text: &str) -> Result<ParsedName, NameError> {
+        ParsedName::parse(text, None)
+    }
+}
+
+impl ParsedName {
+    /// Parses `text`, encoding its characters in `page`.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`NameError`] if `text` is not a valid name in `page`.
+    pub fn parse_in(text: &str, page: CodePage) -> Result<ParsedName, NameError> {
+        ParsedName::parse(text, Some(page))
+    }
+
+    /// Gives `suffix` to a name that was parsed from `text` and must not have a suffix of its own.
+    fn with_suffix(self, suffix: Suffix, text: &str) -> Result<NetbiosName, NameError> {
+        match self.suffix {
+            Some(_) if text != "*" => Err(NameError::SuffixGiven(text.to_string())),
+            _ => Ok(self.name.with_suffix(suffix)),
+        }
+    }
+
+    fn parse(text: &str, page: Option<CodePage>) -> Result<ParsedName, NameError> {
         let (body, mut suffix) = split_suffix(text)?;
         let whole = || text.to_string();
         let inside = match body.strip_prefix('"').map(|rest| rest.strip_suffix('"')) {
             Some(None) => return Err(NameError::OpenQuote(whole())),
             inside => inside.flatten(),
         };
-        let bytes = encode_text(inside.unwrap_or(body), inside.is_some(), text)?;
+        let bytes = encode_text(inside.unwrap_or(body), inside.is_some(), text, page)?;
         // In a quoted name of 16 bytes, the last byte is the suffix.
         let len = match inside {
             Some(_) if bytes.len() == 16 && suffix.is_none() => {
@@ -111,10 +136,14 @@ impl Suffix {
     }
 }
 
-/// Encodes `text` in the current code page, converting it to upper case unless `exactly` is set.
+/// Encodes `text` in `page` or else in ASCII, converting it to upper case unless `exactly` is set.
 /// `whole` is the full input, for error messages.
-fn encode_text(text: &str, exactly: bool, whole: &str) -> Result<Vec<u8>, NameError> {
-    let page = CodePage::current();
+fn encode_text(
+    text: &str,
+    exactly: bool,
+    whole: &str,
+    page: Option<CodePage>,
+) -> Result<Vec<u8>, NameError> {
     let mut bytes = Vec::with_capacity(16);
     let mut left = text;
     while let Some(letter) = left.chars().next() {
@@ -129,6 +158,11 @@ fn encode_text(text: &str, exactly: bool, whole: &str) -> Result<Vec<u8>, NameEr
             left = rest;
             continue;
         }
+        if page.is_none() && !letter.is_ascii() {
+            return Err(NameError::NotAscii(whole.to_string(), letter));
+        }
+        // All pages agree on ASCII.
+        let page = page.unwrap_or_default();
         let byte = page
             .encode(letter)
             .ok_or_else(|| NameError::NotInPage(whole.to_string(), letter, page))?;
@@ -138,37 +172,57 @@ fn encode_text(text: &str, exactly: bool, whole: &str) -> Result<Vec<u8>, NameEr
 }
 
 impl NetbiosName {
-    /// Parses a name that has no suffix, and gives it `suffix`.
+    /// Parses an ASCII name that has no suffix, and gives it `suffix`.
     ///
     /// # Errors
     ///
     /// Returns a [`NameError`] if `text` is not a valid name or already has a suffix.
     pub fn new(text: &str, suffix: Suffix) -> Result<NetbiosName, NameError> {
-        let written: ParsedName = text.parse()?;
-        match written.suffix {
-            Some(_) if text != "*" => Err(NameError::SuffixGiven(text.to_string())),
-            _ => Ok(written.name.with_suffix(suffix)),
-        }
+        ParsedName::parse(text, None)?.with_suffix(suffix, text)
     }
 
-    /// Returns the display form of the name without its suffix, which [`NetbiosName::new`] can
-    /// parse.
+    /// Parses a name that has no suffix in `page`, and gives it `suffix`.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`NameError`] if `text` is not a valid name in `page` or already has a suffix.
+    pub fn new_in(text: &str, suffix: Suffix, page: CodePage) -> Result<NetbiosName, NameError> {
+        ParsedName::parse_in(text, page)?.with_suffix(suffix, text)
+    }
+
+    /// Parses a name in `page`. The default suffix is `<20>`.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`NameError`] if `text` is not a valid name in `page`.
+    pub fn parse_in(text: &str, page: CodePage) -> Result<NetbiosName, NameError> {
+        Ok(ParsedName::parse_in(text, page)?.with_default_suffix(Suffix::SERVER))
+    }
+
+    /// Returns the name without its suffix as ASCII text, which [`NetbiosName::new`] can parse.
     pub fn text(&self) -> String {
-        let mut text = String::new();
-        // Writing to a `String` cannot fail.
-        let _ = self.write_text(&mut text);
-        text
+        written(|out| self.write_text(None, out))
     }
 
-    fn write_text(&self, out: &mut impl Write) -> fmt::Result {
+    /// Returns the name without its suffix as text in `page`.
+    pub fn text_in(&self, page: CodePage) -> String {
+        written(|out| self.write_text(Some(page), out))
+    }
+
+    /// Returns the name and its suffix as text in `page`, such as `MÜLLER<20>`.
+    pub fn to_string_in(&self, page: CodePage) -> String {
+        format!("{}{:?}", self.text_in(page), self.suffix())
+    }
+
+    fn write_text(&self, page: Option<CodePage>, out: &mut impl Write) -> fmt::Result {
         let bytes = &self.as_bytes()[..15];
         if *bytes == NetbiosName::ANY.as_bytes()[..15] {
             return out.write_char('*');
         }
         let end = bytes.iter().rposition(|&byte| byte != b' ').map_or(0, |last| last + 1);
         let bytes = &bytes[..end];
-        let page = CodePage::current();
-        let is_exact = |&byte: &u8| page.to_uppercase(byte) != byte || b" #<>".contains(&byte);
+        let upper = |byte: u8| page.map_or(byte.to_ascii_uppercase(), |it| it.to_uppercase(byte));
+        let is_exact = |&byte: &u8| upper(byte) != byte || b" #<>".contains(&byte);
         let quote = if bytes.iter().any(is_exact) { "\"" } else { "" };
         out.write_str(quote)?;
         write_escaped(bytes, page, out)?;
@@ -185,25 +239,60 @@ impl ScopeId {
     ///
     /// # Errors
     ///
-    /// Fails if `text` cannot be encoded in the current code page or is rejected by
+    /// Fails if `text` cannot be encoded in `page` or is rejected by
     /// [`ScopeId::new`].
-    pub fn parse(text: &str) -> Result<ScopeId, NameError> {
-        ScopeId::new(&encode_text(text, false, text)?)
+    pub fn parse_in(text: &str, page: CodePage) -> Result<ScopeId, NameError> {
+        ScopeId::new(&encode_text(text, false, text, Some(page))?)
     }
 
-    /// Returns the display form of the scope, without a leading dot.
+    /// Returns the scope as ASCII text, without a leading dot.
     pub fn text(&self) -> String {
-        let mut text = String::new();
-        let _ = write_escaped(self.as_bytes(), CodePage::current(), &mut text);
-        text
+        written(|out| write_escaped(self.as_bytes(), None, out))
     }
+
+    /// Returns the scope as text in `page`, without a leading dot.
+    pub fn text_in(&self, page: CodePage) -> String {
+        written(|out| write_escaped(self.as_bytes(), Some(page), out))
+    }
+}
+
+impl CodePage {
+    /// Replaces the escapes of non-ASCII bytes in the names of a message with this page's characters.
+    ///
+    /// An escape stays if its byte has no visible character, or if it is a lower-case letter outside
+    /// quotes, which would parse as a different name.
+    pub fn decode_escapes(self, message: &mut String) {
+        if !message.contains(r"\x") {
+            return;
+        }
+        let mut parts = message.split(r"\x");
+        let mut decoded = parts.next().unwrap_or_default().to_string();
+        for part in parts {
+            let is_quoted = decoded.matches('"').count() % 2 == 1;
+            let byte = part.get(..2).and_then(Suffix::from_hex).map(|Suffix(byte)| byte);
+            let byte =
+                byte.filter(|&it| !it.is_ascii() && (is_quoted || self.to_uppercase(it) == it));
+            match byte.and_then(|byte| self.decode(byte)).filter(|&letter| is_visible(letter)) {
+                Some(letter) => decoded.extend([letter].into_iter().chain(part[2..].chars())),
+                None => decoded.extend([r"\x", part]),
+            }
+        }
+        *message = decoded;
+    }
+}
+
+fn written(write: impl FnOnce(&mut String) -> fmt::Result) -> String {
+    let mut text = String::new();
+    write(&mut text).expect("writing to a string cannot fail");
+    text
 }
 
 /// Writes `bytes` as characters, using escapes such as `\x01` for bytes without a printable
 /// character.
-fn write_escaped(bytes: &[u8], page: CodePage, out: &mut impl Write) -> fmt::Result {
+fn write_escaped(bytes: &[u8], page: Option<CodePage>, out: &mut impl Write) -> fmt::Result {
     for &byte in bytes {
-        match page.decode(byte).filter(|&letter| is_visible(letter)) {
+        let letter = page.map_or(byte.is_ascii().then_some(byte.into()), |it| it.decode(byte));
+        match letter.filter(|&letter| is_visible(letter)) {
             Some(letter) => out.write_char(letter)?,
             None => write!(out, "\\x{byte:02x}")?,
         }
@@ -230,7 +319,7 @@ impl fmt::Display for NetbiosName {
     /// Formats the name as nbtstat does: `FILES1<20>`. The name is quoted if it would otherwise
     /// parse differently, and unprintable bytes are escaped as in `\x01`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.write_text(f)?;
+        self.write_text(None, f)?;
         write!(f, "<{:02X}>", self.suffix().0)
     }
 }
@@ -241,11 +330,20 @@ mod tests {
     use proptest::prelude::*;
 
     fn read(text: &str) -> NetbiosName {
-        text.parse().unwrap_or_else(|error| panic!("{error}"))
+        NetbiosName::parse_in(text, CodePage::DEFAULT).unwrap_or_else(|error| panic!("{error}"))
     }
 
     fn error(text: &str) -> String {
-        text.parse::<NetbiosName>().expect_err(text).to_string()
+        NetbiosName::parse_in(text, CodePage::DEFAULT).expect_err(text).to_string()
+    }
+
+    #[test]
+    fn names_are_ascii_until_a_page_decodes_them() {
+        let [upper, lower, quoted] = ["MÜLLER", "\"MüLLER\"", "\"müller\""].map(read);
+        let mut message = format!("{upper} {lower} {quoted} {}", NetbiosName::MSBROWSE.text());
+        assert!(message.is_ascii() && "MÜLLER".parse::<NetbiosName>().is_err());
+        CodePage::DEFAULT.decode_escapes(&mut message);
+        assert_eq!(message, r#"MÜLLER<20> M\x81LLER<20> "müller"<20> \x01\x02__MSBROWSE__\x02"#);
     }
 
     #[test]
@@ -256,7 +354,7 @@ mod tests {
         }
         for text in ["müller", "MÜLLER#20", "M\\x9aLLER", "M\\x9aller<20>", "M\\0x9ALLER"] {
             assert_eq!(read(text).as_bytes(), b"M\x9aLLER          ", "{text}");
-            assert_eq!(read(text).to_string(), "MÜLLER<20>");
+            assert_eq!(read(text).to_string_in(CodePage::DEFAULT), "MÜLLER<20>");
         }
         assert_eq!(read("\"App            \\0x14\"").as_bytes(), b"App            \x14");
         assert_eq!(read("\"C#DEV\"#00").as_bytes(), b"C#DEV          \0");

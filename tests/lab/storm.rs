@@ -270,6 +270,7 @@ fn install() -> WinsInstall {
     let mut profile = WinsProfile::new(WinsVersion::W2k3, 0);
     profile.commit = CommitMode::Lazy;
     WinsInstall {
+        code_page: Default::default(),
         plain_profile: profile.clone(),
         config: WinsConfig { address: SERVER_ADDRESS, profile, partners: Vec::new() },
         first_start: Vec::new(),

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use winstorm_import::anonymous::anonymize;
 use winstorm_import::facts::Export;
 use winstorm_import::formats::read;
+use winstorm_wire::CodePage;
 
 /// Substrings of which every name, comment and address in the samples contains at least one.
 const SECRETS: &str = "kiln ühle quirk pottery quay glaze slip henrietta bygone earthenware tiny yonder \
@@ -17,19 +18,27 @@ fn secrets_in(text: &str) -> Vec<&'static str> {
 }
 
 fn disguised<const N: usize>(texts: [&str; N]) -> [Export; N] {
-    let mut exports = texts.map(|text| read("file", text.as_bytes()).unwrap());
-    anonymize(&mut exports);
+    let mut exports = texts.map(|text| read("file", text.as_bytes(), CodePage::DEFAULT).unwrap());
+    anonymize(&mut exports, CodePage::DEFAULT);
     exports
+}
+
+/// Returns the `Debug` text of `value`, with the characters of its names decoded.
+fn debug_text(value: &impl std::fmt::Debug) -> String {
+    let mut text = format!("{value:?}");
+    CodePage::DEFAULT.decode_escapes(&mut text);
+    text
 }
 
 #[test]
 fn no_fact_keeps_a_secret() {
-    let export =
-        |(name, text): (_, String)| read(&format!("exports/{name}"), text.as_bytes()).unwrap();
+    let export = |(name, text): (_, String)| {
+        read(&format!("exports/{name}"), text.as_bytes(), CodePage::DEFAULT).unwrap()
+    };
     let mut exports: Vec<Export> = samples().into_iter().map(export).collect();
-    assert_eq!(secrets_in(&format!("{exports:?}")).join(" "), SECRETS);
-    anonymize(&mut exports);
-    assert_eq!(secrets_in(&format!("{exports:?}")), [""; 0]);
+    assert_eq!(secrets_in(&debug_text(&exports)).join(" "), SECRETS);
+    anonymize(&mut exports, CodePage::DEFAULT);
+    assert_eq!(secrets_in(&debug_text(&exports)), [""; 0]);
 }
 
 #[test]
@@ -39,7 +48,7 @@ fn equal_names_stay_equal() {
         "$ORIGIN globalnames.\naccountsreceivable A 10.64.0.5\ndesk-008 A 10.65.9.7",
         "dhcp-range=10.64.0.9,10.65.255.9,255.254.0.0",
     ]);
-    let name = |place: usize| hosts.lmhosts[place].1.name.text().to_lowercase();
+    let name = |place: usize| hosts.lmhosts[place].1.name.text_in(CodePage::DEFAULT).to_lowercase();
     let (zone, subnet) = (&zone.zones[0], dhcp.dhcp[0].scopes[0].subnet);
     assert_eq!((&*zone.name, &zone.addresses[0].1[..15]), ("globalnames", &*name(0)));
     assert_eq!(zone.addresses[1].1, name(1).replace("-007", "-008"));

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use winstorm_dhcp::{DhcpMessage, HardwareAddress, MessageType, OptionCode};
 use winstorm_import::audit::WinsAudit;
 use winstorm_import::traffic::{SeenTraffic, TrafficDigest};
+use winstorm_wire::CodePage;
 use winstorm_wire::name_service::compose;
 
 pub fn seen(files: &[&[u8]]) -> SeenTraffic {
@@ -15,7 +16,8 @@ pub fn seen(files: &[&[u8]]) -> SeenTraffic {
 
 pub fn audit(file: &[u8]) -> Value {
     let mut text = String::new();
-    WinsAudit::new(&seen(&[file]), false).json(&mut |piece| text.push_str(piece));
+    WinsAudit::new(&seen(&[file]), false, CodePage::DEFAULT)
+        .json(&mut |piece| text.push_str(piece));
     serde_json::from_str(&text).expect("JSON")
 }
 
@@ -229,8 +231,11 @@ pub fn office() -> SyntheticCapture {
 #[test]
 fn the_text_begins_with_the_answer_and_what_to_do_first() {
     let mut text = String::new();
-    WinsAudit::new(&seen(&[&office().pcap()]), false)
-        .text(false, 100, &mut |line| text.push_str(line));
+    WinsAudit::new(&seen(&[&office().pcap()]), false, CodePage::DEFAULT).text(
+        false,
+        100,
+        &mut |line| text.push_str(line),
+    );
     let page = include_str!("../../docs/audit.md");
     assert!(
         page.contains(&format!("made-up\n{text}```")),

@@ -11,7 +11,7 @@ use pcap_file::pcapng::blocks::interface_description::InterfaceDescriptionBlock;
 use winstorm_import::audit::WinsAudit;
 use winstorm_import::traffic::TrafficDigest;
 use winstorm_netbios::wire::replication::{Message, OwnerRecord, ReplicaAddresses, ReplicaRecord};
-use winstorm_wire::ScopeId;
+use winstorm_wire::{CodePage, ScopeId};
 
 fn command(code: i32, file: &[u8], options: &[&str]) -> String {
     let folder = Folder::new();
@@ -129,7 +129,7 @@ fn no_damage_makes_it_panic() {
     }
     let seen = digest.finish();
     has(&seen.notes.concat(), "malformed");
-    WinsAudit::new(&seen, false).text(true, 20, &mut |_| {});
+    WinsAudit::new(&seen, false, CodePage::DEFAULT).text(true, 20, &mut |_| {});
 }
 
 #[test]

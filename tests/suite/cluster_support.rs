@@ -21,8 +21,8 @@ use winstorm_sim::{
     AdapterSpec, HardwareSpec, HostEvent, HostId, HostSpec, ProgramSpec, ProgramWrite, SystemSpec,
     World, kernel,
 };
-use winstorm_wire::NameError;
 use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{CodePage, NameError};
 
 /// The Cluster Group.
 pub const CLUSTER_GROUP: GroupId = GroupId(0);
@@ -153,6 +153,7 @@ pub fn wins() -> WinsInstall {
     let profile =
         winstorm_netbios::wins::WinsProfile::new(winstorm_netbios::wins::WinsVersion::W2k, 2);
     WinsInstall {
+        code_page: Default::default(),
         plain_profile: profile.clone(),
         config: winstorm_netbios::wins::WinsConfig {
             address: Ipv4Addr::new(10, 0, 0, 101),
@@ -243,7 +244,7 @@ impl HandmadeWorld {
         let nodes = config.nodes.len();
         let hosts: Vec<ActorId> = (0..nodes).map(|_| kernel.add_actor()).collect();
         let client = wins.is_some().then(|| kernel.add_actor());
-        let mut net = Network::new(streams);
+        let mut net = Network::new(streams.clone());
         let prefix = |third| Prefix::new(Ipv4Addr::new(10, 0, third, 0), 24).expect("a prefix");
         let subnets = [("public", 0), ("interconnect", 1)].map(|(name, third)| {
             let actor = kernel.add_actor();
@@ -259,7 +260,8 @@ impl HandmadeWorld {
             let spec =
                 HostSpec { subnet: subnets[0], address: Ipv4Addr::new(10, 0, 0, n), clock: (0, 0) };
             let id = world.add_host(spec, &mut kernel).expect("a host");
-            let who = Identity::new(&name.to_uppercase(), "LAB-DOM", Role::Server);
+            let who =
+                Identity::new(&name.to_uppercase(), "LAB-DOM", Role::Server, CodePage::DEFAULT);
             let netbt = net_bt(None, who, &[]);
             let path = format!("host/{name}");
             install_names(&mut world, id, &path, Some(netbt), None, &mut kernel);
@@ -284,12 +286,13 @@ impl HandmadeWorld {
                 clock: (0, 0),
             };
             let id = world.add_host(spec, &mut kernel).expect("a host");
-            let who = Identity::new("CLIENT", "LAB-DOM", Role::Workstation);
+            let who = Identity::new("CLIENT", "LAB-DOM", Role::Workstation, CodePage::DEFAULT);
             let netbt = net_bt(Some(NodeType::P), who, &[Ipv4Addr::new(10, 0, 0, 101)]);
             install_names(&mut world, id, "host/client", Some(netbt), None, &mut kernel);
         }
         let disks = config.disks.iter().map(|d| SharedDiskSpec::new(Signature(d.signature)));
         let spec = ClusterSpec {
+            code_page: Default::default(),
             disks: disks.collect(),
             config: Arc::new(config),
             hosts: (0..nodes as u32).map(HostId).collect(),

@@ -38,7 +38,7 @@ fn text_of(name: &str) -> String {
 
 /// Reads `text` under a file name that does not reveal its format.
 fn read_text(text: &str) -> Export {
-    read("file", text.as_bytes()).unwrap()
+    read("file", text.as_bytes(), CodePage::DEFAULT).unwrap()
 }
 
 fn sample(name: &str) -> Export {
@@ -61,7 +61,13 @@ fn records(export: &Export) -> Vec<String> {
     let all = export.records.iter().map(|r| {
         let origin = if r.is_static { " static" } else { "" };
         let version = r.version.map_or(String::new(), |version| format!(" v{version}"));
-        format!("{} {:?} {:?}{origin} {:?}{version}", r.name, r.kind, r.state, r.addresses)
+        format!(
+            "{} {:?} {:?}{origin} {:?}{version}",
+            r.name.to_string_in(CodePage::DEFAULT),
+            r.kind,
+            r.state,
+            r.addresses
+        )
     });
     all.collect()
 }
@@ -85,7 +91,10 @@ fn winsdmp_in_both_radixes() {
     let short = read_text("10.7.9.1,\"A\",32,17,3,0,0,10,0,1,2,10.7.3.4\n");
     assert_eq!(warning_lines(&short, NotUnderstood), [1]);
     let padded = [b"10.7.9.1,\"AGENT", &[0xBE; 10][..], b"\",190,17,0,0,0,1,0,1,1,10.7.3.4\n"];
-    assert_eq!(read("file", &padded.concat()).unwrap().records[0].name.as_bytes()[5..], [0xBE; 11]);
+    assert_eq!(
+        read("file", &padded.concat(), CodePage::DEFAULT).unwrap().records[0].name.as_bytes()[5..],
+        [0xBE; 11]
+    );
 }
 
 #[test]
@@ -202,10 +211,13 @@ fn a_database_that_samba_wrote_is_its_ldif_without_what_was_deleted() {
         }
     }
     let bytes = std::fs::read(folder.path().join("ldb")).unwrap();
-    let export = read("file", &bytes).unwrap();
+    let export = read("file", &bytes, CodePage::DEFAULT).unwrap();
     assert_eq!(records(&export), records(&sample("wins.ldif")));
     assert_eq!((export.servers[0].partners.len(), export.warnings), (1, vec![]));
-    assert_eq!(warning_lines(&read("file", &bytes[..41_000]).unwrap(), Warning), [0]);
+    assert_eq!(
+        warning_lines(&read("file", &bytes[..41_000], CodePage::DEFAULT).unwrap(), Warning),
+        [0]
+    );
 }
 
 /// Builds a TDB file with one chain of one record, located at offset 176.
@@ -223,7 +235,7 @@ fn wins_tdb_knows_what_is_released_and_a_circle_ends() {
     let numbers = [1_800_000_000, 0, 1, 0, 0, 0x64, 1].map(u32::to_le_bytes);
     let value = [&[0x64, 0, 1], numbers.as_flattened(), &[10, 7, 3, 44]].concat();
     for (next, warnings) in [(0, 0), (176, 1)] {
-        let export = read("file", &tdb(next, &key, &value)).unwrap();
+        let export = read("file", &tdb(next, &key, &value), CodePage::DEFAULT).unwrap();
         assert_eq!(records(&export), ["KILN4<20> Unique Released [10.7.3.44]"]);
         assert_eq!(export.warnings.len(), warnings);
     }
@@ -307,7 +319,7 @@ fn lmhosts_of_windows_and_of_samba() {
         warning_lines(&read_text("10.7.9.5 ''POTTERY        \\0x1b'' #PRE"), NotUnderstood),
         [1]
     );
-    let example = read(r"C:\etc\LMHOSTS.SAM", b"10.7.3.4 A").unwrap();
+    let example = read(r"C:\etc\LMHOSTS.SAM", b"10.7.3.4 A", CodePage::DEFAULT).unwrap();
     assert!(example.lmhosts.is_empty() && example.warnings[0].why.contains("example"));
 }
 
@@ -322,7 +334,8 @@ fn zones_and_their_wins_records() {
     assert_eq!(hosts, [(9, "elder", ip(9, 5)), (10, "a", ip(3, 60)), (11, "a", ip(4, 60))]);
     assert_eq!((&*zone.aliases[0].1, &*zone.aliases[0].2), ("ledger", "elder.pottery.test"));
     assert_eq!(warning_lines(&export, Warning), [6]);
-    let older = read("db.a.test", b"@ IN WINS LOCAL 2 900 10.7.9.1 10.7.9.2").unwrap();
+    let older =
+        read("db.a.test", b"@ IN WINS LOCAL 2 900 10.7.9.1 10.7.9.2", CodePage::DEFAULT).unwrap();
     assert_eq!((&*older.zones[0].name, warning_lines(&older, Guessed)), ("a.test", vec![1]));
     let bytes = "00000000 00000002 00000384 00000002 0A0709010A070902";
     let transfer = read_text(&format!(
@@ -379,7 +392,7 @@ fn every_encoding_gives_the_same_facts() {
         let marked = format!("\u{FEFF}{text}");
         let mut all: Vec<Vec<u8>> = vec![
             marked.clone().into(),
-            text.chars().map(|letter| CodePage::current().encode(letter).unwrap()).collect(),
+            text.chars().map(|letter| CodePage::DEFAULT.encode(letter).unwrap()).collect(),
             text.chars().map(|letter| letter as u8).collect(),
         ];
         for text in [text, marked] {
@@ -387,7 +400,7 @@ fn every_encoding_gives_the_same_facts() {
             all.push(text.encode_utf16().flat_map(u16::to_be_bytes).collect());
         }
         for (encoding, bytes) in all.iter().enumerate() {
-            let mut export = read("file", bytes).unwrap();
+            let mut export = read("file", bytes, CodePage::DEFAULT).unwrap();
             export.warnings.retain(|warning| !warning.why.contains("not Unicode"));
             assert_eq!(export, wanted, "{name} in encoding {encoding}");
         }
@@ -449,7 +462,7 @@ fn what_cannot_be_read_gets_advice() {
         (b"# nothing\r\n", FormatError::Empty, "only comments"),
         (b"Dear all,\nWINS goes on Monday.\n", FormatError::Unknown, "docs/formats.md"),
     ] {
-        assert_eq!(read("file", bytes), Err(why));
+        assert_eq!(read("file", bytes, CodePage::DEFAULT), Err(why));
         assert!(why.to_string().contains(advice));
     }
 }

@@ -18,6 +18,7 @@ use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_scenario::load;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_sim::World;
+use winstorm_wire::CodePage;
 
 /// Maps each name to whether it is static, and its addresses.
 type RecordsByName = BTreeMap<String, (bool, BTreeSet<Ipv4Addr>)>;
@@ -27,7 +28,8 @@ option domain-name-servers 10.1.0.2; option domain-name \"corp.example\";
 subnet 10.2.0.0 netmask 255.255.255.0 { range 10.2.0.100 10.2.0.199; option routers 10.2.0.1; }";
 
 fn file(name: &str, text: &str) -> Export {
-    formats::read(name, text.as_bytes()).unwrap_or_else(|error| panic!("{name}: {error}"))
+    formats::read(name, text.as_bytes(), CodePage::DEFAULT)
+        .unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
 /// Builds a WINSDMP export from records written as `OWNER NAME SUFFIX ADDRESS`.
@@ -45,7 +47,7 @@ fn dump(name: &str, records: &str) -> Export {
 fn captured(mut pcap: &[u8]) -> Vec<Export> {
     let mut digest = TrafficDigest::default();
     digest.capture("c.pcap", &mut pcap).expect("a capture");
-    Export::from_traffic(&digest.finish())
+    Export::from_traffic(&digest.finish(), CodePage::DEFAULT)
 }
 
 fn office() -> Vec<Export> {
@@ -63,7 +65,7 @@ fn office() -> Vec<Export> {
 }
 
 fn scenario(exports: &[Export]) -> String {
-    ImportedScenario::from_exports(exports, &[]).toml
+    ImportedScenario::from_exports(exports, &[], CodePage::DEFAULT).toml
 }
 
 /// Removes the line wrapping from comments.
@@ -249,8 +251,8 @@ fn a_second_address_in_a_group_is_marked() {
 #[test]
 fn that_a_server_runs_which_never_answered_is_a_guess() {
     let is_doubted = |net: &mut SyntheticCapture| {
-        let exports = Export::from_traffic(&crate::audit::seen(&[&net.pcap()]));
-        ImportedScenario::from_exports(&exports, &[])
+        let exports = Export::from_traffic(&crate::audit::seen(&[&net.pcap()]), CodePage::DEFAULT);
+        ImportedScenario::from_exports(&exports, &[], CodePage::DEFAULT)
             .toml
             .contains("that never answered is taken to run")
     };

@@ -46,6 +46,7 @@ mod impact;
 mod import;
 mod injected_bugs;
 mod invariants;
+mod isolation;
 mod kb;
 mod keywords;
 #[path = "../lab/mod.rs"]

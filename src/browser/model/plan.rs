@@ -6,7 +6,7 @@ use std::sync::Arc;
 use winstorm_netbios::nbt::model::plan::{DomainRef, NbtPlanExt};
 use winstorm_scenario::{HostRef, ParameterOverride, WorldPlan};
 use winstorm_sim::net::SubnetId;
-use winstorm_wire::{NetbiosName, Suffix};
+use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
 /// The browser settings of the hosts of one scenario entry.
 #[derive(Debug)]
@@ -77,7 +77,7 @@ impl BrowserPlanExt for WorldPlan {
     }
 
     fn listed_as(&self, host: HostRef) -> NetbiosName {
-        listed_name(&self.hosts[host.index()].computer)
+        listed_name(&self.hosts[host.index()].computer, self.code_page)
     }
 
     fn workgroup_of(&self, host: HostRef) -> NetbiosName {
@@ -85,12 +85,12 @@ impl BrowserPlanExt for WorldPlan {
     }
 
     fn workgroup_named(&self, domain: Option<DomainRef>) -> NetbiosName {
-        listed_name(self.domain_name(domain))
+        listed_name(self.domain_name(domain), self.code_page)
     }
 }
 
 /// Converts `text` to a list name. An invalid name has already been reported and prevents the run,
 /// so the fallback is never used in one.
-fn listed_name(text: &str) -> NetbiosName {
-    NetbiosName::new(text, Suffix::WORKSTATION).unwrap_or(NetbiosName::ANY)
+fn listed_name(text: &str, page: CodePage) -> NetbiosName {
+    NetbiosName::new_in(text, Suffix::WORKSTATION, page).unwrap_or(NetbiosName::ANY)
 }

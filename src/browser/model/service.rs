@@ -356,7 +356,8 @@ impl Service for BrowserService {
         self.adapters = bound.take(u8::MAX.into()).collect();
         self.adapters.shrink_to_fit();
         let addresses = Vec::from_iter(self.adapters.iter().map(|adapter| adapter.at.2));
-        let (config, rng) = (configured(&self.plan, cx.registry()), (cx.rng_factory().clone(), rng));
+        let (config, rng) =
+            (configured(&self.plan, cx.registry()), (cx.rng_factory().clone(), rng));
         self.machine = Some(BrowserHost::new(config, self.computer, self.role, &addresses, rng));
         cx.accept_streams(SESSION_PORT);
         self.handle_input(BrowserInput::Boot, cx);

@@ -278,8 +278,8 @@ fn create_resource(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> 
     for key in needed.iter().filter(|key| table.get(key).is_none()) {
         builder.report_error(span, format!("a {word} needs the key `{key}`"));
     }
-    let kind =
-        plain_kind(word, table).filter(|_| needed.iter().all(|k| table.text(k).is_some()))?;
+    let kind = plain_kind(word, table, builder.plan.code_page)
+        .filter(|_| needed.iter().all(|k| table.text(k).is_some()))?;
     if let (ResourceKind::FileShare { .. }, Some(on)) = (&kind, &depends_on) {
         check_share_has_network_name(builder, cluster, on, table, span);
     }

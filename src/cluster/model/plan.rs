@@ -12,7 +12,7 @@ use winstorm_netbios::wins::model::plan::WinsPlan;
 use winstorm_scenario::{DurationRange, HostRef, ParameterOverride, WorldPlan};
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
-use winstorm_wire::{NetbiosName, Suffix};
+use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
 index_type!(
     /// An index into [`WorldPlan::clusters`].
@@ -22,6 +22,8 @@ index_type!(
 /// A cluster as described by a scenario.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ClusterPlan {
+    /// The code page in which the nodes encode network names.
+    pub code_page: CodePage,
     /// The cluster's name in the scenario file.
     pub name: String,
     /// The nodes, networks, disks, groups, resources and version profile.
@@ -132,7 +134,7 @@ impl ClusterPlan {
         let numbered = (0u16..).map(ResourceId).zip(&self.config.resources);
         numbered.filter_map(|(id, config)| {
             let ResourceKind::NetworkName { name } = &config.kind else { return None };
-            let name = NetbiosName::new(name, Suffix::SERVER).ok()?;
+            let name = NetbiosName::new_in(name, Suffix::SERVER, self.code_page).ok()?;
             Some((name, id, self.address_below(id)?))
         })
     }

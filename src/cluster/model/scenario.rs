@@ -112,6 +112,7 @@ impl Setup for ClusterSetup {
             actor_names.push(format!("bus {}", cluster.name));
             let actor = sched.add_actor();
             let spec = ClusterSpec {
+                code_page: cluster.code_page,
                 config: Arc::new(cluster.config.clone()),
                 hosts: cluster.hosts.iter().map(|host| HostId(host.0)).collect(),
                 subnets: cluster.subnets.clone(),

@@ -7,10 +7,13 @@ use winstorm_base::SimDuration;
 use winstorm_sim::net::SubnetId;
 use winstorm_sim::shared::{BusParams, SharedBus, SharedDiskSpec, Signature};
 use winstorm_sim::{HostId, World};
+use winstorm_wire::CodePage;
 
 /// The specification from which a cluster is installed.
 #[derive(Clone, Debug)]
 pub struct ClusterSpec {
+    /// The code page in which the nodes encode network names.
+    pub code_page: CodePage,
     /// The configuration written by the setup program and the administrator.
     pub config: Arc<ClusterConfig>,
     /// The host of each node, indexed by node number minus one. Each host has a

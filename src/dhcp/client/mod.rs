@@ -26,7 +26,7 @@ use winstorm_base::{
 pub const HOST_NAME_MAX: usize = 15;
 
 /// A DHCP client. Dropping it models a power cut.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub struct DhcpClient {
     profile: Arc<ClientProfile>,
     /// The current lease or, during conflict detection, the lease about to be used.

@@ -5,12 +5,14 @@ use crate::name::DnsName;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, SimTime};
-use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome, LookupSources};
+use winstorm_wire::{CodePage, NetbiosName};
 
 /// The static resolver configuration of a host, which takes precedence over DHCP options.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ResolverConfig {
+    /// The code page in which NetBIOS names are converted to DNS names.
+    pub code_page: CodePage,
     /// The behavior of the host's operating system.
     pub profile: ResolverProfile,
     /// DNS servers, the preferred one first.

@@ -56,7 +56,11 @@ impl NameSearch {
         by: CallerKind,
         turn: &SearchContext<'_>,
     ) -> NameSearch {
-        let (station, profile, text) = (&*turn.station, &turn.station.config.profile, asked.text());
+        let (station, profile, text) = (
+            &*turn.station,
+            &turn.station.config.profile,
+            asked.text_in(turn.station.config.code_page),
+        );
         let name: Option<DnsName> = text.parse().ok();
         let (stages, candidates) = match by {
             CallerKind::Sockets | CallerKind::Smb => (

@@ -121,13 +121,16 @@ fn declare_dns_names(plan: &mut WorldPlan) {
         }
         let Some(config) = plan.resolver_of(first) else { continue };
         given.extend(
-            config.hosts_file.iter().flat_map(|(name, &at)| short_names(name.as_str(), Err(at))),
+            config
+                .hosts_file
+                .iter()
+                .flat_map(|(name, &at)| short_names(plan, name.as_str(), Err(at))),
         );
         if plan.nbt_of(first).is_none() {
             given.extend(
                 (first.0..)
                     .zip(hosts)
-                    .flat_map(|(host, own)| short_names(&own.computer, Ok(HostRef(host)))),
+                    .flat_map(|(host, own)| short_names(plan, &own.computer, Ok(HostRef(host)))),
             );
         }
     }

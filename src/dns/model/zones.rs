@@ -62,6 +62,7 @@ pub(super) fn dns_server(
         );
     }
     DnsServerConfig {
+        code_page: builder.plan.code_page,
         zones,
         forwarders: dns_addresses(builder, table.items("forwarders")),
         global_names: merged(
@@ -271,7 +272,9 @@ pub(super) fn names_defined_by(plan: &WorldPlan, records: &ZoneRecords) -> Vec<N
             }
         };
         given.extend(
-            holders.into_iter().flat_map(|holder| short_names(name.first_label().as_str(), holder)),
+            holders
+                .into_iter()
+                .flat_map(|holder| short_names(plan, name.first_label().as_str(), holder)),
         );
     }
     given
@@ -286,7 +289,12 @@ pub(super) fn note_aliases(plan: &mut WorldPlan, given: &[NameAssignment]) {
 }
 
 /// Returns the two NetBIOS names, `<00>` and `<20>`, that the DNS name `label` can substitute for.
-pub(super) fn short_names(label: &str, holder: Result<HostRef, Ipv4Addr>) -> Vec<NameAssignment> {
-    let names = [Suffix::WORKSTATION, Suffix::SERVER].map(|suffix| NetbiosName::new(label, suffix));
+pub(super) fn short_names(
+    plan: &WorldPlan,
+    label: &str,
+    holder: Result<HostRef, Ipv4Addr>,
+) -> Vec<NameAssignment> {
+    let names = [Suffix::WORKSTATION, Suffix::SERVER]
+        .map(|suffix| NetbiosName::new_in(label, suffix, plan.code_page));
     names.into_iter().flatten().map(|name| NameAssignment(name, false, holder)).collect()
 }

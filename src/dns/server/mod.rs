@@ -96,8 +96,11 @@ impl DnsServer {
             }
             AnswerLocation::Wins(Zone { wins, ttl, .. }) => {
                 // WINS is queried for the workstation name, not the server name (Q173161).
-                let Ok(name) = NetbiosName::new(name.first_label().as_str(), Suffix::WORKSTATION)
-                else {
+                let Ok(name) = NetbiosName::new_in(
+                    name.first_label().as_str(),
+                    Suffix::WORKSTATION,
+                    self.config.code_page,
+                ) else {
                     return reply(
                         asker,
                         DnsBody::Answer(DnsAnswer::of(Vec::new(), ttl_seconds(*ttl))),

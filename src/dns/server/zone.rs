@@ -4,6 +4,7 @@ use crate::{DnsAnswer, DnsName};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
+use winstorm_wire::CodePage;
 
 /// The records that a zone holds for one name.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -70,6 +71,8 @@ impl Zone {
 /// The persistent configuration and zone data of a DNS server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DnsServerConfig {
+    /// The code page in which labels are converted to NetBIOS names for WINS lookups.
+    pub code_page: CodePage,
     pub zones: Vec<Zone>,
     /// The servers queried, in order, for names outside `zones`. If there are none, such names do
     /// not exist.

@@ -36,17 +36,18 @@ pub(super) struct Pseudonyms {
     given: BTreeMap<String, String>,
     taken: BTreeSet<String>,
     rng: RngStream,
+    pub page: CodePage,
 }
 
 impl Pseudonyms {
-    pub fn new() -> Pseudonyms {
+    pub fn new(page: CodePage) -> Pseudonyms {
         let (real, given, taken) = Default::default();
-        Pseudonyms { real, given, taken, rng: RngFactory::new(0).stream("anonymous") }
+        Pseudonyms { real, given, taken, page, rng: RngFactory::new(0).stream("anonymous") }
     }
 
     /// Records the words of a real name, so that none is used as a replacement.
     pub fn learn(&mut self, name: &str) {
-        with_words(name, |word, _| {
+        with_words(name, self.page, |word, _| {
             self.real.insert(word.clone());
             word
         });
@@ -54,7 +55,7 @@ impl Pseudonyms {
 
     /// Returns the pseudonym for `name`.
     pub fn of(&mut self, name: &str) -> String {
-        with_words(name, |word, alphabet| {
+        with_words(name, self.page, |word, alphabet| {
             if let Some(given) = self.given.get(&word) {
                 return given.clone();
             }
@@ -65,7 +66,7 @@ impl Pseudonyms {
     }
 
     fn draw(&mut self, length: usize, alphabet: Alphabet) -> String {
-        let (all, spoken) = (alphabet.letters(), ["BDFGKLMNPRSTVZ", "AEIOU"]);
+        let (all, spoken) = (alphabet.letters(self.page), ["BDFGKLMNPRSTVZ", "AEIOU"]);
         let spoken = spoken.map(|letters| letters.chars().collect::<Vec<_>>());
         let mut draws = 0;
         loop {
@@ -95,32 +96,39 @@ impl Alphabet {
     }
 
     /// Returns the alphabet's upper-case letters.
-    fn letters(self) -> Vec<char> {
-        let all = (0..=u8::MAX).filter_map(|byte| CodePage::current().decode(byte));
+    fn letters(self, page: CodePage) -> Vec<char> {
+        let all = (0..=u8::MAX).filter_map(|byte| page.decode(byte));
         let all: Vec<char> =
-            all.filter(|&c| Alphabet::of(c) == Some(self) && capital(c) == c).collect();
-        if all.is_empty() { Alphabet::Latin.letters() } else { all }
+            all.filter(|&c| Alphabet::of(c) == Some(self) && capital(c, page) == c).collect();
+        if all.is_empty() { Alphabet::Latin.letters(page) } else { all }
     }
 }
 
-fn capital(letter: char) -> char {
-    let page = CodePage::current();
+fn capital(letter: char, page: CodePage) -> char {
     page.encode(letter).and_then(|byte| page.decode(page.to_uppercase(byte))).unwrap_or(letter)
 }
 
 /// Returns `name` with each identifying word passed through `replace`.
-fn with_words(name: &str, mut replace: impl FnMut(String, Alphabet) -> String) -> String {
+fn with_words(
+    name: &str,
+    page: CodePage,
+    mut replace: impl FnMut(String, Alphabet) -> String,
+) -> String {
     let labels = name.split('.').map(|label| {
         if WELL_KNOWN.iter().any(|known| known.eq_ignore_ascii_case(label.trim_end())) {
             return label.to_string();
         }
         let letters: Vec<char> = label.chars().collect();
-        letters.chunks(NETBIOS_LEN).map(|part| part_with_words(part, &mut replace)).collect()
+        letters.chunks(NETBIOS_LEN).map(|part| part_with_words(part, page, &mut replace)).collect()
     });
     labels.collect::<Vec<String>>().join(".")
 }
 
-fn part_with_words(part: &[char], replace: &mut impl FnMut(String, Alphabet) -> String) -> String {
+fn part_with_words(
+    part: &[char],
+    page: CodePage,
+    replace: &mut impl FnMut(String, Alphabet) -> String,
+) -> String {
     let runs: Vec<&[char]> = part.chunk_by(|a, b| Alphabet::of(*a) == Alphabet::of(*b)).collect();
     let has_letters = part.iter().any(|letter| letter.is_alphabetic());
     let number = runs.iter().rposition(|run| has_letters && run[0].is_ascii_digit());
@@ -132,7 +140,7 @@ fn part_with_words(part: &[char], replace: &mut impl FnMut(String, Alphabet) -> 
             new.extend(run);
             continue;
         };
-        let other = replace(word.iter().copied().map(capital).collect(), alphabet);
+        let other = replace(word.iter().map(|&letter| capital(letter, page)).collect(), alphabet);
         let cased = |(new, old): (char, &char)| {
             if old.is_lowercase() { new.to_ascii_lowercase() } else { new }
         };

@@ -5,11 +5,12 @@ use crate::traffic::{NoiseRule, SeenAnswers, SeenHost, SeenQuestion, SeenTraffic
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_wire::{NetbiosName, Suffix};
+use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
 /// The evaluation of the observed traffic, which can be written as text, JSON or CSV.
 #[derive(Debug)]
 pub struct WinsAudit<'a> {
+    pub(super) code_page: CodePage,
     pub(super) seen: &'a SeenTraffic,
     pub(super) clients: Vec<AuditedClient<'a>>,
     /// The names of persons to redact, each with the number that is printed instead.
@@ -54,7 +55,7 @@ impl<'a> WinsAudit<'a> {
     ///
     /// A name with suffix `<03>` that is not a computer's belongs to a person, and is redacted
     /// unless `shows_persons` is set.
-    pub fn new(seen: &'a SeenTraffic, shows_persons: bool) -> WinsAudit<'a> {
+    pub fn new(seen: &'a SeenTraffic, shows_persons: bool, code_page: CodePage) -> WinsAudit<'a> {
         let mut clients: Vec<_> = seen
             .hosts
             .iter()
@@ -75,6 +76,7 @@ impl<'a> WinsAudit<'a> {
             (it.dependence, Reverse((it.asks_for_dns(), it.needs().count(), times, it.needed_by)))
         });
         WinsAudit {
+            code_page,
             seen,
             clients,
             persons: if shows_persons { BTreeMap::new() } else { persons(seen) },
@@ -88,15 +90,19 @@ impl<'a> WinsAudit<'a> {
 
     /// Formats a queried name, redacting persons. All output of queried names must use this.
     pub(super) fn display_name(&self, name: NetbiosName) -> String {
-        self.persons
-            .get(&name)
-            .map_or_else(|| name.to_string(), |number| format!("(person {number})<03>"))
+        self.persons.get(&name).map_or_else(
+            || name.to_string_in(self.code_page),
+            |number| format!("(person {number})<03>"),
+        )
     }
 
     /// Formats an address with its computer name, such as `10.0.0.5 FILES`.
     pub(super) fn display_host(&self, address: Ipv4Addr) -> String {
         let name = self.seen.hosts.get(&address).and_then(|host| host.computer());
-        name.map_or_else(|| address.to_string(), |name| format!("{address} {}", name.text()))
+        name.map_or_else(
+            || address.to_string(),
+            |name| format!("{address} {}", name.text_in(self.code_page)),
+        )
     }
 
     pub(super) fn clients_with(

@@ -5,6 +5,7 @@ use crate::traffic::SeenAnswers;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 use winstorm_base::csv_row;
+use winstorm_wire::CodePage;
 
 const CLIENT_COLUMNS: [&str; 12] = [
     "address",
@@ -43,7 +44,11 @@ impl WinsAudit<'_> {
         }
         out("],\"clients\":[");
         for (at, client) in self.clients.iter().enumerate() {
-            out(&format!("{}{}", comma(at), open_array_in(&client_json(client), "questions")));
+            out(&format!(
+                "{}{}",
+                comma(at),
+                open_array_in(&client_json(client, self.code_page), "questions")
+            ));
             for (at, question) in client.questions.iter().enumerate() {
                 out(&format!("{}{}", comma(at), self.question_json(question)));
             }
@@ -62,7 +67,7 @@ impl WinsAudit<'_> {
         };
         row(&CLIENT_COLUMNS.map(String::from), &QUESTION_COLUMNS.map(String::from));
         for client in &self.clients {
-            let about = client_json(client);
+            let about = client_json(client, self.code_page);
             let left = CLIENT_COLUMNS.map(|key| cell(&about[key]));
             let questions = client.questions.iter().map(|question| self.question_json(question));
             for question in questions.chain(client.questions.is_empty().then_some(Value::Null)) {
@@ -120,12 +125,12 @@ impl WinsAudit<'_> {
     }
 }
 
-fn client_json(client: &AuditedClient<'_>) -> Value {
+fn client_json(client: &AuditedClient<'_>, page: CodePage) -> Value {
     let (host, system) = (client.host, client.host.system());
     json!({
         "address": client.address,
-        "computer": host.computer().map(|name| name.text()),
-        "workgroup": host.workgroup().map(|name| name.text()),
+        "computer": host.computer().map(|name| name.text_in(page)),
+        "workgroup": host.workgroup().map(|name| name.text_in(page)),
         "system": system.map(|it| it.text),
         "system_by": system.map(|it| it.sign),
         "node_type": client.node_type(),

@@ -89,7 +89,8 @@ impl WinsAudit<'_> {
         question: &EvaluatedQuestion<'_>,
         in_dns: Option<&str>,
     ) -> (&'static str, String) {
-        let (name, at) = (question.name.text(), abbreviate_list(question.addresses()));
+        let (name, at) =
+            (question.name.text_in(self.code_page), abbreviate_list(question.addresses()));
         match (task, in_dns) {
             (NameTask::PutInDns, Some(full)) => (
                 "suffix",

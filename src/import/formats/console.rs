@@ -57,7 +57,8 @@ fn split(line: &str) -> Option<(&str, Suffix, Vec<&str>)> {
 
 fn row(line: ExportLine, export: &mut Export) -> LineResult<RecordFact> {
     let (name, suffix, cells) = split(line.text).ok_or("no suffix such as [20h] follows a name")?;
-    let mut record = RecordFact::new(export.cite(line), fields::name(name, suffix)?);
+    let mut record =
+        RecordFact::new(export.cite(line), fields::name(export.code_page, name, suffix)?);
     let is_addresses = |cell: &&str| cell.is_empty() || fields::addresses_in(cell).next().is_some();
     let first = 1 + cells[1..].iter().position(is_addresses).ok_or("it has no address")?;
     let count = cells[first..].iter().take_while(|cell| is_addresses(cell)).count();

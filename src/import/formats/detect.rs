@@ -96,8 +96,8 @@ const FORMATS: [TextFormat; 13] = [
 ///
 /// Returns [`FormatError`] if the file has none of the supported formats or is too long. Problems
 /// within a file are reported in [`Export::warnings`] instead.
-pub fn read(name: &str, bytes: &[u8]) -> Result<Export, FormatError> {
-    let mut export = Export { file: name.into(), ..Export::default() };
+pub fn read(name: &str, bytes: &[u8], code_page: CodePage) -> Result<Export, FormatError> {
+    let mut export = Export { file: name.into(), code_page, ..Export::default() };
     if bytes.get(4..8) == Some(ESE_SIGNATURE) {
         return Err(FormatError::Database);
     } else if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\x1F\x8B") {
@@ -117,14 +117,14 @@ pub fn read(name: &str, bytes: &[u8]) -> Result<Export, FormatError> {
 }
 
 fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
-    let mut text = decode_text(bytes);
+    let mut text = decode_text(bytes, export.code_page);
     if text.lines().nth(LINES_MAX).is_some() {
         return Err(FormatError::TooLong);
     }
     let (format, writer, _, reader) = format_of(&text)?;
     let is_wide = bytes.iter().take(4).any(|&byte| byte == 0) || bytes.starts_with(b"\xFF\xFE");
     if !is_wide && std::str::from_utf8(bytes).is_err() {
-        export.warn_on_file(LineIssue::guessed(if is_ansi(bytes, writer) {
+        export.warn_on_file(LineIssue::guessed(if is_ansi(bytes, writer, export.code_page) {
             text = reg_file_text(bytes).into();
             "it is not Unicode: read as Windows-1252"
         } else {
@@ -153,8 +153,7 @@ fn format_of(text: &str) -> Result<TextFormat, FormatError> {
 
 /// Returns `true` if more of the non-ASCII bytes are letters in Windows-1252 than in a Western OEM
 /// code page.
-fn is_ansi(bytes: &[u8], writer: WriterKind) -> bool {
-    let page = CodePage::current();
+fn is_ansi(bytes: &[u8], writer: WriterKind, page: CodePage) -> bool {
     let high = || bytes.iter().filter(|byte| !byte.is_ascii());
     let oem = high().filter(|&&byte| page.decode(byte).is_some_and(char::is_alphabetic)).count();
     let ansi = high().filter(|&&byte| char::from(byte) >= 'À').count();

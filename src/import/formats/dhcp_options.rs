@@ -59,7 +59,7 @@ impl OptionFacts {
                 self.node_type = Some(node_type.ok_or("a node type is 1, 2, 4 or 8")?);
             }
             NETBIOS_SCOPE => {
-                let scope = ScopeId::parse(first().unwrap_or_default());
+                let scope = ScopeId::new(first().unwrap_or_default().to_uppercase().as_bytes());
                 self.netbios_scope = Some(scope.map_err(|_| "this is no NetBIOS scope")?);
             }
             LEASE if fields::is_among(first()?, "-1 4294967295 infinite") => {

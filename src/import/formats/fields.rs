@@ -117,14 +117,17 @@ pub(super) fn subnet(within: Ipv4Addr, mask: &str) -> LineResult<Prefix> {
 }
 
 /// Builds a name from exactly these characters. Names that look malformed are valid (Q194338).
-pub(super) fn name(text: &str, suffix: Suffix) -> LineResult<NetbiosName> {
-    raw_name(&oem(text.trim_end_matches(' '))?, suffix)
+pub(super) fn name(page: CodePage, text: &str, suffix: Suffix) -> LineResult<NetbiosName> {
+    raw_name(&oem(page, text.trim_end_matches(' '))?, suffix)
 }
 
 /// Builds a name in upper case, as its server would store it.
-pub(super) fn name_in_capitals(text: &str, suffix: Suffix) -> LineResult<NetbiosName> {
-    let capitals =
-        name(text, suffix)?.as_bytes().map(|byte| CodePage::current().to_uppercase(byte));
+pub(super) fn name_in_capitals(
+    page: CodePage,
+    text: &str,
+    suffix: Suffix,
+) -> LineResult<NetbiosName> {
+    let capitals = name(page, text, suffix)?.as_bytes().map(|byte| page.to_uppercase(byte));
     Ok(NetbiosName::from_bytes(capitals).with_suffix(suffix))
 }
 
@@ -141,14 +144,14 @@ pub(super) fn raw_name(bytes: &[u8], suffix: Suffix) -> LineResult<NetbiosName> 
     Ok(NetbiosName::from_bytes(padded).with_suffix(suffix))
 }
 
-fn oem(text: &str) -> LineResult<Vec<u8>> {
-    let bytes: Option<Vec<u8>> = text.chars().map(|c| CodePage::current().encode(c)).collect();
+fn oem(page: CodePage, text: &str) -> LineResult<Vec<u8>> {
+    let bytes: Option<Vec<u8>> = text.chars().map(|c| page.encode(c)).collect();
     bytes.ok_or("a letter is not in the OEM code page: name the right one with --code-page".into())
 }
 
 /// Builds a NetBIOS scope from exactly these characters.
-pub(super) fn scope(text: &str) -> LineResult<ScopeId> {
-    ScopeId::new(&oem(text)?).map_err(|_| "this is no NetBIOS scope".into())
+pub(super) fn scope(page: CodePage, text: &str) -> LineResult<ScopeId> {
+    ScopeId::new(&oem(page, text)?).map_err(|_| "this is no NetBIOS scope".into())
 }
 
 /// Splits `text` at a bracketed suffix such as `[20h]` into the text before, the suffix and the

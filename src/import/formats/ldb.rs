@@ -39,7 +39,11 @@ impl LdbEntry {
         self.0.get(attribute).and_then(|values| Some(&values.first()?[..])).or_else(in_dn)
     }
 
-    fn get<T>(&self, attribute: &str, read: fn(&str) -> LineResult<T>) -> LineResult<Option<T>> {
+    fn get<T>(
+        &self,
+        attribute: &str,
+        read: impl Fn(&str) -> LineResult<T>,
+    ) -> LineResult<Option<T>> {
         self.bytes(attribute).map(|value| read(String::from_utf8_lossy(value).trim())).transpose()
     }
 }
@@ -112,7 +116,9 @@ fn record(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult
     export.add_record(RecordFact {
         at: export.cite(line),
         name,
-        scope: entry.get("scope", fields::scope)?.unwrap_or_default(),
+        scope: entry
+            .get("scope", |text| fields::scope(export.code_page, text))?
+            .unwrap_or_default(),
         kind: NameKind::from_code(entry.get("recordtype", two_bits)?.unwrap_or(0)),
         state: entry.get("recordstate", fields::state_by_code)?.unwrap_or(RecordState::Active),
         is_static: entry.get("isstatic", number::<u8>)?.is_some_and(|flag| flag != 0),

@@ -9,7 +9,7 @@ use crate::facts::Export;
 use winstorm_netbios::wire::lmhosts::{
     LmhostsErrorKind, LmhostsLine, LmhostsSkip, lint_line, read_lines,
 };
-use winstorm_wire::Suffix;
+use winstorm_wire::{CodePage, Suffix};
 
 const KEYWORDS: [&str; 6] = ["#PRE", "#DOM:", "#MH", "#SG:", "#NOFNR", "#INCLUDE"];
 
@@ -25,7 +25,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     let of_windows = lines(text).filter(is_said).any(|line| contains_any(line.text, &KEYWORDS));
     export.each_line(text, &[], |line, export| {
         entry(line, of_windows, export)?;
-        match lint_line(line.text, true) {
+        match lint_line(line.text, true, export.code_page) {
             None => Ok(()),
             Some(_) => Err(LineIssue::warning(
                 "Windows does not read this as it is meant: keywords need capitals, and a suffix \
@@ -35,12 +35,12 @@ pub(super) fn read(text: &str, export: &mut Export) {
     });
 }
 
-fn parsed(line: &str) -> Option<Result<LmhostsLine, LmhostsSkip>> {
-    Some(read_lines(line.as_bytes()).ok()?.pop()?.1)
+fn parsed(line: &str, page: CodePage) -> Option<Result<LmhostsLine, LmhostsSkip>> {
+    Some(read_lines(line.as_bytes(), page).ok()?.pop()?.1)
 }
 
 fn entry(line: ExportLine, of_windows: bool, export: &mut Export) -> LineResult {
-    let mut read = parsed(line.text);
+    let mut read = parsed(line.text, export.code_page);
     if let Some(Err(LmhostsSkip::Other(error))) = &read
         && matches!(error.kind, LmhostsErrorKind::Trailing(_))
         && !line.text.contains(['"', '\''])
@@ -48,7 +48,7 @@ fn entry(line: ExportLine, of_windows: bool, export: &mut Export) -> LineResult 
         let mut words = line.text.split_whitespace();
         let mut kept: Vec<&str> = words.by_ref().take(2).collect();
         kept.extend(words.skip_while(|word| !word.starts_with('#')));
-        read = parsed(&kept.join(" "));
+        read = parsed(&kept.join(" "), export.code_page);
         export.warn(line, LineIssue::warning("only the first word is the name"));
     }
     let mut mapping = match read {

@@ -10,8 +10,8 @@ use super::lines::{ExportLine, LineIssue, LineResult};
 use crate::facts::{Export, MachineRef, RecordFact};
 use std::net::Ipv4Addr;
 use winstorm_netbios::wins::{NameKind, RecordState};
-use winstorm_wire::Suffix;
 use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{CodePage, Suffix};
 
 /// The prefixes of lines that hold counters, explanations or table headings.
 const COUNTS_AND_TITLES: [&str; 14] = [
@@ -62,7 +62,7 @@ impl WinsOutputParser {
                     return Ok(());
                 }
                 (_, Some((label, value))) if self.is_block => {
-                    return field(label, value.trim(), record);
+                    return field(export.code_page, label, value.trim(), record);
                 }
                 _ => self.close(export),
             }
@@ -114,13 +114,14 @@ impl WinsOutputParser {
     ) -> LineResult {
         let labelled = before.split_once(':').filter(|_| addresses_in(rest).next().is_none());
         let name = labelled.map_or(before, |(_, name)| name).trim();
-        let mut record = RecordFact::new(export.cite(line), fields::name(name, suffix)?);
+        let mut record =
+            RecordFact::new(export.cite(line), fields::name(export.code_page, name, suffix)?);
         if suffix == Suffix::DOMAIN_CONTROLLERS {
             record.kind = NameKind::InternetGroup;
         }
         self.is_block = labelled.is_some();
         match self.is_block {
-            true => record.scope = fields::scope(rest.trim_matches([' ', '.']))?,
+            true => record.scope = fields::scope(export.code_page, rest.trim_matches([' ', '.']))?,
             false => row(rest, &mut record)?,
         }
         self.open = Some((record, line.text.to_string()));
@@ -162,7 +163,7 @@ fn row(rest: &str, record: &mut RecordFact) -> LineResult {
 }
 
 /// Parses one lower-case line of `show name` output.
-fn field(label: &str, value: &str, record: &mut RecordFact) -> LineResult {
+fn field(page: CodePage, label: &str, value: &str, record: &mut RecordFact) -> LineResult {
     let halves = value.split_once(' ').and_then(|(high, low)| fields::version(high, low, 16).ok());
     let kinds: [(NameKind, &[&str]); 4] = [
         (NameKind::Unique, &["unique", "eindeutig"]),
@@ -178,7 +179,7 @@ fn field(label: &str, value: &str, record: &mut RecordFact) -> LineResult {
     } else if contains_any(label, &["expir", "no. of", "number of"]) || value.contains(':') {
         return Err(LineIssue::left_out("a date in regional form, or a counter"));
     } else if label.starts_with("scope") {
-        record.scope = fields::scope(&value.to_uppercase())?;
+        record.scope = fields::scope(page, &value.to_uppercase())?;
     } else if let (Ok(bits), None) = (fields::two_bits(value), record.node_type) {
         record.node_type = Some(NodeType::from_bits(bits));
     } else if halves.is_some() {

@@ -237,9 +237,9 @@ fn add_name(
     let given = given.map(|digits| fields::number_in(digits, 16).map(Suffix)).transpose()?;
     let rectype = tags.get("rectype").map(|word| number::<u8>(word)).transpose()?;
     for &suffix in if given.is_some() { given.as_slice() } else { usual } {
-        let name = fields::name_in_capitals(needed(tags, "name")?, suffix)?;
+        let name = fields::name_in_capitals(export.code_page, needed(tags, "name")?, suffix)?;
         export.add_record(RecordFact {
-            scope: fields::scope(tags.get("scope").unwrap_or(&""))?,
+            scope: fields::scope(export.code_page, tags.get("scope").unwrap_or(&""))?,
             kind: if suffix == Suffix::DOMAIN_CONTROLLERS { NameKind::InternetGroup } else { kind },
             is_static: rectype.is_none_or(|rectype| rectype == 0),
             addresses: fields::addresses(&list(needed(tags, "ip")?))?,

@@ -111,7 +111,10 @@ fn unpack(value: &[u8]) -> Option<LdbEntry> {
 /// owner, WINS flags including the state, and the addresses.
 fn read_nmbd_record(line: ExportLine, suffix: u8, value: &[u8], export: &mut Export) -> LineResult {
     let cut = |_| LineIssue::from("a damaged entry");
-    let mut record = RecordFact::new(export.cite(line), fields::name(line.text, Suffix(suffix))?);
+    let mut record = RecordFact::new(
+        export.cite(line),
+        fields::name(export.code_page, line.text, Suffix(suffix))?,
+    );
     let mut bytes = LittleEndian::new(value);
     let [flags, _, source] = bytes.array().map_err(cut)?;
     if source == NMBD_BUILT_IN {

@@ -59,7 +59,7 @@ fn read_record(line: ExportLine, written: i64, export: &mut Export) -> LineResul
     if name.trim_end().chars().count() > 15 {
         return Err(LineIssue::warning("dropped, as nmbd does: more than 15 characters"));
     }
-    let name = fields::name_in_capitals(name, Suffix(number_in(suffix, 16)?))?;
+    let name = fields::name_in_capitals(export.code_page, name, Suffix(number_in(suffix, 16)?))?;
     let (stop_kind, addresses) = (number(stop_kind)?, fields::addresses(addresses)?);
     if stop_kind != 0 && stop_kind < written {
         return Err(LineIssue::warning("dropped, as nmbd does: it expired long before the others"));

@@ -72,7 +72,7 @@ fn read_record(
     } else if addresses.len() < count || addresses.len() > count.max(1) {
         return Err("it has not as many addresses as it says".into());
     }
-    let name = fields::name(name, Suffix(number_in(suffix, suffixes)?))?;
+    let name = fields::name(export.code_page, name, Suffix(number_in(suffix, suffixes)?))?;
     let has_scope = number::<u32>(length)? > UNSCOPED_LENGTH;
     export.add_record(RecordFact {
         kind,

@@ -267,7 +267,9 @@ impl ImportedNetwork {
         let mut ids =
             IdAllocator { taken: RESERVED_IDS.map(String::from).into(), counts: BTreeMap::new() };
         let mut named = Vec::from_iter(
-            self.machines.values_mut().filter_map(|it| Some((it.computer?.text(), it))),
+            self.machines
+                .values_mut()
+                .filter_map(|it| Some((it.computer?.text_in(self.code_page), it))),
         );
         named.sort_by_cached_key(|(name, _)| slugify(name).to_uppercase() != *name);
         for (name, machine) in named {
@@ -277,7 +279,7 @@ impl ImportedNetwork {
             self.records
                 .keys()
                 .chain(self.holders.keys())
-                .map(|(name, _)| name.text().to_lowercase()),
+                .map(|(name, _)| name.text_in(self.code_page).to_lowercase()),
         );
         for machine in self.machines.values_mut().filter(|it| it.computer.is_none()) {
             machine.id = ids.allocate_numbered(machine.purpose.unwrap_or("host"));

@@ -91,7 +91,9 @@ impl ImportedNetwork {
         // Domain membership is unknown. If DNS lists domain controllers, prefer those domains.
         let is_in_dns = |name: &NetbiosName| {
             let mut listing = self.zones.iter().filter(|it| it.1.records.contains_key(CONTROLLERS));
-            listing.any(|(zone, _)| zone.split('.').next() == Some(&name.text().to_lowercase()))
+            listing.any(|(zone, _)| {
+                zone.split('.').next() == Some(&name.text_in(self.code_page).to_lowercase())
+            })
         };
         if domains.iter().any(is_in_dns) {
             domains.retain(is_in_dns);

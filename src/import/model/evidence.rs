@@ -35,7 +35,7 @@ impl ImportedNetwork {
             }
             if lookup.is_unanswered && !self.has_database && self.holder_of(name).is_none() {
                 let names = vec![(name, name.suffix() == Suffix::DOMAIN_CONTROLLERS)];
-                let computer = is_host_name(&name).then(|| name.text());
+                let computer = is_host_name(&name).then(|| name.text_in(self.code_page));
                 if made_up.insert(name) {
                     self.add_client(&ClientFact {
                         at: lookup.at.clone(),
@@ -66,8 +66,10 @@ impl ImportedNetwork {
 
     /// Returns the record with which the scenario's DNS would answer `lookup`, if any.
     fn dns_answer(&self, lookup: &LookupFact) -> Option<&ImportedName> {
-        let (client, label) =
-            (self.primary_address(lookup.client), lookup.name.text().to_lowercase());
+        let (client, label) = (
+            self.primary_address(lookup.client),
+            lookup.name.text_in(self.code_page).to_lowercase(),
+        );
         let machine = self.machines.get(&client).filter(|_| is_host_name(&lookup.name))?;
         let domain = self.options_at(client).domain;
         let mut zones = machine.search.iter().chain(&domain).filter_map(|it| self.zones.get(it));
@@ -79,7 +81,7 @@ impl ImportedNetwork {
     pub(super) fn must_bypass_dns(&mut self, lookup: &LookupFact) -> bool {
         let LookupFact { at, client, name, .. } = lookup;
         if let Some((by, data)) = self.dns_answer(lookup).filter(|_| lookup.dns_denied).cloned() {
-            let what = format_args!("{} in DNS, for {client}", name.text());
+            let what = format_args!("{} in DNS, for {client}", name.text_in(self.code_page));
             self.uncertainties.add_contradiction(
                 what,
                 (&"no such name", at),
@@ -97,7 +99,7 @@ impl ImportedNetwork {
         let records = records.filter_map(|it| Some((it.name, (*it.addresses.first()?, &it.at))));
         let held = self.holders.iter().map(|((name, _), (address, at))| (*name, (*address, at)));
         let all = records.chain(held).filter(|(name, _)| is_host_name(name));
-        all.map(|(name, leads)| (name.text().to_lowercase(), leads)).collect()
+        all.map(|(name, leads)| (name.text_in(self.code_page).to_lowercase(), leads)).collect()
     }
 
     /// Returns the DNS records for a single-label name, from every zone.
@@ -130,13 +132,14 @@ impl ImportedNetwork {
     /// first, because each shows that the name was needed at some point.
     fn unevaluated_names(&self) -> Vec<String> {
         let asked = self.demands.iter().flat_map(|it| &it.names);
-        let asked = BTreeSet::from_iter(asked.map(|it| it.text().to_lowercase()));
+        let asked = BTreeSet::from_iter(asked.map(|it| it.text_in(self.code_page).to_lowercase()));
         let mut all = self.host_names();
         all.retain(|label, _| {
             !asked.contains(label) && self.dns_records_for_label(label).next().is_none()
         });
         let statics = self.records.values().filter(|it| it.is_static);
-        let statics = BTreeSet::from_iter(statics.map(|it| it.name.text().to_lowercase()));
+        let statics =
+            BTreeSet::from_iter(statics.map(|it| it.name.text_in(self.code_page).to_lowercase()));
         let mut all = Vec::from_iter(all);
         // Sort by address, so that renaming the hosts does not change which ones are listed.
         all.sort_by_key(|(label, (address, _))| (!statics.contains(label), *address));

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use winstorm_browser::wire::browse::ServerType;
 use winstorm_netbios::wins::NameKind;
-use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
 
 /// Maximum number of names per host. Names are registered sequentially, and all must be registered
 /// within minutes.
@@ -139,7 +139,11 @@ impl ImportedNetwork {
         if let Some((holder, by)) =
             holder.or(self.holders.get(&key).cloned()).filter(|(it, _)| *it != address)
         {
-            self.uncertainties.add_contradiction(name.text(), (&holder, &by), (&address, at));
+            self.uncertainties.add_contradiction(
+                name.text_in(self.code_page),
+                (&holder, &by),
+                (&address, at),
+            );
             return false;
         }
         let machine = self.machine(address);
@@ -190,7 +194,7 @@ impl ImportedNetwork {
                 {
                     self.uncertainties.contradictions.insert(format!(
                         "{address} is {} by {at}, but {} by {by}; one host has both names here. If two subnets \
-                         have the same addresses, import each site alone", computer.text(), name.text()));
+                         have the same addresses, import each site alone", computer.text_in(self.code_page), name.text_in(self.code_page)));
                 }
             }
         }
@@ -220,7 +224,7 @@ impl ImportedNetwork {
     }
 
     pub(super) fn address_of(&self, name: &str) -> Option<Ipv4Addr> {
-        let computer = computer_name(name)?;
+        let computer = computer_name(name, self.code_page)?;
         let records = Suffix::OF_COMPUTER
             .iter()
             .filter_map(|&it| self.records.get(&(computer.with_suffix(it), ScopeId::none())));
@@ -245,7 +249,7 @@ impl ImportedNetwork {
                     .get(&key)
                     .is_none_or(|it| !it.is_active() || it.addresses.contains(&address))
         };
-        if let Some(name) = computer_name(name).filter(is_free)
+        if let Some(name) = computer_name(name, self.code_page).filter(is_free)
             && self.machine(address).computer.is_none()
         {
             self.machine(address).computer = Some(name);
@@ -260,7 +264,7 @@ impl ImportedNetwork {
         let address =
             self.merge_adapters(&addresses).unwrap_or_else(|| self.locate(named.as_ref(), "host"));
         let scope = client.options.netbios_scope.clone().unwrap_or_default();
-        let computer = client.name.as_deref().and_then(computer_name);
+        let computer = client.name.as_deref().and_then(|it| computer_name(it, self.code_page));
         let mut names = client.names.clone();
         // If a database was imported, it already shows which hosts register names.
         if !self.has_database
@@ -276,7 +280,9 @@ impl ImportedNetwork {
             );
         }
         let roles = ServerType(client.server_type.unwrap_or(0));
-        if let Some(domain) = client.workgroup.as_deref().and_then(computer_name) {
+        if let Some(domain) =
+            client.workgroup.as_deref().and_then(|it| computer_name(it, self.code_page))
+        {
             names.push((domain, true));
             let controls = roles.intersects(ServerType::PDC.with(ServerType::BDC));
             names
@@ -349,7 +355,7 @@ impl ImportedNetwork {
                 if known.is_group()
                     || answer.addresses.iter().any(|it| known.addresses.contains(it)) => {}
             Some(known) => self.uncertainties.add_contradiction(
-                answer.name.text(),
+                answer.name.text_in(self.code_page),
                 (&known.describe_answer(), &known.at),
                 (&answer.describe_answer(), &answer.at),
             ),
@@ -382,8 +388,8 @@ fn is_kept_by_wins(name: NetbiosName, is_group: bool) -> bool {
 }
 
 /// Converts a host name to a NetBIOS computer name, truncating it to 15 characters.
-fn computer_name(text: &str) -> Option<NetbiosName> {
-    let read = |text: &str| NetbiosName::new(text, Suffix::WORKSTATION).ok();
+fn computer_name(text: &str, page: CodePage) -> Option<NetbiosName> {
+    let read = |text: &str| NetbiosName::new_in(text, Suffix::WORKSTATION, page).ok();
     let name = read(text).or_else(|| read(&String::from_iter(text.chars().take(15))));
     name.filter(|&name| can_be_written(&(name, ScopeId::none())))
 }

@@ -15,12 +15,14 @@ pub(super) use network::*;
 pub(super) use subnets::{merge_ranges, subtract_ranges};
 
 use super::facts::{Export, MachineRef};
+use winstorm_wire::CodePage;
 
 impl ImportedNetwork {
     /// Builds the network that `exports` describe. If sources contradict each other, the earlier
     /// one wins.
-    pub fn from_exports(exports: &[Export]) -> ImportedNetwork {
+    pub fn from_exports(exports: &[Export], code_page: CodePage) -> ImportedNetwork {
         let mut network = ImportedNetwork::default();
+        network.code_page = code_page;
         network.has_database = exports.iter().any(Export::is_database);
         exports.iter().flat_map(|it| &it.records).for_each(|it| network.merge_record(it.clone()));
         exports.iter().flat_map(|it| &it.zones).for_each(|it| network.add_zone(it));

@@ -7,7 +7,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration};
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{NetbiosName, ScopeId, Suffix, is_host_address};
+use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix, is_host_address};
 
 /// First address given to hosts whose real address is unknown. The range is reserved for testing
 /// (RFC 2544).
@@ -20,6 +20,8 @@ pub type PartnerSettings = BTreeMap<&'static str, SettingValue>;
 /// address.
 #[derive(Default)]
 pub struct ImportedNetwork {
+    /// The code page in which names are displayed and written.
+    pub code_page: CodePage,
     /// The merged records of all WINS databases.
     pub records: BTreeMap<ScopedName, RecordFact>,
     /// Whether any source is a WINS database.
@@ -167,7 +169,7 @@ impl ImportedNetwork {
         self.machines
             .get(&address)
             .and_then(|it| it.computer)
-            .map_or(address.to_string(), |it| it.text())
+            .map_or(address.to_string(), |it| it.text_in(self.code_page))
     }
 
     pub fn is_taken(&self, address: Ipv4Addr) -> bool {

@@ -79,7 +79,7 @@ impl ImportedNetwork {
                 _ if !self.has_database => self.merge_record(record),
                 Some(known) if record.addresses.iter().any(|it| !known.addresses.contains(it)) => {
                     self.uncertainties.add_contradiction(
-                        record.name.text(),
+                        record.name.text_in(self.code_page),
                         (&known.describe_answer(), &known.at),
                         (&record.describe_answer(), &record.at),
                     )

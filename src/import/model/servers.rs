@@ -225,10 +225,10 @@ impl ImportedNetwork {
 
 fn try_setting(profile: &mut WinsProfile, key: &str, value: SettingValue) -> bool {
     let (node, mut changed) = (override_value(0, 0, &value.to_string()), profile.clone());
-    let is_allowed = PARAMETERS
-        .keys
-        .iter()
-        .any(|it| it.name == key && check_scalar(&Default::default(), &node, &it.kind).is_ok());
+    let is_allowed = PARAMETERS.keys.iter().any(|it| {
+        it.name == key
+            && check_scalar(&Default::default(), Default::default(), &node, &it.kind).is_ok()
+    });
     let is_good =
         is_allowed && PARAMETERS.set(&mut changed, key, &node) && changed.validate().is_ok();
     if is_good {

@@ -85,19 +85,19 @@ impl ImportedNetwork {
             if !fits_dns(name.base()) && fits_microsoft_dns(name.base()) {
                 all.insert(format!(
                     "{}: the plans move it, but not every DNS server takes underscores",
-                    name.text()
+                    name.text_in(self.code_page)
                 ));
             } else if !fits_dns(name.base()) {
                 all.insert(format!(
                     "{}: a host name has letters, digits and hyphens, and not digits alone",
-                    name.text()
+                    name.text_in(self.code_page)
                 ));
             } else if let Some(zones) =
-                zones.get(&*name.text().to_lowercase()).filter(|it| it.len() > 1)
+                zones.get(&*name.text_in(self.code_page).to_lowercase()).filter(|it| it.len() > 1)
             {
                 all.insert(format!(
                     "{}: it is in several zones, {}",
-                    name.text(),
+                    name.text_in(self.code_page),
                     comma_list(zones)
                 ));
             }

@@ -11,7 +11,7 @@ use winstorm_base::figures::abbreviate_list;
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_scenario::document::quoted_key;
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{NetbiosName, Suffix};
+use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
 /// Number of WINS servers that every Windows version accepts (Q870623).
 const USUAL_SERVERS_MAX: usize = 2;
@@ -54,7 +54,7 @@ impl ImportedNetwork {
 
     pub(super) fn domain_ids(&self) -> DomainIds {
         let id = |name: NetbiosName| {
-            let text = name.text();
+            let text = name.text_in(self.code_page);
             (name, if fits_dns(text.as_bytes()) { text.to_lowercase() } else { text })
         };
         self.machines
@@ -110,16 +110,16 @@ impl ImportedNetwork {
             _ => page.list("address", address_texts(hosts)),
         }
         page.mark_guessed(first.guess("address"));
-        page.0 += &entry.body;
+        page.text += &entry.body;
         for machine in hosts.iter().map(|it| &self.machines[it]).filter(|it| it.has_netbios()) {
             machine.user().into_iter().for_each(|user| {
-                page.set(&format!("user.{}", machine.id), toml_string(user.text()))
+                page.set(&format!("user.{}", machine.id), toml_string(user.text_in(self.code_page)))
             });
         }
     }
 
     fn body(&self, machine: &ImportedHost, domains: &DomainIds) -> String {
-        let mut page = TomlWriter::default();
+        let mut page = TomlWriter::new(self.code_page);
         if machine.is_leased() {
             page.set("dhcp", true);
             page.mark_guessed(machine.guess("dhcp"));
@@ -129,8 +129,10 @@ impl ImportedNetwork {
         }
         page.set("profile", toml_string(machine.profile.unwrap_or_default()));
         page.mark_guessed(machine.guess("profile"));
-        if let Some(name) =
-            machine.computer.map(|it| it.text()).filter(|it| *it != machine.id.to_uppercase())
+        if let Some(name) = machine
+            .computer
+            .map(|it| it.text_in(self.code_page))
+            .filter(|it| *it != machine.id.to_uppercase())
         {
             page.set("computer", toml_string(name));
         }
@@ -141,7 +143,7 @@ impl ImportedNetwork {
             page.set("nbt", false);
         }
         self.write_resolver(machine, &mut page);
-        page.0
+        page.text
     }
 
     fn write_netbios(&self, machine: &ImportedHost, page: &mut TomlWriter) {
@@ -166,7 +168,7 @@ impl ImportedNetwork {
         if machine.is_proxy {
             page.set("nbt.proxy", true);
         }
-        page.list("nbt.lmhosts", machine.lmhosts.iter().map(lmhosts_line));
+        page.list("nbt.lmhosts", machine.lmhosts.iter().map(|it| lmhosts_line(it, self.code_page)));
     }
 
     fn write_resolver(&self, machine: &ImportedHost, page: &mut TomlWriter) {
@@ -195,6 +197,7 @@ impl ImportedNetwork {
 }
 
 fn write_names(machine: &ImportedHost, domains: &DomainIds, page: &mut TomlWriter) {
+    let code_page = page.code_page;
     let mut left = machine.names.clone();
     machine.user().iter().for_each(|user| _ = left.remove(user));
     if let Some(domain) = machine.controlled_domain() {
@@ -208,19 +211,19 @@ fn write_names(machine: &ImportedHost, domains: &DomainIds, page: &mut TomlWrite
     let (own, others): (Vec<&NetbiosName>, Vec<_>) =
         of_kind(false).partition(|name| machine.has_computer_name(name));
     page.set("nbt.suffixes", toml_array(own.iter().map(|it| format!("\"{:02X}\"", it.suffix().0))));
-    page.list("names", others.into_iter().map(name_text));
-    page.list("group_names", of_kind(true).map(name_text));
+    page.list("names", others.into_iter().map(|it| name_text(it, code_page)));
+    page.list("group_names", of_kind(true).map(|it| name_text(it, code_page)));
     page.mark_guessed(machine.guess("group_names"));
 }
 
-fn lmhosts_line(line: &LmhostsMapping) -> String {
+fn lmhosts_line(line: &LmhostsMapping, page: CodePage) -> String {
     let words = [
-        Some(format!("{} {}", line.address, line.name.text())),
+        Some(format!("{} {}", line.address, line.name.text_in(page))),
         line.exact.then(|| format!("#{:02X}", line.name.suffix().0)),
         line.keywords.preload.then(|| " #PRE".into()),
         line.keywords.multihomed.then(|| " #MH".into()),
-        line.keywords.domain.map(|it| format!(" #DOM:{}", it.text())),
-        line.keywords.group.map(|it| format!(" #SG:{}", it.text())),
+        line.keywords.domain.map(|it| format!(" #DOM:{}", it.text_in(page))),
+        line.keywords.group.map(|it| format!(" #SG:{}", it.text_in(page))),
     ];
     toml_string(String::from_iter(words.into_iter().flatten()))
 }

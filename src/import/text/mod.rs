@@ -37,15 +37,19 @@ impl ImportedScenario {
     ///
     /// `notes` are additional warnings of one sentence each. Names are written in the current code
     /// page.
-    pub fn from_exports(exports: &[Export], notes: &[String]) -> ImportedScenario {
-        let network = ImportedNetwork::from_exports(exports);
+    pub fn from_exports(
+        exports: &[Export],
+        notes: &[String],
+        code_page: CodePage,
+    ) -> ImportedScenario {
+        let network = ImportedNetwork::from_exports(exports, code_page);
         let (domains, times) = (network.domain_ids(), PlanTimes::of(&network));
         let (entries, doubts) = (network.entries(&domains), network.finding_lists(exports, notes));
         let sources =
             Vec::from_iter(exports.iter().map(|it| format!("{} ({})", it.file, it.format)));
         let mut seen = BTreeSet::new();
         let files = exports.iter().map(|it| &it.file).filter(|file| seen.insert(*file));
-        let mut page = TomlWriter::default();
+        let mut page = TomlWriter::new(code_page);
         let counts = [
             (network.machines.len(), "machine"),
             (network.subnets.len(), "subnet"),
@@ -76,13 +80,13 @@ impl ImportedScenario {
             page.heading(title);
             items.iter().for_each(|item| page.hanging_comment("- ", item));
         }
-        ImportedScenario { toml: page.0, summary }
+        ImportedScenario { toml: page.text, summary }
     }
 }
 
 fn summary(overview: &TomlWriter, doubts: &[FindingList]) -> String {
-    let mut page = TomlWriter::default();
-    overview.0.lines().for_each(|line| page.line(line.get(2..).unwrap_or_default()));
+    let mut page = TomlWriter::new(overview.code_page);
+    overview.text.lines().for_each(|line| page.line(line.get(2..).unwrap_or_default()));
     for list in doubts.iter().filter(|it| it.is_urgent) {
         page.line(format_args!("\n{}", list.title));
         list.items
@@ -93,7 +97,8 @@ fn summary(overview: &TomlWriter, doubts: &[FindingList]) -> String {
             page.line(format_args!("  and {} more", list.count - SUMMARY_ITEMS_MAX));
         }
     }
-    page.0
+    page.code_page.decode_escapes(&mut page.text);
+    page.text
 }
 
 impl ImportedNetwork {
@@ -102,11 +107,14 @@ impl ImportedNetwork {
         page.set("duration", toml_string(times.end.to_exact_string()));
         page.set("impact.since", toml_string(times.change.to_exact_string()));
         page.list("impact.caveats", self.uncertainties.caveats.iter().map(toml_string));
-        if CodePage::current() != CodePage::DEFAULT {
-            page.set("code_page", CodePage::current().number());
+        if self.code_page != CodePage::DEFAULT {
+            page.set("code_page", self.code_page.number());
         }
         for (name, id) in domains {
-            page.set(&format!("domain.{}", quoted_key(id)), toml_string(name.text()));
+            page.set(
+                &format!("domain.{}", quoted_key(id)),
+                toml_string(name.text_in(self.code_page)),
+            );
         }
         page.line("\n[subnet]");
         for subnet in self.subnets.values() {

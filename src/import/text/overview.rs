@@ -39,7 +39,7 @@ impl ImportedNetwork {
             }
         }
         let statics = self.servers.values().flat_map(|it| &it.statics).filter(|it| it.is_static);
-        for name in BTreeSet::from_iter(statics.map(|it| it.name.text())) {
+        for name in BTreeSet::from_iter(statics.map(|it| it.name.text_in(self.code_page))) {
             odd.entry("static in WINS").or_default().push(name);
         }
         let mut odd = Vec::from_iter(odd);
@@ -85,7 +85,7 @@ impl ImportedNetwork {
                 format!(
                     "{}controller of {}",
                     if is_primary { "primary " } else { "" },
-                    domain.text()
+                    domain.text_in(self.code_page)
                 )
             }),
         ];

@@ -4,24 +4,31 @@ use std::fmt::Display;
 use std::net::Ipv4Addr;
 use winstorm_base::escape_controls;
 use winstorm_scenario::document::quoted;
-use winstorm_wire::NetbiosName;
+use winstorm_wire::{CodePage, NetbiosName};
 
 const COLUMNS: usize = 110;
 
 /// A TOML document under construction.
-#[derive(Default)]
-pub struct TomlWriter(pub String);
+pub struct TomlWriter {
+    pub text: String,
+    pub code_page: CodePage,
+}
 
 impl TomlWriter {
+    pub fn new(code_page: CodePage) -> TomlWriter {
+        TomlWriter { text: String::new(), code_page }
+    }
+
     pub fn line(&mut self, line: impl Display) {
-        self.0 += line.to_string().trim_end();
-        self.0.push('\n');
+        self.text += line.to_string().trim_end();
+        self.text.push('\n');
     }
 
     /// Writes a comment that starts with `lead`. Continuation lines are indented to align with the
     /// start of `toml_string`.
     pub fn hanging_comment(&mut self, lead: &str, text: &str) {
-        let text = text.replace(['\n', '\r', '\t'], " ");
+        let mut text = text.replace(['\n', '\r', '\t'], " ");
+        self.code_page.decode_escapes(&mut text);
         self.write_wrapped(
             &format!("# {lead}"),
             &format!("# {:1$}", "", lead.len()),
@@ -44,7 +51,7 @@ impl TomlWriter {
     /// Marks the last line as guessed if `why` is `Some`. The reason may be empty.
     pub fn mark_guessed(&mut self, why: Option<&str>) {
         if let Some(why) = why {
-            self.0.pop();
+            self.text.pop();
             self.line(format_args!("  # guessed{}{why}", if why.is_empty() { "" } else { ": " }));
         }
     }
@@ -91,8 +98,8 @@ pub fn toml_array(items: impl IntoIterator<Item = impl Display>) -> String {
     format!("[{}]", Vec::from_iter(items.into_iter().map(|it| it.to_string())).join(", "))
 }
 
-pub fn name_text(name: &NetbiosName) -> String {
-    toml_string(format_args!("{}#{:02X}", name.text(), name.suffix().0))
+pub fn name_text(name: &NetbiosName, page: CodePage) -> String {
+    toml_string(format_args!("{}#{:02X}", name.text_in(page), name.suffix().0))
 }
 
 pub fn range_text((first, last): (Ipv4Addr, Ipv4Addr)) -> String {

@@ -76,7 +76,7 @@ impl ImportedNetwork {
                 if demand.observed_intervals.is_some() { "seen" } else { "guessed" }
             ));
             page.list("hosts", self.host_texts(demand.hosts.iter().copied()));
-            page.list("names", demand.names.iter().map(name_text));
+            page.list("names", demand.names.iter().map(|it| name_text(it, self.code_page)));
             let millis = (demand.interval.secs() * 1000).div_ceil(demand.names.len() as u64);
             let gap = SimDuration::from_millis(if millis > 10_000 {
                 millis - millis % 1000

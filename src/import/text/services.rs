@@ -12,7 +12,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 use winstorm_netbios::wins::NameKind;
 use winstorm_scenario::document::quoted_key;
-use winstorm_wire::Suffix;
+use winstorm_wire::{CodePage, Suffix};
 
 /// A duration longer than any run.
 const FOREVER: SimDuration = SimDuration::from_days(999);
@@ -58,7 +58,7 @@ impl ImportedNetwork {
         if server.settings.is_empty() {
             page.comment("guessed: the usual timers");
         }
-        page.list("statics", statics(&server.statics));
+        page.list("statics", statics(&server.statics, self.code_page));
     }
 
     fn partner(&self, address: &Ipv4Addr, how: &PartnerSettings) -> String {
@@ -182,7 +182,7 @@ fn write_records(key: &str, records: &BTreeMap<String, ImportedName>, page: &mut
 
 /// Formats static mappings. A host's three records are combined into one mapping, as they were
 /// originally entered.
-fn statics(records: &[RecordFact]) -> Vec<String> {
+fn statics(records: &[RecordFact], page: CodePage) -> Vec<String> {
     let alike = |it: &RecordFact| {
         (it.name.with_suffix(Suffix::SERVER), it.scope.clone(), it.kind, it.addresses.clone())
     };
@@ -204,9 +204,9 @@ fn statics(records: &[RecordFact]) -> Vec<String> {
         let is_whole = *kind != NameKind::Group
             && same.iter().map(|it| it.name.suffix()).eq(Suffix::OF_COMPUTER);
         let names = if is_whole {
-            vec![toml_string(name.text())]
+            vec![toml_string(name.text_in(page))]
         } else {
-            same.iter().map(|it| name_text(&it.name)).collect()
+            same.iter().map(|it| name_text(&it.name, page)).collect()
         };
         all.extend(names.iter().map(|name| format!("{{ name = {name}{rest} }}")));
     }

@@ -5,6 +5,7 @@ use crate::wins::{OperatorAction, WinsConfig, WinsProfile};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::SimDuration;
+use winstorm_wire::CodePage;
 
 /// NetBIOS over TCP/IP as installed on a host.
 #[derive(Clone, Debug)]
@@ -23,6 +24,8 @@ pub struct NbtInstall {
 /// The WINS service as installed on a host.
 #[derive(Clone, Debug)]
 pub struct WinsInstall {
+    /// The code page in which the server reads LMHOSTS files.
+    pub code_page: CodePage,
     /// The address, profile and partners. The profile determines whether commits are lazy or
     /// strict.
     pub config: WinsConfig,

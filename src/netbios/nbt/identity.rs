@@ -1,7 +1,7 @@
 //! A host's identity on the network, and the names that it claims at startup as a result.
 
 use super::NameUse;
-use winstorm_wire::{NameError, NetbiosName, Suffix};
+use winstorm_wire::{CodePage, NameError, NetbiosName, Suffix};
 
 /// A host's role in its domain or workgroup.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -109,10 +109,15 @@ impl Identity {
     /// # Errors
     ///
     /// Returns an error if `computer` or `domain` is not a valid NetBIOS name.
-    pub fn new(computer: &str, domain: &str, role: Role) -> Result<Identity, NameError> {
+    pub fn new(
+        computer: &str,
+        domain: &str,
+        role: Role,
+        page: CodePage,
+    ) -> Result<Identity, NameError> {
         Ok(Identity {
-            computer: NetbiosName::new(computer, Suffix::WORKSTATION)?,
-            domain: NetbiosName::new(domain, Suffix::WORKSTATION)?,
+            computer: NetbiosName::new_in(computer, Suffix::WORKSTATION, page)?,
+            domain: NetbiosName::new_in(domain, Suffix::WORKSTATION, page)?,
             user: None,
             role,
             local_master: false,

@@ -14,7 +14,7 @@ use crate::wire::lmhosts::{
     LmhostsError, LmhostsErrorKind, LmhostsLine, LmhostsMapping, LmhostsSkip, read_lines,
 };
 use std::net::Ipv4Addr;
-use winstorm_wire::{NetbiosName, Suffix};
+use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
 /// A mapping from an LMHOSTS line. A line with `#DOM:` or `#SG:` yields two entries, and a line
 /// with both yields three.
@@ -45,9 +45,12 @@ impl LmhostsSkip {
 /// # Errors
 ///
 /// Returns an error if the file is too long to be a host table.
-pub fn parse_lmhosts(text: &[u8]) -> Result<(Vec<LmhostsEntry>, Vec<LmhostsSkip>), LmhostsError> {
+pub fn parse_lmhosts(
+    text: &[u8],
+    page: CodePage,
+) -> Result<(Vec<LmhostsEntry>, Vec<LmhostsSkip>), LmhostsError> {
     let (mut entries, mut skips) = (Vec::new(), Vec::new());
-    for (line, read) in read_lines(text)? {
+    for (line, read) in read_lines(text, page)? {
         match read {
             Ok(LmhostsLine::Mapping(mapping)) => add_entries(line, mapping, &mut entries),
             Ok(LmhostsLine::Include(_)) => skips
@@ -81,7 +84,7 @@ mod tests {
     use super::*;
 
     fn parse(text: &str) -> (Vec<LmhostsEntry>, Vec<LmhostsSkip>) {
-        parse_lmhosts(text.as_bytes()).unwrap()
+        parse_lmhosts(text.as_bytes(), CodePage::DEFAULT).unwrap()
     }
 
     fn error(text: &str) -> String {
@@ -157,9 +160,12 @@ mod tests {
     }
 
     fn read(bytes: &[u8]) -> Vec<String> {
-        let (entries, skips) = parse_lmhosts(bytes).expect("a file");
+        let (entries, skips) = parse_lmhosts(bytes, CodePage::DEFAULT).expect("a file");
         assert_eq!(skips, []);
-        entries.iter().map(|e| format!("{} {:?} {}", e.name, e.kind, e.exact)).collect()
+        entries
+            .iter()
+            .map(|e| format!("{} {:?} {}", e.name.to_string_in(CodePage::DEFAULT), e.kind, e.exact))
+            .collect()
     }
 
     #[test]

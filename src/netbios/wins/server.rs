@@ -21,7 +21,7 @@ use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Machine, Now, Outbox, RngStream, SimTime, earliest};
 use winstorm_wire::name_service::{NamePacket, Opcode};
-use winstorm_wire::{NetbiosName, ScopeId};
+use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 
 /// The configuration of a WINS server.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -59,6 +59,8 @@ pub struct WinsServer {
     /// Static mappings that are waiting for versions, oldest first.
     pub(super) statics: VecDeque<StaticMapping>,
     pub(super) rng: RngStream,
+    /// The code page in which imported LMHOSTS files are read.
+    pub code_page: CodePage,
     running: bool,
 }
 
@@ -79,6 +81,7 @@ impl WinsServer {
             backups: Backups::default(),
             statics: VecDeque::new(),
             rng,
+            code_page: CodePage::DEFAULT,
             running: false,
         }
     }

@@ -189,7 +189,7 @@ impl WinsServer {
             let line = skip.line();
             server.core.observe(Observation::LmhostsLine { line, fatal: false }, out);
         };
-        match parse_lmhosts(text) {
+        match parse_lmhosts(text, self.code_page) {
             Err(error) => {
                 let line = error.line;
                 self.core.observe(Observation::LmhostsLine { line, fatal: true }, out);

@@ -18,7 +18,7 @@
 //! without a space; anything else after `#` is a comment (Q150800).
 //!
 //! A file is decoded as UTF-16 if its first two bytes are a byte order mark or a single ASCII
-//! character, as UTF-8 if it is valid UTF-8, and otherwise in the current code page.
+//! character, as UTF-8 if it is valid UTF-8, and otherwise in `page`.
 
 mod lint;
 
@@ -155,9 +155,9 @@ impl LmhostsSkip {
 ///
 /// Fails if the file has more than [`LMHOSTS_LINES_MAX`] lines. Errors in individual lines are
 /// returned in the list.
-pub fn read_lines(text: &[u8]) -> Result<Vec<NumberedLine>, LmhostsError> {
+pub fn read_lines(text: &[u8], page: CodePage) -> Result<Vec<NumberedLine>, LmhostsError> {
     let mut lines = Vec::new();
-    let text = decode_text(text);
+    let text = decode_text(text, page);
     // DOS-era editors may end the file with ^Z.
     let text = text.strip_suffix('\x1A').unwrap_or(&text);
     for (index, content) in text.split('\n').enumerate() {
@@ -165,14 +165,14 @@ pub fn read_lines(text: &[u8]) -> Result<Vec<NumberedLine>, LmhostsError> {
         if index >= LMHOSTS_LINES_MAX {
             return Err(LmhostsError { line, kind: LmhostsErrorKind::TooLong });
         }
-        lines.extend(parse_line(line, content.trim()).map(|read| (line, read)));
+        lines.extend(parse_line(line, content.trim(), page).map(|read| (line, read)));
     }
     Ok(lines)
 }
 
-/// Decodes the contents of a file as UTF-16, UTF-8 or the current code page, detecting the
+/// Decodes the contents of a file as UTF-16, UTF-8 or `page`, detecting the
 /// encoding.
-pub fn decode_text(bytes: &[u8]) -> Cow<'_, str> {
+pub fn decode_text(bytes: &[u8], page: CodePage) -> Cow<'_, str> {
     let wide = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
         // Ignore an odd trailing byte.
         let units = bytes.as_chunks().0.iter().map(|&pair| unit(pair));
@@ -192,7 +192,6 @@ pub fn decode_text(bytes: &[u8]) -> Cow<'_, str> {
     match std::str::from_utf8(bytes) {
         Ok(text) => Cow::Borrowed(text),
         Err(_) => {
-            let page = CodePage::current();
             let letter = |&byte| page.decode(byte).unwrap_or(char::REPLACEMENT_CHARACTER);
             Cow::Owned(bytes.iter().map(letter).collect())
         }
@@ -205,7 +204,7 @@ fn split_word(text: &str) -> (&str, &str) {
     (&text[..end], text[end..].trim_start())
 }
 
-fn parse_line(line: u32, text: &str) -> Option<Result<LmhostsLine, LmhostsSkip>> {
+fn parse_line(line: u32, text: &str, page: CodePage) -> Option<Result<LmhostsLine, LmhostsSkip>> {
     Some(match split_word(text) {
         ("#BEGIN_ALTERNATE", _) => Ok(LmhostsLine::BeginAlternate),
         ("#END_ALTERNATE", _) => Ok(LmhostsLine::EndAlternate),
@@ -214,20 +213,28 @@ fn parse_line(line: u32, text: &str) -> Option<Result<LmhostsLine, LmhostsSkip>>
             Ok(LmhostsLine::Include(quoted.unwrap_or(split_word(rest)).0.to_string()))
         }
         (word, _) if word.is_empty() || word.starts_with('#') => return None,
-        (word, rest) => parse_mapping(line, word, rest).map(LmhostsLine::Mapping),
+        (word, rest) => parse_mapping(line, word, rest, page).map(LmhostsLine::Mapping),
     })
 }
 
-fn parse_mapping(line: u32, word: &str, rest: &str) -> Result<LmhostsMapping, LmhostsSkip> {
+fn parse_mapping(
+    line: u32,
+    word: &str,
+    rest: &str,
+    page: CodePage,
+) -> Result<LmhostsMapping, LmhostsSkip> {
     let other = |error| LmhostsSkip::Other(LmhostsError { line, kind: error });
     let address = word.parse().ok().filter(|&address| winstorm_wire::is_host_address(address));
     let address = address.ok_or_else(|| LmhostsSkip::Address { line, word: word.to_string() })?;
     let (name, rest) = split_name(rest).map_err(other)?;
-    let keywords = parse_keywords(rest).map_err(other)?;
-    let written: ParsedName = expand_short_escapes(name).parse().map_err(|why| match why {
-        NameError::TooLong(..) | NameError::NotInPage(..) => LmhostsSkip::Name { line, error: why },
-        why => other(LmhostsErrorKind::Name(why)),
-    })?;
+    let keywords = parse_keywords(rest, page).map_err(other)?;
+    let written =
+        ParsedName::parse_in(&expand_short_escapes(name), page).map_err(|why| match why {
+            NameError::TooLong(..) | NameError::NotInPage(..) => {
+                LmhostsSkip::Name { line, error: why }
+            }
+            why => other(LmhostsErrorKind::Name(why)),
+        })?;
     let exact = written.suffix().is_some();
     Ok(LmhostsMapping {
         name: written.with_default_suffix(Suffix::SERVER),
@@ -273,7 +280,7 @@ fn split_name(text: &str) -> Result<(&str, &str), LmhostsErrorKind> {
 
 /// Parses the keywords after a name, which need not be separated by spaces. The first `#` word that
 /// is not a keyword starts a comment.
-fn parse_keywords(mut text: &str) -> Result<LmhostsKeywords, LmhostsErrorKind> {
+fn parse_keywords(mut text: &str, page: CodePage) -> Result<LmhostsKeywords, LmhostsErrorKind> {
     let mut found = LmhostsKeywords::default();
     while !text.is_empty() {
         let Some(after) = text.strip_prefix('#') else {
@@ -283,7 +290,7 @@ fn parse_keywords(mut text: &str) -> Result<LmhostsKeywords, LmhostsErrorKind> {
         let (word, rest) = (&text[..=end], after[end..].trim_start());
         let group = |name: &str, suffix| {
             let bad = |why| LmhostsErrorKind::BadGroup(word.to_string(), why);
-            NetbiosName::new(name, suffix).map(Some).map_err(bad)
+            NetbiosName::new_in(name, suffix, page).map(Some).map_err(bad)
         };
         if word == "#MH" {
             found.multihomed = true;

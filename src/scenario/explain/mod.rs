@@ -44,6 +44,9 @@ pub fn explain(plan: &Plan) -> String {
     let _ = writeln!(out, "{} of simulated time, {hosts}, seed {}", plan.duration, plan.seed);
     let mut text = ExplainSections::default();
     plan.plugins().setups().for_each(|setup| setup.explain(plan, &mut text));
+    let sections = text.before_hosts.iter_mut().chain(&mut text.after_hosts);
+    let rows = sections.flat_map(|(_, rows)| rows).chain(text.host_lines.values_mut());
+    rows.flatten().for_each(|cell| plan.code_page.decode_escapes(cell));
     if plan.code_page != CodePage::DEFAULT || text.needs_code_page {
         let _ = writeln!(out, "names in code page {}", plan.code_page.number());
     }

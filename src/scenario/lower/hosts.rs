@@ -52,10 +52,13 @@ impl PlanBuilder<'_> {
             return;
         }
         let fill = |text: &str| text.replace("{n}", &made.number);
-        let computer = netbios_uppercase(&table.text("computer").map_or(made.name.clone(), fill));
+        let computer = netbios_uppercase(
+            &table.text("computer").map_or(made.name.clone(), fill),
+            self.plan.code_page,
+        );
         let span = table.span_or("computer", entry.key_span);
         let host = HostRef(self.plan.hosts.len() as u32);
-        if let Err(error) = NetbiosName::new(&computer, Suffix::SERVER) {
+        if let Err(error) = NetbiosName::new_in(&computer, Suffix::SERVER, self.plan.code_page) {
             self.out.refuse(span, error.to_string(), "set `computer` to a shorter one");
         } else if let Some(other) = self.hosts_by_computer.get(&computer) {
             let other = &self.plan.hosts[other.index()].name;

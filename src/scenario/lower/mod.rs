@@ -39,7 +39,6 @@ use super::values;
 use crate::plugins::Plugins;
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::{Digest, SimDuration};
-use winstorm_wire::CodePage;
 
 /// Lowers a document to a plan. Reports all errors to `out`, including those that merely follow
 /// from others.
@@ -61,10 +60,11 @@ pub fn lower(
         seed: root.count("seed").unwrap_or(1),
         epoch_unix_s: root.parse("epoch", values::calendar).unwrap_or(crate::EPOCH_UNIX_S),
         // The loader set the current code page before any name was read.
-        code_page: CodePage::current(),
         has_small: root.get("small").is_some(),
         ..Plan::default()
     };
+    // Structural validation reports an unknown code page.
+    plan.code_page = crate::check::code_page(root).unwrap_or_default();
     plan.parts.of_mut().push(plugins.clone());
     let mut build = PlanBuilder {
         plugins,
@@ -113,5 +113,7 @@ pub fn lower(
     build.report_no_effect();
     build.warn_ineffective_keys();
     plugins.iter().flat_map(|p| p.checks).for_each(|check| check(&mut build));
+    build.out.decode_names(build.plan.code_page);
+    build.plan.decode_names();
     Plan { source_digest: build.source_digest.value(), ..build.plan }
 }

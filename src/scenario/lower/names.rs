@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use winstorm_registry::services::netbt;
 use winstorm_sim::net::SubnetId;
-use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
 
 /// The maximum number of host names listed in a diagnostic.
 const LISTED: usize = 24;
@@ -218,8 +218,9 @@ impl PlanBuilder<'_> {
 }
 
 /// Converts a computer or group name to its form on the wire: uppercase in the current code page.
-pub fn netbios_uppercase(text: &str) -> String {
-    NetbiosName::new(text, Suffix::SERVER).map_or_else(|_| text.to_string(), |name| name.text())
+pub fn netbios_uppercase(text: &str, page: CodePage) -> String {
+    NetbiosName::new_in(text, Suffix::SERVER, page)
+        .map_or_else(|_| text.to_string(), |name| name.text_in(page))
 }
 
 /// Splits the prefix `one of`, `half of`, `3 of` or `all` from `text`. The default is all.

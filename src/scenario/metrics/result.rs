@@ -6,6 +6,7 @@ use super::picture::{Excerpt, TimeLane};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_wire::CodePage;
 
 /// The complete result of a finished run.
 #[derive(Clone, Default, Debug)]
@@ -396,6 +397,24 @@ impl ExpectationResult {
 }
 
 impl RunResult {
+    /// Converts the names in all texts to the characters of `page`.
+    pub fn decode_names(&mut self, page: CodePage) {
+        let verdicts = self.expectations.iter_mut().flat_map(|it| {
+            let violation = it.violation.as_mut().map(|it| &mut it.description);
+            [&mut it.name, &mut it.detail].into_iter().chain(violation)
+        });
+        let lanes = self.lanes.iter_mut().flat_map(|lane| {
+            lane.spans.iter_mut().map(|(.., label)| label).chain([&mut lane.name])
+        });
+        let needs = self.impact.iter_mut().flat_map(|impact| &mut impact.needs);
+        (verdicts.chain(lanes).chain(self.labels.values_mut()).chain(&mut self.warnings))
+            .chain(needs.map(|need| &mut need.name))
+            .chain(self.series.iter_mut().flat_map(|it| [&mut it.chart, &mut it.line]))
+            .chain(self.faults.iter_mut().map(|fault| &mut fault.hit))
+            .chain(self.notable.iter_mut().map(|event| &mut event.what))
+            .for_each(|text| page.decode_escapes(text));
+    }
+
     /// Returns the run's impact, if any, as a list with a single unnamed setting.
     pub fn impacts(&self) -> Vec<(String, Impact)> {
         self.impact.iter().map(|impact| (String::new(), impact.clone())).collect()

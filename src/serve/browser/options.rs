@@ -11,7 +11,7 @@ use winstorm_browser::{
 };
 use winstorm_netbios::nameserver::NameHost;
 use winstorm_netbios::nbt::{Identity, NbtClient, NbtConfig, NbtProfile, Role};
-use winstorm_wire::NameError;
+use winstorm_wire::{CodePage, NameError};
 
 /// Maximum comment length that every master browser accepts (MS-BRWS 2.2.1).
 const COMMENT_MAX: usize = 42;
@@ -60,7 +60,7 @@ impl BrowserOptions {
         &self,
         streams: RngFactory,
     ) -> Result<(NameHost, BrowserHost), NameError> {
-        let identity = Identity::new(&self.name, &self.workgroup, Role::Server)?;
+        let identity = Identity::new(&self.name, &self.workgroup, Role::Server, CodePage::DEFAULT)?;
         let config = Arc::new(NbtConfig::new(NbtProfile::w2k3(), None));
         let first_id = streams.stream("serve/host").next_u64() as u16;
         let netbt =

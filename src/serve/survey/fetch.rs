@@ -80,7 +80,7 @@ pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], order: &SurveyOptions) -> 
                 SessionOutput::Close { stream } => streams.close(StreamId(stream), now),
                 SessionOutput::Fetched { request, lists } => {
                     hosts[request as usize].lists =
-                        Some(lists.map(|lists| BrowserLists::new(&lists)));
+                        Some(lists.map(|lists| BrowserLists::new(&lists, order.code_page)));
                     open -= 1;
                 }
             }

@@ -74,19 +74,17 @@ pub(super) struct BrowserLists {
 
 impl BrowserLists {
     /// Converts the fetched server list and workgroup list, given in that order.
-    pub(super) fn new(lists: &[FetchedList]) -> BrowserLists {
+    pub(super) fn new(lists: &[FetchedList], page: CodePage) -> BrowserLists {
         let entries = |place| lists.get(place).into_iter().flat_map(FetchedList::iter);
         let name = |text| to_netbios_name(text, Suffix::WORKSTATION);
-        let letter = |&byte: &u8| {
-            CodePage::current().decode(byte).filter(|c| !c.is_control()).unwrap_or('?')
-        };
+        let letter = |&byte: &u8| page.decode(byte).filter(|c| !c.is_control()).unwrap_or('?');
         BrowserLists {
             servers: entries(0usize)
                 .map(|it| {
                     (name(it.name), (it.server_type, it.comment.iter().map(letter).collect()))
                 })
                 .collect(),
-            workgroups: entries(1).map(|it| name(it.name).text()).collect(),
+            workgroups: entries(1).map(|it| name(it.name).text_in(page)).collect(),
             is_cut: lists.iter().any(|list| list.is_truncated),
         }
     }
@@ -133,9 +131,9 @@ impl SurveyedHost {
         self.fetched_lists().into_iter().flat_map(|lists| &lists.servers)
     }
 
-    fn as_browser(&self) -> SurveyedBrowser {
+    fn as_browser(&self, page: CodePage) -> SurveyedBrowser {
         SurveyedBrowser {
-            name: self.name.text(),
+            name: self.name.text_in(page),
             address: self.address,
             role: match (self.is_domain_master, self.is_master) {
                 (true, _) => "domain master",
@@ -158,16 +156,21 @@ pub(super) fn mark_backups(hosts: &mut [SurveyedHost]) {
     hosts.iter_mut().for_each(|host| host.is_backup |= backups.contains(&host.name));
 }
 
-pub(super) fn workgroups(hosts: &[SurveyedHost], subnets: &[Prefix]) -> Vec<Workgroup> {
+pub(super) fn workgroups(
+    hosts: &[SurveyedHost],
+    subnets: &[Prefix],
+    page: CodePage,
+) -> Vec<Workgroup> {
     let workgroup = |name: NetbiosName| {
         let mut members = Vec::from_iter(hosts.iter().filter(|host| host.workgroup == name));
         members.sort_by_key(|host| (!host.is_domain_master, !host.is_master));
-        let mut problems =
-            Vec::from_iter(subnets.iter().filter_map(|&on| master_count_problem(&members, on)));
-        let servers = servers(&members, subnets, &mut problems);
+        let mut problems = Vec::from_iter(
+            subnets.iter().filter_map(|&on| master_count_problem(&members, on, page)),
+        );
+        let servers = servers(page, &members, subnets, &mut problems);
         let browsers =
-            members.iter().filter(|host| host.is_browser()).map(|host| host.as_browser());
-        Workgroup { name: name.text(), browsers: browsers.collect(), servers, problems }
+            members.iter().filter(|host| host.is_browser()).map(|host| host.as_browser(page));
+        Workgroup { name: name.text_in(page), browsers: browsers.collect(), servers, problems }
     };
     BTreeSet::from_iter(hosts.iter().map(|host| host.workgroup))
         .into_iter()
@@ -175,10 +178,15 @@ pub(super) fn workgroups(hosts: &[SurveyedHost], subnets: &[Prefix]) -> Vec<Work
         .collect()
 }
 
-fn master_count_problem(members: &[&SurveyedHost], subnet: Prefix) -> Option<String> {
+fn master_count_problem(
+    members: &[&SurveyedHost],
+    subnet: Prefix,
+    page: CodePage,
+) -> Option<String> {
     let there = || members.iter().filter(|host| subnet.contains(host.address));
-    let masters =
-        BTreeSet::from_iter(there().filter(|host| host.is_master).map(|host| host.name.text()));
+    let masters = BTreeSet::from_iter(
+        there().filter(|host| host.is_master).map(|host| host.name.text_in(page)),
+    );
     match masters.len() {
         0 => there().next().map(|_| format!("nobody is master browser on {subnet}")),
         1 => None,
@@ -195,6 +203,7 @@ fn master_count_problem(members: &[&SurveyedHost], subnet: Prefix) -> Option<Str
 /// there. With a domain master this applies across subnets; without one, a workgroup ends at the
 /// router (Q117633).
 fn servers(
+    page: CodePage,
     members: &[&SurveyedHost],
     subnets: &[Prefix],
     problems: &mut Vec<String>,
@@ -206,9 +215,11 @@ fn servers(
         if host.is_server {
             all.entry(host.name).or_default().address = Some(host.address);
         }
-        let browser = host.name.text();
+        let browser = host.name.text_in(page);
         if let Some(Err(why)) = &host.lists {
-            problems.push(format!("{browser} gives no list: {why}"));
+            let mut problem = format!("{browser} gives no list: {why}");
+            page.decode_escapes(&mut problem);
+            problems.push(problem);
         }
         let Some(lists) = host.fetched_lists() else { continue };
         for (name, (_, comment)) in &lists.servers {
@@ -230,7 +241,9 @@ fn servers(
         problems
             .extend((!missing.is_empty()).then(|| format!("the list of {browser} lacks {names}")));
     }
-    all.into_iter().map(|(name, server)| SurveyedServer { name: name.text(), ..server }).collect()
+    all.into_iter()
+        .map(|(name, server)| SurveyedServer { name: name.text_in(page), ..server })
+        .collect()
 }
 
 #[cfg(test)]
@@ -258,7 +271,7 @@ mod tests {
     fn problems(hosts: &[SurveyedHost]) -> Vec<String> {
         let subnets =
             [1, 2].map(|n| Prefix::new(Ipv4Addr::new(10, 0, n, 0), 24).expect("a subnet"));
-        workgroups(hosts, &subnets).remove(0).problems
+        workgroups(hosts, &subnets, CodePage::DEFAULT).remove(0).problems
     }
 
     #[test]

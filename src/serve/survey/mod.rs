@@ -18,7 +18,7 @@ use discovery::HostDiscovery;
 use std::io;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration};
-use winstorm_wire::{NetbiosName, ScopeId};
+use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 
 /// Shortest prefix length for which every address of a subnet is queried (1,022 addresses).
 const SWEEP_BITS_MIN: u8 = 22;
@@ -26,6 +26,8 @@ const SWEEP_BITS_MIN: u8 = 22;
 /// The targets and timeout of a survey.
 #[derive(Clone, Debug)]
 pub struct SurveyOptions {
+    /// The code page in which names and comments are displayed.
+    pub code_page: CodePage,
     /// Subnets in which every address is queried. If empty, the local subnets are queried by
     /// broadcast.
     pub subnets: Vec<Prefix>,
@@ -92,6 +94,6 @@ pub fn survey(order: &SurveyOptions) -> Result<Survey, ClientError> {
     // was sent to port 138.
     findings::mark_backups(&mut hosts);
     fetch::fetch_lists(&mut hosts, order).map_err(failed)?;
-    let workgroups = findings::workgroups(&hosts, &subnets);
+    let workgroups = findings::workgroups(&hosts, &subnets, order.code_page);
     Ok(Survey { subnets, workgroups, problems })
 }

@@ -383,7 +383,8 @@ mod tests {
             let (from, to) = (SideMembers::subnet(here), SideMembers::subnet(here));
             let effect = RuleEffect::Partition { from, to, both_ways: true };
             let (begin, end) = (SimTime(n), SimTime::MAX);
-            let id = rules.add(Rule { name: "cut".into(), begin, end, effect }, &RngFactory::new(1));
+            let id =
+                rules.add(Rule { name: "cut".into(), begin, end, effect }, &RngFactory::new(1));
             assert!(rules.blocks(&packet, begin));
             assert_eq!((rules.unfinished.len(), rules.get(id).1.acted), (1, 1));
             rules.end(id, SimTime(n + 1));

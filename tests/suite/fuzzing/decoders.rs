@@ -7,6 +7,7 @@ use winstorm_cluster::wire::Wire;
 use winstorm_netbios::wins::{MEMBERS_MAX, NameRecord, parse_lmhosts};
 use winstorm_netbios::wire::discovery::{ADDRESSES_MAX, Announcement};
 use winstorm_netbios::wire::replication::{FrameReader, Message, PACKET_LEN_MAX};
+use winstorm_wire::CodePage;
 use winstorm_wire::name_service::{NamePacket, peek};
 
 /// Fuzzes the decoder of name service datagrams.
@@ -95,7 +96,7 @@ fn frames(stream: &[u8], piece: usize, features: &mut Features) -> (Vec<Vec<u8>>
 /// Fuzzes the LMHOSTS parser.
 pub fn lmhosts(data: &[u8], features: &mut Features) {
     let lines = data.split(|&b| b == b'\n').count() as u32;
-    match parse_lmhosts(data) {
+    match parse_lmhosts(data, CodePage::DEFAULT) {
         Ok((entries, skips)) => {
             // A line yields at most three entries: the computer, its domain and its group.
             assert!(entries.len() as u32 <= 3 * lines && skips.len() as u32 <= lines);

@@ -5,10 +5,10 @@ use super::Features;
 use crate::formats::{samples, tdb};
 use winstorm_base::hash_bytes;
 use winstorm_import::formats::read;
-use winstorm_wire::is_host_address;
+use winstorm_wire::{CodePage, is_host_address};
 
 pub fn export(bytes: &[u8], features: &mut Features) {
-    let export = match read("file", bytes) {
+    let export = match read("file", bytes, CodePage::DEFAULT) {
         Ok(export) => export,
         Err(why) => return features.variant(0, &why),
     };

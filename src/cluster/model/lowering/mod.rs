@@ -127,9 +127,10 @@ pub(super) fn reserve_virtual_addresses(builder: &mut PlanBuilder<'_>) {
 }
 
 fn read_draft<'a>(builder: &mut PlanBuilder<'_>, entry: &Entry, table: &'a Table) -> Draft<'a> {
-    let computer = netbios_uppercase(table.text("computer").unwrap_or(&entry.key));
+    let computer =
+        netbios_uppercase(table.text("computer").unwrap_or(&entry.key), builder.plan.code_page);
     let span = table.span_or("computer", entry.key_span);
-    if let Err(error) = NetbiosName::new(&computer, Suffix::SERVER) {
+    if let Err(error) = NetbiosName::new_in(&computer, Suffix::SERVER, builder.plan.code_page) {
         builder.out.refuse(span, error.to_string(), "set `computer` to a shorter one");
     } else if let Some(host) = builder.hosts_by_computer.get(&computer) {
         let host = builder.plan.hosts[host.index()].name.clone();
@@ -147,6 +148,7 @@ fn read_draft<'a>(builder: &mut PlanBuilder<'_>, entry: &Entry, table: &'a Table
         resources: Vec::new(),
     };
     let plan = ClusterPlan {
+        code_page: builder.plan.code_page,
         name: entry.key.clone(),
         config,
         hosts: Vec::new(),

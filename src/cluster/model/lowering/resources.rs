@@ -15,6 +15,7 @@ use winstorm_registry::services::{dhcp, wins};
 use winstorm_scenario::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::{HostProfile, PlanBuilder, netbios_uppercase, values};
+use winstorm_wire::CodePage;
 
 /// A resource type with its required keys and its optional keys.
 type Properties = (&'static str, &'static [&'static str], &'static [&'static str]);
@@ -93,9 +94,9 @@ fn resource_kind(
         "ip-address" => virtual_address(builder, draft, table, &own.key),
         "wins" => {
             draft.wins = Some(clustered_wins(draft));
-            plain_kind(word, table)
+            plain_kind(word, table, draft.plan.code_page)
         }
-        _ => plain_kind(word, table),
+        _ => plain_kind(word, table, draft.plan.code_page),
     }
 }
 
@@ -398,14 +399,16 @@ fn physical_disk(disk: DiskId, table: &Table) -> ResourceKind {
 
 /// Reads a resource whose type refers to nothing else in its cluster. Returns `None` for other
 /// types.
-pub fn plain_kind(word: &str, table: &Table) -> Option<ResourceKind> {
+pub fn plain_kind(word: &str, table: &Table, page: CodePage) -> Option<ResourceKind> {
     let text = |key| table.text(key).unwrap_or_default().to_string();
     let (database_path, use_network_name) =
         (text("database_path"), table.is_on("use_network_name"));
     let backup_path =
         table.text("backup_path").map_or(format!("{database_path}backup\\"), Into::into);
     Some(match word {
-        "network-name" => ResourceKind::NetworkName { name: netbios_uppercase(&text("name")) },
+        "network-name" => {
+            ResourceKind::NetworkName { name: netbios_uppercase(&text("name"), page) }
+        }
         "generic-service" => {
             ResourceKind::GenericService { service: text("service"), use_network_name }
         }

@@ -19,9 +19,10 @@ impl ClusterHost {
     /// Returns the NetBIOS names of a Network Name resource.
     pub(in crate::model) fn names_of(&self, resource: ResourceId) -> Vec<NetbiosName> {
         match self.dll(resource).map(|dll| &dll.config.kind) {
-            Some(ResourceKind::NetworkName { name }) => {
-                SUFFIXES.into_iter().filter_map(|s| NetbiosName::new(name, s).ok()).collect()
-            }
+            Some(ResourceKind::NetworkName { name }) => SUFFIXES
+                .into_iter()
+                .filter_map(|s| NetbiosName::new_in(name, s, self.spec.code_page).ok())
+                .collect(),
             _ => Vec::new(),
         }
     }

@@ -325,6 +325,7 @@ impl NetbiosNameService {
         let rng = cx.rng_factory().stream(&format!("{}/{}", part.path, cx.boots()));
         let has_partners = !config.partners.is_empty();
         let mut wins = WinsServer::new(config, rng);
+        wins.code_page = part.install.code_page;
         // Sharing only pays off with partners: a record that only one server has is smaller without
         // the pointer.
         if has_partners {

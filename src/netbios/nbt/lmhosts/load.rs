@@ -5,7 +5,7 @@ use super::table::{FileServer, Lmhosts, LmhostsPart};
 use crate::wire::lmhosts::{LMHOSTS_LINES_MAX, LmhostsLine, read_lines};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_wire::{NetbiosName, Suffix};
+use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
 /// Maximum number of attempts to open a file for one table. Chosen: real sites have only a handful
 /// of files.
@@ -39,10 +39,12 @@ impl Lmhosts {
     /// errors.
     pub fn load(
         file: &LmhostsFile,
+        page: CodePage,
         open: impl FnMut(&str) -> Result<LmhostsFile, String>,
     ) -> (Lmhosts, Vec<LmhostsLineError>) {
         let mut loader = LmhostsLoader {
             open,
+            page,
             include_stack: Vec::new(),
             files: 1,
             lines: 0,
@@ -55,6 +57,7 @@ impl Lmhosts {
 
 struct LmhostsLoader<F> {
     open: F,
+    page: CodePage,
     /// The stack of files being read, outermost first.
     include_stack: Vec<String>,
     files: usize,
@@ -68,7 +71,7 @@ struct LmhostsLoader<F> {
 impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
     fn table(&mut self, file: &LmhostsFile) -> Lmhosts {
         let flaw = |line, what| LmhostsLineError { file: file.name.clone(), line, message: what };
-        let lines = read_lines(&file.text).unwrap_or_else(|error| {
+        let lines = read_lines(&file.text, self.page).unwrap_or_else(|error| {
             self.flaws.push(flaw(error.line, error.kind.to_string()));
             Vec::new()
         });
@@ -151,7 +154,8 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
     fn server_of(&self, path: &str) -> Result<Option<FileServer>, String> {
         let Some(rest) = path.strip_prefix(r"\\") else { return Ok(None) };
         let server = rest.split_once('\\').map_or(rest, |(server, _)| server);
-        let name = NetbiosName::new(server, Suffix::SERVER).map_err(|why| why.to_string())?;
+        let name = NetbiosName::new_in(server, Suffix::SERVER, self.page)
+            .map_err(|why| why.to_string())?;
         match self.preloaded.get(&name) {
             Some(&address) => Ok(Some((name, address))),
             None => Err(format!("the server `{server}` needs a line with #PRE above its #INCLUDE")),

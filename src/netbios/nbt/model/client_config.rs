@@ -23,8 +23,10 @@ use winstorm_wire::{ParsedName, ScopeId, Suffix};
 
 pub fn read_domains(builder: &mut PlanBuilder<'_>) {
     for entry in builder.named("domain") {
-        let netbios =
-            netbios_uppercase(entry.node.or_key("name").and_then(Item::text).unwrap_or(""));
+        let netbios = netbios_uppercase(
+            entry.node.or_key("name").and_then(Item::text).unwrap_or(""),
+            builder.plan.code_page,
+        );
         let (name, workgroup) = (entry.key.clone(), entry.node.keys().is_on("workgroup"));
         builder.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup });
     }
@@ -50,7 +52,8 @@ pub fn new_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table, n
     let mut name = |node: &Item, suffix| {
         // An empty name has already been reported.
         let text = Some(node.text()?.replace("{n}", number)).filter(|t| !t.trim().is_empty())?;
-        let written = text.parse::<ParsedName>().map(|name| name.with_default_suffix(suffix));
+        let written = ParsedName::parse_in(&text, builder.plan.code_page)
+            .map(|name| name.with_default_suffix(suffix));
         written.map_err(|error| builder.report_error(node.span, error.to_string())).ok()
     };
     let user = user.and_then(|node| name(node, Suffix::MESSENGER));

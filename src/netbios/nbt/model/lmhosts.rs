@@ -25,10 +25,12 @@ pub(super) fn client_lmhosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Opti
             LmhostsFile { name: String::new(), text: lines.join("\n").into_bytes() }
         }
     };
-    let mut texts = BTreeMap::from([(main.name.clone(), decode_text(&main.text).into_owned())]);
-    let (table, flaws) = Lmhosts::load(&main, |path| {
+    let page = builder.plan.code_page;
+    let mut texts =
+        BTreeMap::from([(main.name.clone(), decode_text(&main.text, page).into_owned())]);
+    let (table, flaws) = Lmhosts::load(&main, page, |path| {
         let file = included_file(builder, path, node.span)?;
-        texts.insert(file.name.clone(), decode_text(&file.text).into_owned());
+        texts.insert(file.name.clone(), decode_text(&file.text, page).into_owned());
         Ok(file)
     });
     for flaw in flaws.into_iter().take(ERRORS_SHOWN) {
@@ -37,7 +39,7 @@ pub(super) fn client_lmhosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Opti
     }
     for (file, text) in &texts {
         let lines = (1..).zip(text.lines());
-        let doubts = lines.filter_map(|line| Some((line, lint_line(line.1.trim(), true)?)));
+        let doubts = lines.filter_map(|line| Some((line, lint_line(line.1.trim(), true, page)?)));
         for (line, what) in doubts.take(ERRORS_SHOWN) {
             builder.out.warn(at_line(node, file, line, what));
         }

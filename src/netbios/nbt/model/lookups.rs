@@ -173,7 +173,8 @@ fn program(
 /// Returns whether the target's short domain name refers to the host's own DNS domain. For any
 /// other domain, the host knows only the short name.
 fn is_own_domain(plan: &WorldPlan, world: &World, host: HostRef, target: LookupTarget) -> bool {
-    let (asked, own) = (target.name.text(), plan.nbt_of(host).and_then(|nbt| nbt.domain));
+    let (asked, own) =
+        (target.name.text_in(plan.code_page), plan.nbt_of(host).and_then(|nbt| nbt.domain));
     let hook = plan.part_of_group::<ResolverHook>(host);
     match own {
         Some(_) => plan.domain_name(own) == asked,

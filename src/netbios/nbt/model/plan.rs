@@ -179,7 +179,8 @@ impl NbtPlanExt for WorldPlan {
         let domain = self.domain_name(nbt.and_then(|nbt| nbt.domain));
         let role = nbt.map(|nbt| nbt.role).unwrap_or_default();
         let more: AdditionalNames = self.parts.of().get(host.index()).cloned().unwrap_or_default();
-        let plain = Identity::new(&self.hosts[host.index()].computer, domain, role)?;
+        let plain =
+            Identity::new(&self.hosts[host.index()].computer, domain, role, self.code_page)?;
         let services = nbt.iter().flat_map(|nbt| &nbt.services);
         Ok(Identity {
             user: more.user,

@@ -45,7 +45,7 @@ pub static STEPS: &[Keyword<Step>] = &[
         "A program is started that wants to be found under a name of its own, such as a database or a fax service.",
         |builder, table| {
             let host = client(builder, table)?;
-            let name: NetbiosName = table.text("name")?.parse().ok()?;
+            let name = NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?;
             let group = table.is_on("group");
             let what = if group { "group " } else { "" };
             let description = format!("{} registers {what}{name}", builder.describer().host(host));
@@ -63,7 +63,7 @@ pub static STEPS: &[Keyword<Step>] = &[
         "The program ends, and its name is free for others.",
         |builder, table| {
             let host = client(builder, table)?;
-            let name: NetbiosName = table.text("name")?.parse().ok()?;
+            let name = NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?;
             let owns = move |world: &World| {
                 let nbt = world.host(host.id()).nbt();
                 nbt.is_some_and(|nbt| nbt.owned_names().any(|own| own.name == name))
@@ -118,7 +118,9 @@ pub static STEPS: &[Keyword<Step>] = &[
         "Somebody sits down and types name and password: messages for the user now go to this machine.",
         |builder, table| {
             let host = client(builder, table)?;
-            let user = NetbiosName::new(table.text("user")?, Suffix::MESSENGER).ok()?;
+            let user =
+                NetbiosName::new_in(table.text("user")?, Suffix::MESSENGER, builder.plan.code_page)
+                    .ok()?;
             let description = format!("{user} logs on at {}", builder.describer().host(host));
             let step =
                 Step::at_each(&[host], description, netbios_unavailable, move |host, context| {
@@ -281,7 +283,7 @@ fn claim(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         None => host.map(|host| builder.plan.hosts[host.index()].address),
     };
     let (host, (server, _), address) = (host?, server?, address?);
-    let name: NetbiosName = table.text("name")?.parse().ok()?;
+    let name = NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?;
     let kind = table.text("kind").unwrap_or("unique").to_string();
     let (is_group, release) = (kind == "group", table.is_on("release"));
     let (scope, in_scope) = scope_of_name(builder, table);

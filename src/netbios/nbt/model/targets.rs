@@ -140,7 +140,7 @@ fn warn_groups_without_hosts(
 fn targets_of(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<LookupTarget> {
     // Text with a suffix is a NetBIOS name, not a host.
     if text.contains(['#', '<']) {
-        return match text.parse::<NetbiosName>() {
+        return match NetbiosName::parse_in(text, builder.plan.code_page) {
             Ok(name) => vec![target_of(builder, name)],
             Err(error) => {
                 builder.report_error(span, error.to_string());
@@ -148,7 +148,7 @@ fn targets_of(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<Look
             }
         };
     }
-    if let Ok(name) = NetbiosName::new(text, Suffix::SERVER)
+    if let Ok(name) = NetbiosName::new_in(text, Suffix::SERVER, builder.plan.code_page)
         && let resource @ Some(_) = builder.plan.virtual_server_named(&name)
     {
         return vec![LookupTarget { name, host: None, resource }];
@@ -166,7 +166,7 @@ fn targets_of(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<Look
     let hosts = builder.select(text, span).unwrap_or_default();
     let name = |h: HostRef| {
         let computer = &builder.plan.hosts[h.index()].computer;
-        NetbiosName::new(computer, Suffix::SERVER).ok()
+        NetbiosName::new_in(computer, Suffix::SERVER, builder.plan.code_page).ok()
     };
     hosts
         .into_iter()
@@ -193,7 +193,11 @@ fn only_one(
 
 fn target_of(builder: &PlanBuilder<'_>, name: NetbiosName) -> LookupTarget {
     let unique = !name.suffix().is_domain_suffix();
-    let host = builder.hosts_by_computer.get(&name.text()).copied().filter(|_| unique);
+    let host = builder
+        .hosts_by_computer
+        .get(&name.text_in(builder.plan.code_page))
+        .copied()
+        .filter(|_| unique);
     let resource =
         if unique && host.is_none() { builder.plan.virtual_server_named(&name) } else { None };
     LookupTarget { name, host, resource }

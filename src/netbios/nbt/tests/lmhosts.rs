@@ -12,7 +12,7 @@ fn load(texts: &[&str]) -> (Lmhosts, Vec<String>) {
             name.parse().ok().and_then(|place: usize| texts.get(place)).ok_or("no such file")?;
         Ok(LmhostsFile { name, text: text.as_bytes().to_vec() })
     };
-    let (table, flaws) = Lmhosts::load(&open("0").expect("a file"), open);
+    let (table, flaws) = Lmhosts::load(&open("0").expect("a file"), Default::default(), open);
     (
         table,
         flaws.iter().map(|flaw| format!("{}:{}: {}", flaw.file, flaw.line, flaw.message)).collect(),

@@ -18,7 +18,7 @@ use winstorm_wire::name_service::compose::Responder;
 use winstorm_wire::name_service::{
     Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode, compose,
 };
-use winstorm_wire::{NetbiosName, ScopeId};
+use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 
 const ME: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 7);
 const OTHER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 9);
@@ -79,7 +79,7 @@ fn config(profile: NbtProfile, node_type: NodeType) -> Arc<NbtConfig> {
 }
 
 fn workstation() -> Identity {
-    Identity::new("DESK-1", "CORP", Role::Workstation).expect("names")
+    Identity::new("DESK-1", "CORP", Role::Workstation, CodePage::DEFAULT).expect("names")
 }
 
 impl Rig {

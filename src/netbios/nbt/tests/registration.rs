@@ -1,6 +1,7 @@
 //! Tests of claims, refreshes, releases, and switching between the primary and secondary servers.
 
 use super::*;
+use winstorm_wire::CodePage;
 
 const FINE: ServerBehavior = ServerBehavior::Grants(DAYS_6);
 const MINUTE: u64 = 60_000;
@@ -29,7 +30,8 @@ fn one_name(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, ServerBeh
 #[test]
 fn start_up_names_follow_the_role() {
     let count = |role, local_master| {
-        let identity = Identity { local_master, ..Identity::new("A", "D", role).unwrap() };
+        let identity =
+            Identity { local_master, ..Identity::new("A", "D", role, CodePage::DEFAULT).unwrap() };
         identity.startup_names().len()
     };
     assert_eq!(count(Role::Minimal, false), 3);

@@ -5,6 +5,7 @@ use super::{LmhostsEntry, parse_lmhosts};
 use crate::wins::mapping::StaticType;
 use crate::wire::lmhosts::{decode_text, lint_line};
 use std::collections::BTreeMap;
+use winstorm_wire::CodePage;
 
 /// A warning about a line that imports without error but may not do what was intended.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -18,13 +19,13 @@ pub struct LmhostsWarning {
 }
 
 /// Returns warnings for lines that a later line overrides and for comments that resemble keywords.
-pub fn lmhosts_warnings(text: &[u8]) -> Vec<LmhostsWarning> {
-    let Ok((entries, _)) = parse_lmhosts(text) else { return Vec::new() };
+pub fn lmhosts_warnings(text: &[u8], page: CodePage) -> Vec<LmhostsWarning> {
+    let Ok((entries, _)) = parse_lmhosts(text, page) else { return Vec::new() };
     let replaced = replaced(&entries);
     let mut found = Vec::new();
-    for (line, text) in (1u32..).zip(decode_text(text).split('\n')) {
+    for (line, text) in (1u32..).zip(decode_text(text, page).split('\n')) {
         let text = text.trim();
-        let what = replaced.get(&line).cloned().into_iter().chain(lint_line(text, false));
+        let what = replaced.get(&line).cloned().into_iter().chain(lint_line(text, false, page));
         found.extend(what.map(|what| LmhostsWarning {
             line,
             text: text.to_string(),
@@ -54,7 +55,7 @@ mod tests {
     use super::*;
 
     fn warnings(text: &str) -> Vec<String> {
-        let all = lmhosts_warnings(text.as_bytes()).into_iter();
+        let all = lmhosts_warnings(text.as_bytes(), CodePage::DEFAULT).into_iter();
         all.map(|warning| format!("{}: {}", warning.line, warning.message)).collect()
     }
 

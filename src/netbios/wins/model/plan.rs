@@ -166,7 +166,9 @@ impl WinsPlanExt for WorldPlan {
 
     fn names_in(&self, server: HostRef, file: &StaticFile) -> Vec<NameAssignment> {
         // Parse errors in the file have already been reported.
-        let entries = parse_lmhosts(&file.text).map(|(entries, _)| entries).unwrap_or_default();
+        let entries = parse_lmhosts(&file.text, self.code_page)
+            .map(|(entries, _)| entries)
+            .unwrap_or_default();
         let mappings = entries.into_iter().map(|entry| StaticMapping {
             exact: entry.exact,
             ..StaticMapping::new(entry.name, entry.kind, vec![entry.address])
@@ -211,6 +213,7 @@ pub fn wins_install(plan: &WorldPlan, wins: &WinsPlan, address: Ipv4Addr) -> Win
     });
     let statics = wins.statics.iter().cloned().map(OperatorAction::AddStatic);
     WinsInstall {
+        code_page: plan.code_page,
         config: WinsConfig {
             address,
             profile: wins.profile.clone(),

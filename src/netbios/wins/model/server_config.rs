@@ -297,7 +297,7 @@ pub fn static_mapping(
         StaticType::DomainName => Suffix::DOMAIN_CONTROLLERS,
         _ => Suffix::SERVER,
     };
-    let written: ParsedName = text.parse().ok()?;
+    let written = ParsedName::parse_in(text, builder.plan.code_page).ok()?;
     let (name, exact) = (written.with_default_suffix(fallback), written.suffix().is_some());
     let addresses = builder.addresses_of(table.items("addresses"));
     let span = table.span_or("addresses", span);
@@ -325,7 +325,7 @@ pub fn static_mapping(
 pub fn read_lmhosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<StaticFile> {
     let path = node.text()?;
     let text = builder.read_file(node, "")?;
-    match parse_lmhosts(&text) {
+    match parse_lmhosts(&text, builder.plan.code_page) {
         Err(error) => {
             let message = format!("`{path}` cannot be imported");
             builder.out.refuse(node.span, message, error.to_string());
@@ -348,7 +348,7 @@ pub fn read_lmhosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Static
             }
         }
     }
-    for warning in lmhosts_warnings(&text) {
+    for warning in lmhosts_warnings(&text, builder.plan.code_page) {
         let place = Diagnostic::new(node.span, warning.message);
         builder.out.warn(place.in_line(path, warning.line, &warning.text));
     }

@@ -265,7 +265,7 @@ fn server_of(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostRef> {
 
 fn record_of(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<(HostRef, NetbiosName)> {
     let server = server_of(builder, table);
-    Some((server?, table.text("name")?.parse().ok()?))
+    Some((server?, NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?))
 }
 
 /// Creates a step that performs `action` on whichever host runs `server` at that time.
@@ -376,7 +376,7 @@ fn put_record(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         builder.out.refuse(span, message, most);
     }
     let (server, owner, member_owner) = (server?, owner?, member_owner?);
-    let name: NetbiosName = table.text("name")?.parse().ok()?;
+    let name = NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?;
     let state_word = table.text("state").unwrap_or("active");
     let (state, is_static) =
         (table.value("state").unwrap_or(RecordState::Active), table.is_on("static"));

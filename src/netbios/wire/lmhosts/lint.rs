@@ -2,12 +2,12 @@
 //! suffixes (Q150800).
 
 use super::{split_name, split_word};
-use winstorm_wire::ParsedName;
+use winstorm_wire::{CodePage, ParsedName};
 
 /// Returns a warning if `line` has a comment that resembles a keyword, or a misplaced suffix.
 ///
 /// If `to_client` is set, also checks the keywords that matter to a client but not to an import.
-pub fn lint_line(line: &str, to_client: bool) -> Option<String> {
+pub fn lint_line(line: &str, to_client: bool, page: CodePage) -> Option<String> {
     let of_client = |word: &str| {
         let known = ["PRE", "INCLUDE", "BEGIN_ALTERNATE", "END_ALTERNATE"].into_iter();
         let mut near =
@@ -20,7 +20,7 @@ pub fn lint_line(line: &str, to_client: bool) -> Option<String> {
         return Some(text(word, of_client(word)?));
     }
     let (name, mut rest) = split_name(rest).ok()?;
-    if let Some(suffix) = misplaced_suffix(name) {
+    if let Some(suffix) = misplaced_suffix(name, page) {
         return Some(format!("`\\0x{suffix}` is no suffix here: pad the name to 15 characters"));
     }
     loop {
@@ -37,10 +37,10 @@ pub fn lint_line(line: &str, to_client: bool) -> Option<String> {
 
 /// Returns the hex digits of an escape that ends a quoted name like a suffix but is not the 16th
 /// byte.
-fn misplaced_suffix(name: &str) -> Option<&str> {
+fn misplaced_suffix(name: &str, page: CodePage) -> Option<&str> {
     let (_, digits) = name.strip_suffix('"')?.rsplit_once(r"\0x")?;
     let is_no_letter = digits.len() == 2 && u8::from_str_radix(digits, 16).ok()? <= b' ';
-    (is_no_letter && name.parse::<ParsedName>().ok()?.suffix().is_none()).then_some(digits)
+    (is_no_letter && ParsedName::parse_in(name, page).ok()?.suffix().is_none()).then_some(digits)
 }
 
 /// Returns the keyword that `word` was probably meant to be, if the difference matters.

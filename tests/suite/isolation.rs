@@ -1,0 +1,61 @@
+//! Tests that a plan and its runs depend on nothing else in the process.
+
+use std::sync::Arc;
+use winstorm_explore::{RunOptions, TraceLine, run};
+use winstorm_scenario::Plan;
+
+/// Loads a scenario in which a host with a name in `page` is looked up.
+fn plan(page: u16, computer: &str) -> Arc<Plan> {
+    let text = format!(
+        r#"
+title = "names with letters beyond ASCII"
+duration = "5min"
+code_page = {page}
+subnet.office = "10.0.0.0/24"
+host.wins = {{ on = "office", wins = true }}
+host.files = {{ on = "office", computer = "{computer}", nbt = {{ servers = ["wins"] }} }}
+host.desk = {{ on = "office", nbt = {{ servers = ["wins"] }} }}
+step = [{{ at = "2min", lookup = {{ host = "desk", name = "{computer}#20" }} }}]
+"#
+    );
+    let no_files = |_: &str| Err("no files".into());
+    let plan = winstorm_scenario::load(&winstorm::plugins(), "names", &text, &[], &no_files);
+    Arc::new(plan.unwrap_or_else(|errors| panic!("{errors}")))
+}
+
+#[test]
+fn concurrent_runs_show_names_in_their_own_code_pages() {
+    let plans = [(850, "MÜLLER"), (866, "СЕРВЕР")].map(|(page, name)| (plan(page, name), name));
+    std::thread::scope(|threads| {
+        for (plan, name) in &plans {
+            threads.spawn(move || {
+                let mut traced = String::new();
+                let mut trace = |line: &TraceLine<'_>| traced += &format!("{:?}", line.incidents);
+                let options = RunOptions { tracers: vec![&mut trace], ..RunOptions::default() };
+                let result = format!("{:?}", run("names", plan, options).expect("a world"));
+                assert!(traced.contains(&format!("finds {name}<20>")), "{traced}");
+                for text in [traced, result, winstorm_scenario::explain(plan)] {
+                    assert!(text.contains(name) && !text.contains(r"\x9"), "{text}");
+                }
+            });
+        }
+    });
+}
+
+/// The plan digest of a sweep hashes the plan's `Debug` text.
+#[test]
+fn the_text_of_a_plan_has_its_code_page_and_no_memory_address() {
+    assert_ne!(
+        format!("{:?}", plan(850, "FILES").world),
+        format!("{:?}", plan(866, "FILES").world)
+    );
+    // These scenarios have a virtual server and a resolver, whose plan parts hold functions.
+    for file in ["cluster/wins-on-a-cluster.toml", "retire/global-names.toml"] {
+        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios").join(file);
+        let plan = winstorm_scenario::load_file(&winstorm::plugins(), &path, &[]);
+        let plan = Plan { text: String::new(), ..plan.unwrap_or_else(|errors| panic!("{errors}")) };
+        let text = format!("{plan:?}");
+        let is_address = |rest: &&str| rest.bytes().take_while(u8::is_ascii_hexdigit).count() > 8;
+        assert_eq!(text.split("0x").skip(1).find(is_address).map(|it| &it[..12]), None, "{path:?}");
+    }
+}
