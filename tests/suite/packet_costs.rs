@@ -3,6 +3,9 @@
 
 #![cfg(debug_assertions)]
 
+// Only debug builds count decoded packets.
+#![cfg(debug_assertions)]
+
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, TraceLine, run};
 use winstorm_sim::net::NETWORK_EVENT;

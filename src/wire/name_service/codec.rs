@@ -42,7 +42,8 @@ pub fn peek_is_group_claim(bytes: &[u8]) -> bool {
 // A Cargo feature for tests would make `cargo test --release` rebuild every dependent crate.
 #[cfg(debug_assertions)]
 thread_local! {
-    /// The number of packets that this thread has decoded.
+    /// The number of packets that this thread has decoded. Only tests read the counter, and
+    /// release builds omit it.
     pub static DECODED: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
 }
 
