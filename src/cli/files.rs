@@ -127,7 +127,12 @@ pub(super) fn ensure_backup_replaceable(
     beside: &Path,
     own: Option<Ipv4Addr>,
 ) -> Result<(), Exit> {
-    let is_ours = |_: &[u8]| {
+    let is_begun = |start: &[u8]| start.starts_with(b"redb") || start.iter().all(|&byte| byte == 0);
+    let is_ours = |start: &[u8]| {
+        // A backup that is damaged beyond recognition must not prevent the use of an older one.
+        if is_begun(start) && winstorm_serve::backup_generations(path)[1].exists() {
+            return true;
+        }
         let file = StoreFile::read_only(path).map_err(|error| error.to_string());
         file.is_ok_and(|file| is_database(&file).unwrap_or(false))
     };
@@ -149,7 +154,6 @@ pub(super) fn ensure_backup_replaceable(
         return Err(usage_error!("--backup: {} {why}, and is not replaced", path.display()));
     }
     // An interrupted backup may have left an incomplete file.
-    let is_begun = |start: &[u8]| start.starts_with(b"redb") || start.iter().all(|&byte| byte == 0);
     ensure_replaceable("--backup", beside, "WINS database", is_begun)
 }
 

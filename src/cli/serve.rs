@@ -11,8 +11,8 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use winstorm_netbios::wins::{SalvageReport, salvage};
 use winstorm_serve::{
-    BrowserOptions, LiveOptions, ServeError, StoreFile, backup_temp_path, journal_path, serve,
-    serve_browser, start_log,
+    BrowserOptions, LiveOptions, ServeError, StoreFile, backup_generations, backup_temp_path,
+    journal_path, serve, serve_browser, start_log,
 };
 
 #[derive(Args, Debug)]
@@ -66,7 +66,9 @@ fn check_files(arguments: &LiveOptions) -> Result<(), Exit> {
     ];
     if let Some(backup) = &arguments.backup {
         let part = backup_temp_path(backup);
-        files.push(PathArgument::written("--backup", backup));
+        files.extend(
+            backup_generations(backup).map(|path| PathArgument::written("--backup", &path)),
+        );
         files.push(PathArgument::written("a part of --backup", &part));
     }
     files.extend(arguments.record.iter().map(|path| PathArgument::written("--record", path)));
@@ -79,7 +81,9 @@ fn check_files(arguments: &LiveOptions) -> Result<(), Exit> {
     }
     if let Some(backup) = &arguments.backup {
         let own = (!arguments.settings.adopt).then_some(arguments.settings.listen);
-        ensure_backup_replaceable(backup, &backup_temp_path(backup), own)?;
+        for generation in backup_generations(backup) {
+            ensure_backup_replaceable(&generation, &backup_temp_path(backup), own)?;
+        }
     }
     arguments.record.as_deref().map_or(Ok(()), ensure_recording_replaceable)
 }

@@ -8,16 +8,15 @@
 //! continue. The commit after which the checkpoint began is reported, because it determines the
 //! final bytes of the database file.
 
-use super::restore::sync_parent_dir;
-use super::store_file::{StoreFile, backup_temp_path};
+use super::backups::write_backup;
 use mio::Waker;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, SyncSender, TryRecvError, channel, sync_channel};
 use std::thread::{Builder, JoinHandle};
 use winstorm_base::Outbox;
-use winstorm_netbios::wins::{Backup, StoreCheckpoint, StoreError, StoreOp, WinsOutput, WinsStore};
+use winstorm_netbios::wins::{StoreCheckpoint, StoreError, StoreOp, WinsOutput, WinsStore};
 
 /// The store operations of one commit, with their data.
 pub(super) type CommitBatch = Outbox<WinsOutput>;
@@ -225,29 +224,6 @@ impl StoreThread {
     }
 }
 
-/// Checks that a backup can be written to `path`. The first backup may not be due for a day, and a
-/// failure would go unnoticed until the backup is needed.
-pub(super) fn check_backup_path(path: &Path) -> io::Result<()> {
-    if path.is_dir() {
-        return Err(io::ErrorKind::IsADirectory.into());
-    }
-    let beside = backup_temp_path(path);
-    StoreFile::replace(&beside)?;
-    std::fs::remove_file(beside)
-}
-
-/// Writes a backup to a temporary file next to `path`, then renames it to `path`.
-fn write_backup(backup: Backup, path: &Path) -> BackupResult {
-    let beside = backup_temp_path(path);
-    let written = StoreFile::replace(&beside)
-        .map_err(|error| error.to_string())
-        .and_then(|file| backup.write(file).map_err(|error| error.to_string()))?;
-    std::fs::rename(&beside, path)
-        .and_then(|()| sync_parent_dir(path))
-        .map_err(|error| error.to_string())?;
-    Ok(written)
-}
-
 fn thread_ended_error() -> StoreError {
     StoreError::Io("the thread that writes it has ended".into())
 }
@@ -264,6 +240,7 @@ fn receive<T>(from: &Receiver<T>, wait: bool) -> Option<Result<T, StoreError>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::store_file::{StoreFile, backup_temp_path};
     use mio::{Poll, Token};
     use std::net::Ipv4Addr;
     use winstorm_netbios::wins::{Owner, StoreOptions, VersionId};

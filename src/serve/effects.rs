@@ -40,6 +40,8 @@ pub(super) struct LiveEffects {
     pub(super) hook_log: LogLimiter,
     /// Limits the log lines about non-partners that were denied static mappings.
     pub(super) statics_log: LogLimiter,
+    /// Limits the log lines about static-only names.
+    pub(super) blocked_log: LogLimiter,
     /// The time of the input being processed.
     pub(super) now: Now,
 }
@@ -139,6 +141,16 @@ impl Effects for LiveEffects {
                 tracing::info!(peer = %from, records, "a partner gave back records of this server");
             }
             Observation::StaticRefused { error } => tracing::warn!("static mapping: {error}"),
+            Observation::NameBlocked { name, from } => {
+                if let Some(left_out) = self.blocked_log.admit(self.now.time) {
+                    tracing::warn!(
+                        %name,
+                        peer = %from,
+                        left_out = (left_out > 0).then_some(left_out),
+                        "a dynamic record was rejected: this name needs a static mapping (--static-only)"
+                    );
+                }
+            }
             Observation::StaticsKept { from } => {
                 if let Some(left_out) = self.statics_log.admit(self.now.time) {
                     let left_out = (left_out > 0).then_some(left_out);

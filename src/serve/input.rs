@@ -87,6 +87,7 @@ pub fn served_host(
 ) -> Result<NameHost, NameError> {
     let streams = RngFactory::new(settings.seed);
     let mut wins = WinsServer::new(config, streams.stream("serve/wins"));
+    wins.harden(streams.stream("serve/challenges"), settings.static_only_names());
     wins.load(loaded);
     let identity = Identity::new(&settings.name, &settings.workgroup, Role::Server)?;
     let mut profile = NbtProfile::named(&settings.profile).unwrap_or_else(NbtProfile::w2k3);

@@ -13,7 +13,7 @@
 //! | `clock` | converts the system clocks to state machine time |
 //! | `hook` | the program that runs for every change |
 //! | `record`, `replay` | records every input to a file, and replays it |
-//! | `restore` | replaces a damaged database with a backup |
+//! | `backups`, `restore` | keeps generations of backups, and replaces a damaged or missing database with one |
 //! | `client` | sends queries, registrations, releases and node status requests over UDP, one at a time |
 //! | `partner` | reads a WINS server's database by replication over TCP |
 //! | `browser` | the browser service on one subnet, with its own event loop |
@@ -32,6 +32,7 @@
 //! - After SIGTERM, all changes are durable.
 //! - No input stops the event loop.
 
+mod backups;
 mod browser;
 pub mod client;
 mod clock;
@@ -63,6 +64,7 @@ pub mod survey;
 mod takeover;
 mod tap;
 
+pub use backups::backup_generations;
 pub use browser::{BrowserOptions, serve_browser};
 pub use clock::time_of_day;
 pub use copy::{DatabaseCopy, copy_database};

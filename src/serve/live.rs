@@ -6,8 +6,9 @@
 //! case the changes join the next commit. In strict mode, the host holds each response until its
 //! commit is durable.
 
+use super::backups::check_backup_path;
 use super::clock::RealClock;
-use super::commit::{Committer, check_backup_path};
+use super::commit::Committer;
 use super::counters::LiveCounters;
 use super::effects::LiveEffects;
 use super::flood::RateLimiter;
@@ -159,6 +160,7 @@ impl LiveServer {
             hook,
             hook_log: LogLimiter::default(),
             statics_log: LogLimiter::default(),
+            blocked_log: LogLimiter::default(),
             now,
         };
         let limit = options.flood_limit;

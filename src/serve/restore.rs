@@ -56,7 +56,7 @@ pub fn restore(
 
 /// Returns an unused path for a damaged database, so that earlier ones remain available for
 /// inspection.
-fn unused_damaged_path(store: &Path) -> PathBuf {
+pub(super) fn unused_damaged_path(store: &Path) -> PathBuf {
     let mut names = (1u32..).map(|number| match number {
         1 => append_to_path(store, ".damaged"),
         _ => append_to_path(store, &format!(".damaged-{number}")),

@@ -8,9 +8,10 @@
 use clap::builder::{EnumValueParser, TypedValueParser};
 use clap::{ArgAction, Args, ValueEnum};
 use serde::{Deserialize, Serialize};
+use std::hash::{BuildHasher, RandomState};
 use std::net::Ipv4Addr;
-use winstorm_base::SimDuration;
 use winstorm_base::parse::parse_duration;
+use winstorm_base::{RngFactory, SimDuration};
 use winstorm_netbios::wins::{
     BackupSettings, CommitMode, PULL_INTERVAL, Partner, PullPartner, PushPartner, StoreOptions,
     UPDATE_COUNT, WinsConfig, WinsProfile, WinsVersion, is_host_address,
@@ -98,8 +99,14 @@ pub struct Settings {
     /// Let dynamic registrations replace static mappings.
     #[arg(long)]
     pub migrate_on: bool,
-    /// The seed of this server's random choices.
-    #[arg(long, value_name = "N", default_value_t = 1)]
+    /// Names that are answered only from static mappings and cannot be registered (MS09-008),
+    /// separated by commas, or `none`. The list replaces the default.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', default_value = "WPAD,ISATAP")]
+    #[serde(default)]
+    pub static_only: Vec<String>,
+    /// The seed of this server's random choices; random if not given. For tests only: anyone who
+    /// knows the seed can predict the transaction IDs of challenges.
+    #[arg(long, value_name = "N", default_value_t = random_seed(), hide_default_value = true)]
     pub seed: u64,
 }
 
@@ -137,8 +144,15 @@ impl Settings {
             address: Some(self.listen),
             adopt: self.adopt,
             restored: self.restored,
+            // The ID derives from the seed, so that a replay writes the same file.
+            id: Some(RngFactory::new(self.seed).stream("serve/database").next_u64()),
             ..StoreOptions::default()
         }
+    }
+
+    /// Returns the names that can only have static mappings.
+    pub(super) fn static_only_names(&self) -> &[String] {
+        if self.static_only == ["none"] { &[] } else { &self.static_only }
     }
 
     /// Returns the errors in the settings that do not concern the profile.
@@ -173,6 +187,17 @@ impl Settings {
         }
         if self.push_after.0 == Some(0) {
             errors.push("push_after is 0: give the number of changes, or `never`".to_string());
+        }
+        for name in self.static_only_names() {
+            let is_plain =
+                name.bytes().all(|byte| byte.is_ascii_graphic() && !b"#<*".contains(&byte));
+            if !is_plain || !(1..=15).contains(&name.trim_end_matches('.').len()) || name == "none"
+            {
+                errors.push(format!(
+                    "--static-only `{name}`: give names of 1 to 15 ASCII characters without \
+                     suffix or wildcard, or only `none`"
+                ));
+            }
         }
         errors
     }
@@ -268,6 +293,12 @@ pub(super) fn machine_name() -> String {
     if name.is_empty() { "WINSTORM".to_string() } else { name.to_uppercase() }
 }
 
+/// Returns an unpredictable seed. The standard library keys [`RandomState`] from the operating
+/// system's secure random source.
+fn random_seed() -> u64 {
+    RandomState::new().hash_one(0u8)
+}
+
 fn nanos(text: &str) -> Result<u64, String> {
     parse_duration(text).map(SimDuration::nanos)
 }
@@ -310,6 +341,10 @@ mod tests {
         assert!(error_text(&any).contains("give one address of this machine"));
         let name = Settings { name: "A-NAME-OF-SIXTEEN".into(), ..settings() };
         assert!(error_text(&name).contains("at most 15"));
+        for bad in ["", "WPAD#00", "A-NAME-OF-SIXTEEN", "none"] {
+            let list = Settings { static_only: vec!["WPAD".into(), bad.into()], ..settings() };
+            assert!(error_text(&list).contains(&format!("--static-only `{bad}`")));
+        }
         let version = Settings { profile: "nt50".into(), ..settings() };
         assert!(error_text(&version).contains("`nt50` is no version"));
     }

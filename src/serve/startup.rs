@@ -1,11 +1,12 @@
 //! Opens the resources of a live server: signal handlers, event queue, database, recording and
 //! static mappings.
 
+use super::backups::{check_not_behind, check_same_database, existing_backups};
 use super::live::{NAMES, REPLICATION, SIGNALS};
 use super::options::{LiveOptions, ServeError};
 use super::platform::SignalWaker;
 use super::record::Recorder;
-use super::restore::{restore, sync_parent_dir};
+use super::restore::{restore, sync_parent_dir, unused_damaged_path};
 use super::store_file::{StoreFile, journal_path};
 use mio::net::{TcpListener, UdpSocket};
 use mio::{Interest, Poll, Registry, Token};
@@ -16,8 +17,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
 use winstorm_netbios::wins::{
-    Core, LmhostsWarning, NameKind, RecordState, StaticMapping, StoreError, WinsConfig, WinsStore,
-    lmhosts_warnings, mappings_from_lmhosts, parse_lmhosts,
+    Core, LmhostsWarning, NameKind, RecordState, StaticMapping, StoreError, StoreOptions,
+    WinsConfig, WinsStore, lmhosts_warnings, mappings_from_lmhosts, parse_lmhosts,
 };
 use winstorm_wire::ScopeId;
 
@@ -54,6 +55,8 @@ pub(super) fn open_store(
 ) -> Result<(WinsStore, Option<Recorder>), ServeError> {
     let store_error = |error| ServeError::Store(options.store.clone(), error);
     let file = StoreFile::open(&options.store).map_err(store_error)?;
+    let backups = existing_backups(options.backup.as_deref());
+    check_backups(options, &backups)?;
     let beside = journal_path(&options.store);
     let had_journal = beside.exists();
     let journal = StoreFile::open(&beside).map_err(store_error)?;
@@ -66,10 +69,14 @@ pub(super) fn open_store(
             .map_err(|error| ServeError::Record(path.clone(), error))
     };
     let recorder = options.record.as_ref().map(record).transpose()?;
-    let store_options = options.settings.store_options();
+    // A backup proves that there was a database, so an empty one must not be created.
+    let store_options =
+        StoreOptions { must_exist: !backups.is_empty(), ..options.settings.store_options() };
     match WinsStore::open_journaled(file.clone(), journal, &store_options) {
         Ok(store) => Ok((store, recorder)),
-        Err(StoreError::Damaged(why)) => Ok((open_backup(options, why, &file)?, recorder)),
+        Err(StoreError::Damaged(why)) => {
+            Ok((open_backup(options, &backups, why, &file)?, recorder))
+        }
         Err(error) => {
             if error.is_foreign() && !had_journal {
                 let _ = std::fs::remove_file(beside); // empty, and beside somebody else's file
@@ -79,23 +86,45 @@ pub(super) fn open_store(
     }
 }
 
-/// Replaces a damaged database with its backup, if there is one (Q167806), and opens the result.
-/// `_locked` keeps other processes from opening the damaged file in the meantime.
+/// Refuses to serve a database whose backups would displace better ones.
+fn check_backups(options: &LiveOptions, backups: &[PathBuf]) -> Result<(), ServeError> {
+    let LiveOptions { store, settings, .. } = options;
+    let checked = check_same_database(store, backups)
+        .and_then(|()| if settings.restored { Ok(()) } else { check_not_behind(store, backups) });
+    checked.map_err(|why| {
+        ServeError::Settings(vec![format!(
+            "--backup: {why}. Check --store {}. To serve the backup, move the database and its \
+             journal away; to serve the database, give another --backup",
+            store.display()
+        )])
+    })
+}
+
+/// Replaces a damaged or missing database with the newest usable one of `backups` (Q167806), and
+/// opens the result. `_locked` keeps other processes from opening the damaged file in the meantime.
 fn open_backup(
     options: &LiveOptions,
-    why: String,
+    backups: &[PathBuf],
+    mut why: String,
     _locked: &StoreFile,
 ) -> Result<WinsStore, ServeError> {
     let store_error = |error| ServeError::Store(options.store.clone(), error);
-    let Some(backup) = options.backup.as_deref().filter(|backup| backup.is_file()) else {
+    let store_options = options.settings.store_options();
+    let restored = backups.iter().enumerate().find_map(|(at, backup)| {
+        let failed = |error: &StoreError| {
+            why += &format!("; and the backup {} cannot take its place: {error}", backup.display());
+        };
+        Some((at, restore(&options.store, backup, &store_options).inspect_err(failed).ok()?))
+    });
+    let Some((at, (records, kept))) = restored else {
         return Err(store_error(StoreError::Damaged(why)));
     };
-    let (store, copy) = (options.store.display(), backup.display());
-    let store_options = options.settings.store_options();
-    let (records, kept) = restore(&options.store, backup, &store_options).map_err(|error| {
-        let both = format!("{why}; and the backup {copy} cannot take its place: {error}");
-        store_error(StoreError::Damaged(both))
-    })?;
+    // Set the unusable generations aside: they may be ahead of the restored database.
+    for unusable in &backups[..at] {
+        std::fs::rename(unusable, unused_damaged_path(unusable))
+            .map_err(|error| ServeError::Backup(unusable.clone(), error))?;
+    }
+    let (store, copy) = (options.store.display(), backups[at].display());
     tracing::error!(
         "{store} is damaged: {why}. The backup {copy} takes its place, with everything newer that is intact: \
          {records} records. The damaged file is kept as {}",

@@ -4,6 +4,7 @@
 //! any time. The file is either absent; or a complete copy, which a newer copy may replace; or a
 //! database that a server has claimed, which this module leaves untouched.
 
+use super::backups::existing_backups;
 use super::client::{ClientError, duration};
 use super::clock::time_of_day;
 use super::copy::{DatabaseCopy, copy_database, put, reserve_above};
@@ -45,7 +46,8 @@ pub(super) fn prepare(
     let store_error = |error| ServeError::Store(store.clone(), error);
     // Lock the journal, as every server does; it stays in place while the database is replaced.
     let _locked = StoreFile::open(&journal_path(store)).map_err(store_error)?;
-    if !is_unclaimed(store) {
+    // A backup shows that the takeover is complete, even if the database has since been lost.
+    if !is_unclaimed(store) || !existing_backups(options.backup.as_deref()).is_empty() {
         let store = store.display();
         tracing::warn!("--take-over {old}: nothing is copied, since {store} has been in use");
         return Ok(());

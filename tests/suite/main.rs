@@ -52,6 +52,7 @@ mod keywords;
 mod lab;
 mod language;
 mod loopback;
+mod loopback_safety;
 mod loopback_support;
 mod net_faults;
 mod net_support;

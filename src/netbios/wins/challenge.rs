@@ -106,6 +106,7 @@ impl WinsServer {
             scope,
             initial_version: frozen,
             addresses,
+            tried: Vec::new(),
             tries: 0,
             deadline: now.time,
         };
@@ -157,7 +158,7 @@ impl WinsServer {
             let is_demand = matches!(exchange.cause, Cause::Demand(_));
             let limit = if is_demand { DEMAND_TRIES } else { tries };
             if exchange.tries >= limit {
-                exchange.addresses.pop();
+                exchange.tried.extend(exchange.addresses.pop());
                 exchange.tries = 0;
             }
             if exchange.addresses.is_empty() {
@@ -178,7 +179,7 @@ impl WinsServer {
     ) {
         let id = packet.id;
         let opcode = packet.flags.opcode();
-        let Some(exchange) = self.challenges.by_id.get(&id) else {
+        let Some(exchange) = self.challenges.answered_by(id, *from.ip()) else {
             return self.stray_answer(packet, from, out);
         };
         if matches!(exchange.cause, Cause::Demand(_)) {
@@ -187,8 +188,7 @@ impl WinsServer {
             }
             return;
         }
-        // The name and opcode must match the transaction. The source is not checked, because it may
-        // be another adapter.
+        // The name and opcode must match the transaction.
         let answer = packet.answer.as_ref();
         let named = answer.and_then(|answer| answer.name.as_ref());
         let matches = named == Some(&(exchange.name, exchange.scope.clone()));

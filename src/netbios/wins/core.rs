@@ -45,6 +45,8 @@ pub struct Core {
     pub counters: Counters,
     /// Whether each change of a record comes with a [`WinsOutput::Undo`].
     pub(super) emits_undo: bool,
+    /// The names that can only have static mappings.
+    pub(super) static_only: Vec<String>,
     versions: VersionCounter,
     store_ops: u64,
     /// Received replicas that are neither stored nor rejected yet, because they wait for a
@@ -139,6 +141,7 @@ impl Core {
             verifications_wanted: Vec::new(),
             counters: Counters::default(),
             emits_undo: false,
+            static_only: Vec::new(),
             versions: VersionCounter::default(),
             store_ops: 0,
         }

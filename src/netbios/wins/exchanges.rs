@@ -5,7 +5,7 @@ use super::record::{Owner, VersionId};
 use super::reply::NameRequest;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::SimTime;
+use winstorm_base::{RngStream, SimTime};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The reason for an exchange.
@@ -26,6 +26,8 @@ pub(super) struct Exchange {
     pub(super) initial_version: Option<(Owner, VersionId)>,
     /// The addresses still to be tried, with the current one last.
     pub(super) addresses: Vec<Ipv4Addr>,
+    /// The addresses that were tried before the current one.
+    pub(super) tried: Vec<Ipv4Addr>,
     pub(super) tries: u8,
     pub(super) deadline: SimTime,
 }
@@ -39,6 +41,8 @@ pub(super) struct Challenges {
     waiting: BTreeSet<(SocketAddrV4, u16, u8)>,
     pub(super) demands: usize,
     last_id: u16,
+    /// The source of transaction IDs in a hardened server. Without it, IDs count up as in Windows.
+    pub(super) random_ids: Option<Box<RngStream>>,
 }
 
 fn waiting_key(request: &NameRequest) -> (SocketAddrV4, u16, u8) {
@@ -63,15 +67,30 @@ impl Challenges {
 
     /// Discards all exchanges when the service stops.
     pub(super) fn clear(&mut self) {
-        let last_id = self.last_id;
-        *self = Challenges { last_id, ..Challenges::default() };
+        let (last_id, random_ids) = (self.last_id, self.random_ids.take());
+        *self = Challenges { last_id, random_ids, ..Challenges::default() };
+    }
+
+    /// Returns the exchange to which a response with transaction ID `id` from `source` belongs.
+    ///
+    /// Windows accepts any source, since it may be another adapter of the holder. A hardened server
+    /// accepts only an address that it has asked (as RFC 5452 section 9.1 requires of DNS).
+    pub(super) fn answered_by(&self, id: u16, source: Ipv4Addr) -> Option<&Exchange> {
+        self.by_id.get(&id).filter(|exchange| {
+            self.random_ids.is_none()
+                || exchange.addresses.last() == Some(&source)
+                || exchange.tried.contains(&source)
+        })
     }
 
     pub(super) fn insert(&mut self, exchange: Exchange) -> u16 {
         // The loop ends because there are far fewer exchanges (`challenges_max`, `DEMANDS_MAX`)
         // than IDs.
         loop {
-            self.last_id = self.last_id.wrapping_add(1);
+            self.last_id = match &mut self.random_ids {
+                Some(ids) => ids.next_u64() as u16,
+                None => self.last_id.wrapping_add(1),
+            };
             if !self.by_id.contains_key(&self.last_id) {
                 break;
             }

@@ -403,6 +403,13 @@ pub enum Observation {
         /// The reason for the refusal.
         error: StaticError,
     },
+    /// A registration, replica or stored record was rejected, because its name can only have a
+    /// static mapping ([`super::WinsServer::harden`]).
+    NameBlocked {
+        name: NetbiosName,
+        /// The sender of the registration, the owner of the replica, or the stored address.
+        from: Ipv4Addr,
+    },
     /// A server that is not a partner pulled a range, and the static mappings in it were withheld.
     StaticsKept {
         /// The server that pulled.

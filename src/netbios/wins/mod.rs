@@ -23,6 +23,7 @@ mod core;
 mod counters;
 mod events;
 mod exchanges;
+mod hardening;
 mod injected_bugs;
 mod io;
 mod lmhosts;
@@ -76,7 +77,7 @@ pub use server::{LoadedStore, WinsConfig, WinsServer};
 pub use statics::mappings_from_lmhosts;
 pub use store::{
     Backup, CommitSummary, SalvageReport, StoreCheckpoint, StoreError, StoreIdentity, StoreOptions,
-    VERSION_JUMP, WinsStore, identify, is_database, restore, salvage,
+    VERSION_JUMP, WinsStore, identify, is_database, last_commit, restore, salvage,
 };
 pub use versions::VERSION_RESERVE;
 

@@ -153,6 +153,7 @@ impl Core {
     ) -> Option<NameRequest> {
         let group = request.nb_flags.is_group();
         let at_once = match request.name.suffix() {
+            _ if self.blocks(request.name, *request.from.ip(), out) => Some(Rcode::Refused),
             // Local master browser names are acknowledged but never stored.
             Suffix::LOCAL_MASTER if !group => Some(Rcode::Ok),
             Suffix::DOMAIN_MASTER if group => Some(Rcode::Refused),
@@ -391,6 +392,9 @@ impl Core {
         queued: u32,
         out: &mut Outbox<WinsOutput>,
     ) {
+        if self.blocks(request.name, *request.from.ip(), out) {
+            return self.answer(&request, Rcode::Refused, out);
+        }
         let Some(ttl) = early_ttl(&self.profile, queued) else {
             return self.drop_request(&request, out);
         };

@@ -161,6 +161,7 @@ impl WinsServer {
         let pulls = self.replication.partners().iter().any(|partner| partner.pull.is_some());
         self.core.paused = self.core.profile.pause_until_replicated && pulls;
         self.core.start_store();
+        self.core.purge_static_only(out);
         let profile = &self.core.profile;
         let (pass, cleaning) = (profile.scavenge_period(), profile.verification_interval);
         self.scavenger.start(now.time + pass, now.time + cleaning);

@@ -207,6 +207,9 @@ impl ServerHistory {
             Observation::StaticRefused { error } => {
                 return whole(Decision, format!("refuses a static mapping: {error}"));
             }
+            Observation::NameBlocked { name, .. } => {
+                return whole(Decision, format!("accepts only a static mapping for {name}"));
+            }
             Observation::StaticsKept { from } => {
                 return whole(
                     Decision,

@@ -21,7 +21,7 @@ use winstorm_wire::{ScopeId, Suffix};
 
 /// The result of applying a replica.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum ApplyOutcome {
+pub(in crate::wins) enum ApplyOutcome {
     /// The database changed.
     Stored,
     /// The database did not change, or has not changed yet.
@@ -33,7 +33,7 @@ pub(super) enum ApplyOutcome {
 }
 
 /// Converts `record` to its wire form. The `replica` flag is set unless `own` owns the record.
-pub(super) fn to_wire(record: &NameRecord, own: Owner) -> ReplicaRecord {
+pub(in crate::wins) fn to_wire(record: &NameRecord, own: Owner) -> ReplicaRecord {
     let first = record.addresses().next().unwrap_or(Ipv4Addr::UNSPECIFIED);
     let list = || -> Vec<ReplicaMember> {
         let member = |m: &Member| ReplicaMember { owner: m.owner.address(), address: m.address };
@@ -125,18 +125,21 @@ pub(super) fn in_scope(scope: ReplicationScope, record: &NameRecord) -> bool {
 
 /// Converts a pulled record and removes unwanted members. Returns `None` if the record should not
 /// be applied.
-pub(super) fn admit_replica(
+pub(in crate::wins) fn admit_replica(
     wire: &ReplicaRecord,
     owner: Owner,
     scope: ReplicationScope,
     ctx: &mut Ctx<'_>,
 ) -> Option<NameRecord> {
     let mut record = from_wire(wire, owner, &ctx.core.profile, ctx.now.wall)?;
+    if !record.is_static() && ctx.core.blocks(record.name, owner.address(), ctx.out) {
+        return None;
+    }
     (in_scope(scope, &record) && drop_unwanted_members(ctx.core, &mut record)).then_some(record)
 }
 
 /// Applies one replica.
-pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
+pub(in crate::wins) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
     let rules = ConflictRules::for_profile(&ctx.core.profile);
     let stored = ctx.core.names.get(&incoming.name, &incoming.scope);
     // Q190506: an active special group without members.

@@ -23,7 +23,7 @@
 
 pub mod conflict;
 
-mod apply;
+pub(super) mod apply;
 mod association;
 mod discovery;
 mod job;

@@ -186,7 +186,10 @@ fn a_backup_holds_what_was_committed_when_it_began_and_a_restored_counter_jumps(
     let copy = StoreFiles::default();
     assert_eq!(backup.write(copy.file.clone()).unwrap(), 290);
     let identity = |pair: &StoreFiles| identify(&pair.file).unwrap().unwrap();
-    assert_eq!(identity(&copy), StoreIdentity { address: Some(ADDRESS), is_backup: true });
+    assert_eq!(
+        identity(&copy),
+        StoreIdentity { address: Some(ADDRESS), is_backup: true, id: None }
+    );
     // A backup is recognized without any option. Once it is in use, the counter does not jump
     // again.
     for _ in 0..2 {

@@ -43,7 +43,7 @@ mod tables;
 
 pub use self::backup::Backup;
 pub use self::error::StoreError;
-pub use self::salvage::{SalvageReport, StoreIdentity, identify, restore, salvage};
+pub use self::salvage::{SalvageReport, StoreIdentity, identify, last_commit, restore, salvage};
 
 use self::changes::{ChangeBuffer, Changes};
 use self::error::{damaged, from_io, from_redb};
@@ -114,6 +114,10 @@ pub struct StoreOptions {
     /// The versions assigned since are unknown, so the counter advances by [`VERSION_JUMP`]. A
     /// [`Backup`] is recognized without this flag.
     pub restored: bool,
+    /// The ID to give the database if it has none. Backups inherit it.
+    pub id: Option<u64>,
+    /// Whether a database that has yet to be created counts as damaged.
+    pub must_exist: bool,
     /// The size of the page cache.
     pub cache_bytes: usize,
     /// The journal size at which a checkpoint is due.
@@ -129,6 +133,8 @@ impl Default for StoreOptions {
             address: None,
             adopt: false,
             restored: false,
+            id: None,
+            must_exist: false,
             cache_bytes: SERVED_CACHE_BYTES,
             journal_bytes: JOURNAL_BYTES,
             journal_step: JOURNAL_STEP,
@@ -242,6 +248,8 @@ impl WinsStore {
         let is_new = is_new(&file, &found)?;
         if !is_new {
             check_whole(file.clone(), &found, options)?;
+        } else if options.must_exist {
+            return Err(damaged("it is missing or empty"));
         } else if file.len().map_err(from_io)? > 0 {
             file.set_len(0).and_then(|()| file.sync_data()).map_err(from_io)?;
         }
@@ -251,6 +259,7 @@ impl WinsStore {
         meta.sequence = last;
         meta.reserved = newer.reserved.unwrap_or_default().max(meta.reserved);
         meta.address = options.address.or(meta.address);
+        meta.id = meta.id.or(options.id);
         meta = meta.in_use(options.restored);
         // Starting the journal may overwrite every frame but the last. The database must therefore
         // contain those frames and record their sequence number, even if they held no changes.
@@ -415,7 +424,12 @@ impl WinsStore {
     /// Returns an error if the disk fails.
     pub fn begin_backup(&self) -> Result<Backup, StoreError> {
         let newer = self.newer().into_iter().cloned().collect();
-        Backup::begin(&self.database, newer, self.meta)
+        // With an ID, a backup can be compared with its database, so it names its last commit.
+        let sequence = match (&self.journaled, self.meta.id) {
+            (Some(journaled), Some(_)) => journaled.journal.last(),
+            _ => self.meta.sequence,
+        };
+        Backup::begin(&self.database, newer, Meta { sequence, ..self.meta })
     }
 
     /// Returns the address of the server that owns this database, or `None` if no server has
@@ -484,7 +498,8 @@ fn check_whole(
     };
     let Some(meta) = tables::read_meta(&database)? else {
         // Creation was interrupted after the file was initialized but before its tables were.
-        return found.last().map_or(Ok(()), |_| Err(damaged("its tables are gone")));
+        let existed = options.must_exist || found.last().is_some();
+        return if existed { Err(damaged("its tables are gone")) } else { Ok(()) };
     };
     meta.check_owner(options)?;
     if meta.journal && found.last().is_none_or(|last| last < meta.sequence) {

@@ -99,7 +99,8 @@ pub fn salvage(
         let reserved = VersionId(known.max(highest).0.saturating_add(jump));
         let address = address.or(meta.and_then(|meta| meta.address));
         let backup = meta.is_some_and(|meta| meta.backup);
-        Meta { reserved, address, sequence: last, journal: false, backup }
+        let id = meta.and_then(|meta| meta.id);
+        Meta { reserved, address, id, sequence: last, journal: false, backup }
     })
     .map(|recovered| SalvageReport { recovered, ..salvaged })
 }
@@ -111,6 +112,8 @@ pub struct StoreIdentity {
     pub address: Option<Ipv4Addr>,
     /// Whether the file is a backup that has not been opened for use.
     pub is_backup: bool,
+    /// The ID that a served database shares with its backups ([`StoreOptions::id`]).
+    pub id: Option<u64>,
 }
 
 /// Reads the identity of a database file without modifying it. Returns `None` if the metadata is
@@ -122,7 +125,28 @@ pub struct StoreIdentity {
 pub fn identify(file: &impl StorageBackend) -> Result<Option<StoreIdentity>, StoreError> {
     let pages = Pages::new(file)?;
     let meta = read_meta(&pages, choose_tables(pages.tables()).get(META.name()))?;
-    Ok(meta.map(|meta| StoreIdentity { address: meta.address, is_backup: meta.backup }))
+    Ok(meta.map(|meta| StoreIdentity {
+        address: meta.address,
+        is_backup: meta.backup,
+        id: meta.id,
+    }))
+}
+
+/// Returns the sequence number of the last commit in a database file and its journal, or `None` if
+/// the metadata or a required journal is missing. Neither file is modified.
+///
+/// # Errors
+///
+/// Returns an error if a file cannot be read or is in another format.
+pub fn last_commit(
+    file: &impl StorageBackend,
+    journal: &impl StorageBackend,
+) -> Result<Option<u64>, StoreError> {
+    let pages = Pages::new(file)?;
+    let meta = read_meta(&pages, choose_tables(pages.tables()).get(META.name()))?;
+    let journaled = JournalContents::read(journal)?.last();
+    let complete = meta.filter(|meta| !meta.journal || journaled >= Some(meta.sequence));
+    Ok(complete.map(|meta| meta.sequence.max(journaled.unwrap_or(0))))
 }
 
 /// Creates a database in the empty file `target` from a backup plus all newer intact data in a
@@ -160,9 +184,10 @@ pub fn restore(
         pages.walk(root, VARIABLE_WIDTHS, &mut walk)?;
     }
     let last = found.last().max(meta.map(|meta| meta.sequence)).unwrap_or(0);
-    // If the backup is ahead, it comes from another incarnation of the database and sequence
-    // numbers cannot be compared.
-    let comparable = last >= copied.sequence;
+    // A backup that is ahead comes from another incarnation of the database, unless the IDs prove
+    // otherwise. Sequence numbers cannot be compared in that case.
+    let id = meta.and_then(|meta| meta.id);
+    let comparable = last >= copied.sequence || (id.is_some() && id == copied.id);
     let later = |meta: &Meta| !comparable || meta.sequence > copied.sequence;
     let whole = root.is_some() && walk.missing.is_empty() && meta.as_ref().is_some_and(later);
     let mut records = Records::new();
@@ -188,6 +213,7 @@ pub fn restore(
         Meta {
             reserved: VersionId(known.0.saturating_add(VERSION_JUMP)),
             address: options.address.or(copied.address),
+            id: copied.id.or(id),
             // Start above every frame that may remain in the old journal.
             sequence: last.max(copied.sequence),
             journal: false,

@@ -30,6 +30,9 @@ pub(super) const SEQUENCE_KEY: &str = "sequence";
 /// The key of the journal state: 1 if a journal may hold later commits, 2 in a backup, and 0 if the
 /// file is complete by itself.
 pub(super) const JOURNAL_KEY: &str = "journal";
+/// The key of the random number that identifies a served database and its backups. The entry is
+/// optional and outside the checksum, so that programs that do not know it can read the file.
+const ID_KEY: &str = "database-id";
 /// The key of the CRC-32 of all other entries.
 pub(super) const CHECK_KEY: &str = "check";
 
@@ -38,6 +41,7 @@ pub(super) const CHECK_KEY: &str = "check";
 pub(super) struct Meta {
     pub reserved: VersionId,
     pub address: Option<Ipv4Addr>,
+    pub id: Option<u64>,
     pub sequence: u64,
     pub journal: bool,
     /// Whether the file is a backup. The original may have assigned further versions since.
@@ -67,6 +71,7 @@ impl Meta {
         let meta = Meta {
             reserved: VersionId(number(RESERVED_KEY)?),
             address,
+            id: number(ID_KEY),
             sequence: number(SEQUENCE_KEY)?,
             journal: number(JOURNAL_KEY)? == 1,
             backup: number(JOURNAL_KEY)? == 2,
@@ -99,6 +104,9 @@ impl Meta {
         let numbers = self.numbers();
         for &(key, number) in &numbers {
             table.insert(key, number)?;
+        }
+        if let Some(id) = self.id {
+            table.insert(ID_KEY, id)?;
         }
         table.insert(CHECK_KEY, checksum(&numbers))?;
         Ok(())

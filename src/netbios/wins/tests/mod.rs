@@ -6,6 +6,7 @@
 
 mod challenges;
 mod documented_bugs;
+mod hardening;
 mod housekeeping;
 mod operators;
 mod peers;

@@ -1,0 +1,146 @@
+//! End-to-end tests of the server's safe defaults: backups survive the loss or confusion of
+//! databases, seeds are random, and WPAD cannot be registered.
+
+use crate::loopback_support::{Client, Folder, Server, address, expect_exit};
+use std::fs;
+use std::path::PathBuf;
+use winstorm_serve::Recording;
+use winstorm_wire::name_service::Rcode;
+
+/// A server address with a database `wins.db` and a backup `copy`.
+struct Site {
+    folder: Folder,
+    host: u8,
+}
+
+impl Site {
+    /// Creates a database and three generations of backups, with the names A, AB and ABC.
+    fn new(host: u8) -> Site {
+        let site = Site { folder: Folder::new(), host };
+        for name in ["A", "B", "C"] {
+            site.run(name, "TERM", &[]);
+        }
+        site
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join(name)
+    }
+
+    fn copy(&self) -> String {
+        self.path("copy").display().to_string()
+    }
+
+    /// Starts the server, registers `name` and stops the server with `signal`. Returns the
+    /// one-letter names that the server knew at startup.
+    fn run(&self, name: &str, signal: &str, options: &[&str]) -> String {
+        let copy = self.copy();
+        let options = [&["--backup", &copy], options].concat();
+        let server = Server::start(address(self.host), &self.folder, &options);
+        let client = Client::new(address(self.host + 1), &server);
+        let known = ('A'..='F').filter(|it| client.query(&it.to_string(), 0).is_some()).collect();
+        assert_eq!(client.register(name, 0), Rcode::Ok);
+        assert_eq!(server.stop(signal), (signal == "TERM").then_some(0));
+        known
+    }
+
+    /// Asserts that the server refuses to start with `words`, and leaves the backup unchanged.
+    fn assert_refused(&self, words: &str) {
+        let (before, options) = (fs::read(self.copy()).unwrap(), ["--backup", &self.copy()]);
+        let said =
+            expect_exit(2, &Server::arguments(address(self.host), &self.folder.store(), &options));
+        assert!(said.contains(words), "{said}");
+        assert_eq!(fs::read(self.copy()).unwrap(), before);
+    }
+
+    fn remove(&self, names: &[&str]) {
+        names.iter().for_each(|name| fs::remove_file(self.path(name)).unwrap());
+    }
+}
+
+#[test]
+fn a_missing_or_empty_database_is_restored() {
+    let site = Site::new(244);
+    site.remove(&["wins.db", "wins.db.journal"]);
+    assert_eq!(site.run("D", "TERM", &[]), "ABC");
+    fs::write(site.folder.store(), "").unwrap();
+    assert_eq!(site.run("E", "KILL", &["--take-over", &address(244).to_string()]), "ABCD");
+    // The last name is only in the journal.
+    site.remove(&["wins.db"]);
+    assert_eq!(site.run("F", "KILL", &[]), "ABCDE");
+    site.remove(&["wins.db.journal"]);
+    assert_eq!(site.run("F", "TERM", &[]), "ABCDE");
+}
+
+#[test]
+fn a_lost_journal_is_made_up_for_by_a_later_backup() {
+    let site = Site::new(246);
+    site.run("D", "KILL", &[]);
+    let tables = fs::read(site.folder.store()).unwrap();
+    site.run("E", "TERM", &[]);
+    fs::write(site.folder.store(), tables).unwrap();
+    site.remove(&["wins.db.journal"]);
+    assert_eq!(site.run("F", "TERM", &[]), "ABCDE");
+}
+
+#[test]
+fn an_older_generation_stands_in_for_a_damaged_one() {
+    let site = Site::new(234);
+    site.remove(&["wins.db"]);
+    fs::write(site.copy(), &fs::read(site.copy()).unwrap()[..5000]).unwrap();
+    assert_eq!(site.run("D", "KILL", &[]), "AB");
+    assert!(site.path("copy.damaged").exists());
+    site.remove(&["wins.db", "wins.db.journal", "copy.1"]);
+    assert_eq!(site.run("D", "TERM", &[]), "A");
+}
+
+#[test]
+fn a_backup_of_another_database_is_never_replaced() {
+    let site = Site::new(236);
+    site.remove(&["wins.db"]);
+    // The backup appears only after a server has started with a new database.
+    let late = site.path("late").display().to_string();
+    let server = Server::start(address(236), &site.folder, &["--backup", &late]);
+    fs::copy(site.copy(), &late).unwrap();
+    assert_ne!(server.stop("TERM"), Some(0));
+    assert_eq!(fs::read(late).unwrap(), fs::read(site.copy()).unwrap());
+    site.assert_refused("a backup of another database");
+}
+
+#[test]
+fn a_database_that_is_older_than_its_backup_needs_an_option() {
+    let site = Site::new(238);
+    let older = fs::read(site.folder.store()).unwrap();
+    site.run("D", "TERM", &[]);
+    fs::write(site.folder.store(), older).unwrap();
+    site.assert_refused("newer than the database");
+    assert_eq!(site.run("E", "TERM", &["--restored"]), "ABC");
+    assert_eq!(site.run("F", "TERM", &[]), "ABCE");
+}
+
+#[test]
+fn wpad_is_blocked_by_default_and_every_start_records_a_new_seed() {
+    let folder = Folder::new();
+    let recording = folder.path().join("recording");
+    let shown = recording.display().to_string();
+    let mut seeds = Vec::new();
+    for (options, allowed) in [(&["--static-only", "none"][..], true), (&[], false)] {
+        let mut server =
+            Server::start(address(240), &folder, &[options, &["--record", &shown]].concat());
+        let holder = Client::at_name_port(address(241), &server);
+        let client = Client::new(address(242), &server);
+        for name in ["WPAD", "WPAD.", "ISATAP"] {
+            assert_eq!(client.register(name, 0) == Rcode::Ok, allowed);
+            assert_eq!(client.query(name, 0).is_some(), allowed);
+        }
+        if !allowed {
+            server.wait_for_log("--static-only");
+        }
+        assert_eq!(holder.register("FILES", 0), Rcode::Ok);
+        assert_eq!(client.register_against("FILES", 0, &holder, true), Rcode::Active);
+        assert_eq!(server.stop("TERM"), Some(0));
+        expect_exit(0, &["replay".into(), shown.clone()]);
+        seeds.push(Recording::read(&recording).unwrap().header.settings.seed);
+    }
+    assert_ne!(seeds[0], seeds[1]);
+}
