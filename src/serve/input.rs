@@ -88,6 +88,7 @@ pub fn served_host(
     let streams = RngFactory::new(settings.seed);
     let mut wins = WinsServer::new(config, streams.stream("serve/wins"));
     wins.code_page = settings.code_page;
+    wins.harden(streams.stream("serve/challenges"), settings.static_only_names());
     wins.load(loaded);
     let identity =
         Identity::new(&settings.name, &settings.workgroup, Role::Server, settings.code_page)?;
