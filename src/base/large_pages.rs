@@ -25,24 +25,19 @@ pub fn reserve_in_large_pages<T>(list: &mut Vec<T>, more: usize) {
 #[cfg(target_os = "linux")]
 #[allow(unsafe_code, reason = "measured; see above and the proof below")]
 fn advise(begin: *mut std::ffi::c_void, bytes: usize) {
-    use std::ffi::{c_int, c_void};
-    unsafe extern "C" {
-        fn madvise(begin: *mut c_void, bytes: usize, advice: c_int) -> c_int;
-    }
     const PAGE: usize = 4096;
-    /// Uses large pages for memory that is touched from now on.
-    const MADV_HUGEPAGE: c_int = 14;
     /// Converts memory that is already populated or was moved by reallocation. Requires Linux 6.1.
-    const MADV_COLLAPSE: c_int = 25;
+    /// `libc` defines this constant only for glibc.
+    const MADV_COLLAPSE: libc::c_int = 25;
     // Round outwards to whole pages. Advising only a part would split the allocator's mapping,
     // which then could not grow without being copied.
     let before = begin.addr() % PAGE;
-    for advice in [MADV_HUGEPAGE, MADV_COLLAPSE] {
+    for advice in [libc::MADV_HUGEPAGE, MADV_COLLAPSE] {
         // SAFETY: both kinds of advice change only how memory is backed, not its contents or
         // whether it is mapped, so they cannot harm neighbouring data in the first or last page. A
         // failure (old kernel, different page size, no free large pages) changes nothing and is
         // ignored.
-        unsafe { madvise(begin.wrapping_byte_sub(before), before + bytes, advice) };
+        unsafe { libc::madvise(begin.wrapping_byte_sub(before), before + bytes, advice) };
     }
 }
 

@@ -21,13 +21,19 @@ pub fn hanging(text: &str, indent: usize, width: usize) -> String {
 /// Joins items into lines, breaking only between items. An item longer than `width` is not split,
 /// so that it can be copied.
 pub fn wrap<'a>(items: impl Iterator<Item = &'a str>, by: &str, width: usize) -> Vec<String> {
+    wrap_indented(items, by, "", width)
+}
+
+/// Like [`wrap`], but starts each continuation line with `indent`, which counts towards `width`.
+pub fn wrap_indented<'a>(items: impl Iterator<Item = &'a str>, by: &str, indent: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for item in items {
         match lines.last_mut() {
             Some(line) if columns(line) + columns(by) + columns(item) <= width => {
                 line.extend([by, item])
             }
-            _ => lines.push(item.to_string()),
+            Some(_) => lines.push(format!("{indent}{item}")),
+            None => lines.push(item.to_string()),
         }
     }
     lines

@@ -1,6 +1,7 @@
 //! Formats clock times, dates, names and markup for reports. Numbers are formatted by
 //! [`winstorm_base::figures`].
 
+use chrono::{Datelike, NaiveDate};
 use std::collections::BTreeSet;
 pub(super) use winstorm_base::figures::{duration, grouped, number, pluralize, seconds_per, value};
 use winstorm_scenario::metrics::{Catalogue, RunResult, catalogue};
@@ -22,17 +23,11 @@ pub(super) fn clock(seconds: f64) -> String {
 /// Formats the date `days` days after 1 January 1970, such as `Monday, 1998-03-02`.
 pub(super) fn date(days: u64) -> String {
     const WEEKDAYS: [&str; 7] =
-        ["Thursday", "Friday", "Saturday", "Sunday", "Monday", "Tuesday", "Wednesday"];
-    // The Gregorian calendar repeats every 400 years, or 146,097 days. Years start in March here.
-    let since = days + 719_468;
-    let (cycle, day) = (since / 146_097, since % 146_097);
-    let year = (day - day / 1460 + day / 36_524 - day / 146_096) / 365;
-    let of_year = day - (365 * year + year / 4 - year / 100);
-    let month = (5 * of_year + 2) / 153;
-    let of_month = of_year - (153 * month + 2) / 5 + 1;
-    let (month, next) = if month < 10 { (month + 3, 0) } else { (month - 9, 1) };
-    let weekday = WEEKDAYS[(days % 7) as usize];
-    format!("{weekday}, {}-{month:02}-{of_month:02}", cycle * 400 + year + next)
+        ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
+    match i32::try_from(days).ok().and_then(NaiveDate::from_epoch_days) {
+        Some(date) => format!("{}, {date}", WEEKDAYS[date.weekday() as usize]),
+        None => "-".to_string(),
+    }
 }
 
 /// Replaces the separators of a name by spaces: `lookup.stale_answers` becomes `lookup stale answers`.

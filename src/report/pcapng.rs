@@ -6,6 +6,7 @@
 //! next router. The output depends only on the packets: identical runs produce identical files on
 //! every computer.
 
+use etherparse::{IpHeaders, Ipv4Header, PacketBuilder, TcpHeader, UdpHeader};
 use pcap_file::pcapng::PcapNgWriter;
 use pcap_file::pcapng::blocks::enhanced_packet::EnhancedPacketBlock;
 use pcap_file::pcapng::blocks::interface_description::{
@@ -24,15 +25,7 @@ use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
 /// The maximum TCP payload per segment, as on Ethernet. Longer payloads are split.
 pub const SEGMENT_LEN_MAX: usize = 1460;
 /// The longest UDP payload IPv4 can carry.
-pub const DATAGRAM_LEN_MAX: usize = 65_535 - IP_LEN - UDP_LEN;
-
-const ETHERNET_LEN: usize = 14;
-const IP_LEN: usize = 20;
-const UDP_LEN: usize = 8;
-const TCP_LEN: usize = 20;
-const PROTOCOL_TCP: u8 = 6;
-const PROTOCOL_UDP: u8 = 17;
-const DONT_FRAGMENT: u16 = 0x4000;
+pub const DATAGRAM_LEN_MAX: usize = 65_535 - Ipv4Header::MIN_LEN - UdpHeader::LEN;
 
 /// Writes a pcapng capture. `W` should be buffered, because every packet causes several small
 /// writes.
@@ -199,102 +192,36 @@ fn segments<'a>(packet: &CapturedPacket<'a>) -> impl Iterator<Item = CapturedPac
     })
 }
 
+/// Appends the Ethernet frame of a packet whose payload fits in one IPv4 packet.
 fn push_frame(packet: &CapturedPacket<'_>, out: &mut Vec<u8>) {
-    let (from, to) = (packet.header.source, packet.header.destination);
-    out.extend_from_slice(&hardware_address(*to.ip(), packet.broadcast));
-    out.extend_from_slice(&hardware_address(*from.ip(), false));
-    out.extend_from_slice(&0x0800_u16.to_be_bytes());
-    let (protocol, header_len, fragment) = match packet.header.transport {
-        Transport::Udp => (PROTOCOL_UDP, UDP_LEN, 0),
-        Transport::Tcp(_) => (PROTOCOL_TCP, TCP_LEN, DONT_FRAGMENT),
+    let PacketHeader { source: from, destination: to, ttl, transport } = packet.header;
+    let ip = Ipv4Header {
+        identification: packet.ip_id,
+        dont_fragment: transport != Transport::Udp,
+        time_to_live: ttl,
+        source: from.ip().octets(),
+        destination: to.ip().octets(),
+        ..Ipv4Header::default()
     };
-    let transport_len = header_len + packet.payload.len();
-    push_ip_header(packet, protocol, transport_len, fragment, out);
-    push_transport(packet, transport_len as u16, out);
-    out.extend_from_slice(packet.payload);
-
-    // Both checksums cover a pseudo header and the whole datagram or segment (RFC 768, RFC 9293 3.1).
-    let at = ETHERNET_LEN + IP_LEN;
-    let mut sum = InternetChecksum::default();
-    sum.add(&from.ip().octets());
-    sum.add(&to.ip().octets());
-    sum.add(&[0, protocol]);
-    sum.add(&(transport_len as u16).to_be_bytes());
-    sum.add(&out[at..]);
-    let (checksum_at, checksum) = match (packet.header.transport, sum.checksum()) {
-        // In UDP, zero means that there is no checksum.
-        (Transport::Udp, 0) => (at + 6, 0xFFFF),
-        (Transport::Udp, checksum) => (at + 6, checksum),
-        (Transport::Tcp(_), checksum) => (at + 16, checksum),
-    };
-    out[checksum_at..checksum_at + 2].copy_from_slice(&checksum.to_be_bytes());
-}
-
-/// Appends an IPv4 header (RFC 791 3.1).
-fn push_ip_header(
-    packet: &CapturedPacket<'_>,
-    protocol: u8,
-    transport_len: usize,
-    fragment: u16,
-    out: &mut Vec<u8>,
-) {
-    let mut header = [0; IP_LEN];
-    header[0] = 0x45;
-    header[2..4].copy_from_slice(&((IP_LEN + transport_len) as u16).to_be_bytes());
-    header[4..6].copy_from_slice(&packet.ip_id.to_be_bytes());
-    header[6..8].copy_from_slice(&fragment.to_be_bytes());
-    header[8] = packet.header.ttl;
-    header[9] = protocol;
-    header[12..16].copy_from_slice(&packet.header.source.ip().octets());
-    header[16..20].copy_from_slice(&packet.header.destination.ip().octets());
-    let mut sum = InternetChecksum::default();
-    sum.add(&header);
-    header[10..12].copy_from_slice(&sum.checksum().to_be_bytes());
-    out.extend_from_slice(&header);
-}
-
-/// Appends the transport header with a checksum of zero.
-fn push_transport(packet: &CapturedPacket<'_>, transport_len: u16, out: &mut Vec<u8>) {
-    out.extend_from_slice(&packet.header.source.port().to_be_bytes());
-    out.extend_from_slice(&packet.header.destination.port().to_be_bytes());
-    match packet.header.transport {
-        Transport::Udp => {
-            out.extend_from_slice(&transport_len.to_be_bytes());
-            out.extend_from_slice(&[0, 0]);
-        }
+    let receiver = hardware_address(*to.ip(), packet.broadcast);
+    let frame = PacketBuilder::ethernet2(hardware_address(*from.ip(), false), receiver)
+        .ip(IpHeaders::Ipv4(ip, Default::default()));
+    let written = match transport {
+        Transport::Udp => frame.udp(from.port(), to.port()).write(out, packet.payload),
         Transport::Tcp(TcpSegment { sequence, acknowledgement, flags, window }) => {
-            out.extend_from_slice(&sequence.to_be_bytes());
-            out.extend_from_slice(&acknowledgement.to_be_bytes());
-            out.extend_from_slice(&[(TCP_LEN as u8 / 4) << 4, flags]);
-            out.extend_from_slice(&window.to_be_bytes());
-            out.extend_from_slice(&[0, 0, 0, 0]);
+            let tcp = TcpHeader {
+                acknowledgment_number: acknowledgement,
+                fin: flags & TcpSegment::FIN != 0,
+                syn: flags & TcpSegment::SYN != 0,
+                rst: flags & TcpSegment::RST != 0,
+                psh: flags & TcpSegment::PSH != 0,
+                ack: flags & TcpSegment::ACK != 0,
+                ..TcpHeader::new(from.port(), to.port(), sequence, window)
+            };
+            frame.tcp_header(tcp).write(out, packet.payload)
         }
-    }
-}
-
-/// An accumulator for the Internet checksum (RFC 1071). Pieces are added in order, and all but the
-/// last must have an even length.
-#[derive(Default)]
-struct InternetChecksum(u64);
-
-impl InternetChecksum {
-    fn add(&mut self, bytes: &[u8]) {
-        let (words, odd) = bytes.as_chunks::<2>();
-        for word in words {
-            self.0 += u64::from(u16::from_be_bytes(*word));
-        }
-        if let [last] = odd {
-            self.0 += u64::from(*last) << 8;
-        }
-    }
-
-    fn checksum(&self) -> u16 {
-        let mut sum = self.0;
-        while sum > 0xFFFF {
-            sum = (sum & 0xFFFF) + (sum >> 16);
-        }
-        !(sum as u16)
-    }
+    };
+    written.expect("the caller limits the length of the payload");
 }
 
 #[cfg(test)]
@@ -329,15 +256,15 @@ mod tests {
     }
 
     #[test]
-    fn the_checksum_of_a_known_header_is_right() {
-        // 192.168.0.1 to 192.168.0.199, UDP, 115 bytes: the checksum is B861.
-        let header = [
-            0x45, 0x00, 0x00, 0x73, 0x00, 0x00, 0x40, 0x00, 0x40, 0x11, 0x00, 0x00, 0xC0, 0xA8,
-            0x00, 0x01, 0xC0, 0xA8, 0x00, 0xC7,
-        ];
-        let mut sum = InternetChecksum::default();
-        sum.add(&header);
-        assert_eq!(sum.checksum(), 0xB861);
+    fn frames_have_the_expected_headers_and_checksums() {
+        let udp = "4500001d00010000801126c50a0100070a01000200890089000972bf78";
+        let tcp = "45000029ffff40008006e6c40a0100070a01000200890089ffffffff00000009500b001122a2000078";
+        for (packet, expected) in [(datagram(b"x"), udp), (segment(b"x"), tcp)] {
+            let mut frame = Vec::new();
+            push_frame(&packet, &mut frame);
+            let hex = frame.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat();
+            assert_eq!(hex, format!("02000a01000202000a0100070800{expected}"));
+        }
     }
 
     #[test]

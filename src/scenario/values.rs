@@ -4,6 +4,7 @@
 //! All arithmetic uses integers. An error states what was expected, and suggests a correction where
 //! one is evident.
 
+use chrono::{Datelike, NaiveDate};
 use super::limits::{Amount, LimitValue};
 use super::types::DurationRange;
 use std::net::Ipv4Addr;
@@ -369,18 +370,10 @@ pub fn calendar(text: &str) -> Parsed<u64> {
     if !(1980..=2100).contains(&year) || !(1..=12).contains(&month) || !(1..=31).contains(&day) {
         return parse_error("a date from 1980 to 2100 is wanted");
     }
-    let leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    let days = match month {
-        2 => 28 + i64::from(leap),
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
+    let first = NaiveDate::from_ymd_opt(year as i32, month as u32, 1).expect("checked above");
+    let Some(midnight) = first.with_day(day as u32) else {
+        return parse_error(format!("{year}-{month:02} has {} days", first.num_days_in_month()));
     };
-    if day > days {
-        return parse_error(format!("{year}-{month:02} has {days} days"));
-    }
-    // Convert the civil date to days, with years starting in March.
-    let (y, m) = if month <= 2 { (year - 1, month + 9) } else { (year, month - 3) };
-    let era_days = 365 * y + y / 4 - y / 100 + y / 400 + (153 * m + 2) / 5 + day - 1 - 719_468;
     // All times in the file count from this instant and are read as times of day, so it must be
     // midnight.
     if time_of_day(clock)?.secs() != 0 {
@@ -389,7 +382,7 @@ pub fn calendar(text: &str) -> Parsed<u64> {
             meant: Some(date.to_string()),
         });
     }
-    Ok(era_days as u64 * 86_400)
+    Ok(midnight.to_epoch_days() as u64 * 86_400)
 }
 
 /// Splits a version such as `nt40-sp3` into the release and the service pack, if one is named.

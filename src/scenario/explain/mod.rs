@@ -158,19 +158,7 @@ fn section(out: &mut String, title: &str, rows: impl IntoIterator<Item = Cells>)
 
 /// Wraps `text` at spaces to `room` columns. A longer word is not split.
 fn wrap(text: &str, room: usize) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in text.split(' ') {
-        let line = lines.last_mut().expect("`lines` starts with one element and only grows");
-        if !line.is_empty() && line.chars().count() + 1 + word.chars().count() > room {
-            lines.push(format!("  {word}"));
-        } else {
-            if !line.is_empty() {
-                line.push(' ');
-            }
-            line.push_str(word);
-        }
-    }
-    lines
+    winstorm_base::text::wrap_indented(text.trim_start_matches(' ').split(' '), " ", "  ", room)
 }
 
 fn subnet(plan: &Plan, (id, own): (SubnetId, &SubnetPlan)) -> Cells {
