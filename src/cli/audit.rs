@@ -57,7 +57,7 @@ pub(super) fn main(arguments: &AuditArguments) -> Result<Exit, Exit> {
     if arguments.json {
         audit.json(&mut out);
     } else if arguments.csv {
-        audit.csv(&mut out).iter().for_each(|note| eprintln!("note: {note}"));
+        audit.csv(&mut out).iter().for_each(|note| noteln!("note: {note}"));
     } else {
         audit.text(arguments.all, style().width, &mut out);
     }

@@ -83,7 +83,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit
         true => completion_commands(arguments, out, &parts, &whole),
     };
     if arguments.format == SummaryFormat::Json {
-        completing.iter().for_each(|line| eprintln!("{line}"));
+        completing.iter().for_each(|line| noteln!("{line}"));
     }
     let extras = SummaryExtras { resume_commands: completing, ..SummaryExtras::default() };
     write_and_show(&whole, &arguments.measure, &folder, arguments.format, extras)?;
@@ -103,7 +103,7 @@ fn from_blocks(share: &SharedSweep) -> Result<Sweep, Exit> {
     let list = share.list().map_err(|e| report_fatal(&e))?;
     let (sweep, damaged) = share.gather(&list).map_err(share_failure)?;
     for path in damaged {
-        eprintln!("warning: `{}` is damaged, and is left out", path.display());
+        noteln!("warning: `{}` is damaged, and is left out", path.display());
     }
     Ok(sweep)
 }

@@ -51,7 +51,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
                 print_warnings(&plan.notes);
             }
             Err(found) => {
-                eprint!("{}", found.body());
+                note!("{}", found.body());
                 errors += found.len();
                 bad_files += 1;
             }

@@ -37,11 +37,11 @@ pub(super) fn main(plugins: &Plugins, arguments: &DiffArguments) -> Result<Exit,
                 let less = (faults > 0).then(|| {
                     format!(", and {} with one fault less", pluralize(faults as u64, "run"))
                 });
-                eprintln!(
+                noteln!(
                     "no run passes: {seeds} other seeds were tried{}",
                     less.unwrap_or_default()
                 );
-                eprintln!(
+                noteln!(
                     "so it is hardly bad luck:  {}",
                     failure_command("why", &failed.result, &failed.failure)
                 );

@@ -66,20 +66,20 @@ pub(super) fn write_stderr(text: &str) {
 /// Prints the errors that prevent a command from running and returns the exit code for invalid
 /// input.
 pub(super) fn report_invalid_input(errors: impl Display) -> Exit {
-    eprintln!("{errors}");
+    noteln!("{errors}");
     Exit::InvalidInput
 }
 
 /// Prints an internal or operating system error and returns the matching exit code.
 pub(super) fn report_fatal(error: &dyn Display) -> Exit {
-    eprintln!("error: {error}");
+    noteln!("error: {error}");
     Exit::Fault
 }
 
 /// Prints the difference between two runs that should have been identical and returns the matching
 /// exit code.
 pub(super) fn not_deterministic(how: &dyn Display) -> Exit {
-    eprintln!("NOT DETERMINISTIC: {how}");
+    noteln!("NOT DETERMINISTIC: {how}");
     Exit::NotDeterministic
 }
 
@@ -102,7 +102,7 @@ pub(super) fn style() -> Style {
 /// Prints warnings about scenario settings that have no effect, or an unexpected one, to standard
 /// error.
 pub(super) fn print_warnings(notes: &[Note]) {
-    notes.iter().for_each(|note| eprint!("{}", note.rendered));
+    notes.iter().for_each(|note| note!("{}", note.rendered));
 }
 
 /// Prints to standard output. A broken pipe (`| head`) is not an error, but a full disk is.

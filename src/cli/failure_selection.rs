@@ -56,8 +56,8 @@ impl FailureSelection {
             let open = result.expectations.iter().find(|one| one.verdict == Verdict::Inconclusive);
             let open =
                 open.map(|one| format!(" (`{}` could not be judged: {})", one.title(), one.detail));
-            eprintln!("seed {} does not fail{}", result.seed, open.unwrap_or_default());
-            eprintln!("look for one that does:  {}", winstorm_report::search_command(&result));
+            noteln!("seed {} does not fail{}", result.seed, open.unwrap_or_default());
+            noteln!("look for one that does:  {}", winstorm_report::search_command(&result));
             return Err(Exit::Failed);
         };
         let failed = || result.expectations.iter().filter(|one| one.verdict == Verdict::Fail);

@@ -72,14 +72,14 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
     if arguments.anonymous {
         anonymous::anonymize(&mut exports);
         for note in &mut notes {
-            eprintln!("warning: {note}");
+            noteln!("warning: {note}");
             *note = "one about the captures is withheld, for it has true names".into();
         }
         notes.dedup();
     }
     let scenario = ImportedScenario::from_exports(&exports, &notes);
     let Some(out) = &arguments.out else {
-        eprint!("{}", scenario.summary);
+        note!("{}", scenario.summary);
         return print(&scenario.toml).map(|()| Exit::Success);
     };
     let written = fs::create_dir_all(out.parent().unwrap_or(out))

@@ -4,11 +4,11 @@
 
 /// Like `std::eprintln!`, but keeps control characters from files, packets and options from
 /// reaching the terminal.
-macro_rules! eprintln {
+macro_rules! noteln {
     ($($text:tt)*) => { $crate::cli::exit::write_stderr(&format!("{}\n", format_args!($($text)*))) };
 }
 /// Like `std::eprint!`, but keeps control characters from reaching the terminal.
-macro_rules! eprint {
+macro_rules! note {
     ($($text:tt)*) => { $crate::cli::exit::write_stderr(&format!($($text)*)) };
 }
 
@@ -129,7 +129,7 @@ pub fn main(plugins: &Plugins) -> ExitCode {
             let exit = if error.use_stderr() { Exit::InvalidInput } else { Exit::Success };
             let plain = error.render().to_string();
             match escape_controls(&plain) {
-                Cow::Owned(text) => eprint!("{text}"),
+                Cow::Owned(text) => note!("{text}"),
                 Cow::Borrowed(_) => drop(error.print()),
             }
             return exit.into();

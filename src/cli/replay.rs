@@ -33,12 +33,12 @@ pub(super) fn main(arguments: &ReplayArguments) -> Result<Exit, Exit> {
     let made_by = recording.header.program.clone();
     let replayed = replay(recording).map_err(parse_error)?;
     if made_by != VERSION {
-        eprintln!(
+        noteln!(
             "note: winstorm {made_by} made this recording; this is {VERSION}, which may answer otherwise"
         );
     }
     if replayed.other_config {
-        eprintln!("note: this program makes another configuration of the recorded settings");
+        noteln!("note: this program makes another configuration of the recorded settings");
     }
     // Print the result even if the database cannot be saved.
     let kept =

@@ -77,7 +77,7 @@ pub(super) fn report_request_error(error: ClientError) -> Exit {
         // A local address that does not belong to this host is a usage error.
         ClientError::Local(why) => usage_error!("{why}"),
         ClientError::NotFound(what) => {
-            eprintln!("{what}");
+            noteln!("{what}");
             Exit::Failed
         }
         ClientError::Failed(why) => report_fatal(&why),

@@ -192,17 +192,17 @@ fn check_determinism(
     let options = RunOptions { seed: arguments.chosen.seed, until, ..RunOptions::default() };
     let second = run(name, plan, options).map_err(|e| report_fatal(&e))?;
     if second.digest == first.digest && second.host_digests == first.host_digests {
-        eprintln!("twice: the same {} events, digest {:016x}", first.events, first.digest);
+        noteln!("twice: the same {} events, digest {:016x}", first.events, first.digest);
         return Ok(());
     }
-    eprintln!("NOT DETERMINISTIC: digests {:016x} and {:016x}", first.digest, second.digest);
+    noteln!("NOT DETERMINISTIC: digests {:016x} and {:016x}", first.digest, second.digest);
     let actors = first.host_digests.iter().zip(&second.host_digests).filter(|(a, b)| a != b);
     let actors = actors.map(|(a, _)| a.0.as_str()).take(8).collect::<Vec<_>>().join(", ");
     match first_difference(name, plan, arguments.chosen.seed, until)
         .map_err(|e| report_fatal(&e))?
     {
-        Some(difference) => eprintln!("{difference}"),
-        None => eprintln!("two further runs did not differ; actors that did: {actors}"),
+        Some(difference) => noteln!("{difference}"),
+        None => noteln!("two further runs did not differ; actors that did: {actors}"),
     }
     Err(Exit::NotDeterministic)
 }

@@ -78,9 +78,9 @@ impl SharedSweepWorker<'_> {
             }
         });
         bar.finish_and_clear();
-        eprintln!("this process made {} of {}", made.into_inner(), pluralize(planned, "run"));
+        noteln!("this process made {} of {}", made.into_inner(), pluralize(planned, "run"));
         let Some(exit) = failed.into_inner().or(self.signals.received()) else { return Ok(()) };
-        eprintln!("what was written is kept: the same command goes on with it");
+        noteln!("what was written is kept: the same command goes on with it");
         Err(exit)
     }
 
@@ -115,12 +115,12 @@ impl SharedSweepWorker<'_> {
         // print it all.
         if self.format == SummaryFormat::Text && turn.is_merged(&list, self.metrics) {
             let chart = shell_line(&["winstorm".into(), "chart".into(), path_argument(self.dir)]);
-            eprintln!("no block is left, and the results are written; `{chart}` shows them");
+            noteln!("no block is left, and the results are written; `{chart}` shows them");
             return Ok(true);
         }
         let (sweep, damaged) = share.gather(&list).map_err(share_failure)?;
         for path in &damaged {
-            eprintln!("warning: `{}` is damaged, and is removed", path.display());
+            noteln!("warning: `{}` is damaged, and is removed", path.display());
             remove(path).map_err(|e| report_fatal(&e))?;
         }
         if !damaged.is_empty() {

@@ -48,7 +48,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
         };
         bar.set_position(spent().into());
         if tried.outcome.is_ok() {
-            bar.suspend(|| eprint!("{line}"));
+            bar.suspend(|| note!("{line}"));
         }
         lines.push(line);
     };
@@ -63,21 +63,21 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
         .map_err(|error| failed.signals.received().unwrap_or_else(|| shrink_failure(&error)))?;
     let text = relocate_scenario(&shrunk, &arguments.chosen.run.file, arguments.out.as_deref())?;
     let seconds = began.elapsed().as_secs_f64();
-    eprintln!("\n  tried   {} changes in {} runs and {seconds:.1}s", lines.len(), shrunk.runs);
-    eprintln!(
+    noteln!("\n  tried   {} changes in {} runs and {seconds:.1}s", lines.len(), shrunk.runs);
+    noteln!(
         "  from    {}\n  to      {}, in {} lines",
         shrunk.before,
         shrunk.after,
         text.lines().count()
     );
-    eprintln!("  fails   as {} {}", shrunk.fingerprint, shrunk.describe_seeds());
-    shrunk.passes.iter().for_each(|control| eprintln!("  passes  {control}"));
-    shrunk.warnings.iter().for_each(|warning| eprintln!("  note    {warning}"));
+    noteln!("  fails   as {} {}", shrunk.fingerprint, shrunk.describe_seeds());
+    shrunk.passes.iter().for_each(|control| noteln!("  passes  {control}"));
+    shrunk.warnings.iter().for_each(|warning| noteln!("  note    {warning}"));
     match &arguments.out {
         None => print(&text)?,
         Some(file) => {
             fs::write(file, text).map_err(cannot_write(file))?;
-            eprintln!(
+            noteln!(
                 "  again   {}",
                 shell_line(&["winstorm".into(), "run".into(), path_argument(file)])
             );
@@ -90,7 +90,7 @@ fn shrink_failure(error: &ShrinkError) -> Exit {
     if let ShrinkError::NotRepeated(_) = error {
         return report_fatal(error);
     }
-    eprintln!("{error}");
+    noteln!("{error}");
     Exit::Failed
 }
 
@@ -137,9 +137,9 @@ fn relocate_scenario(
         if out.is_some() && !copy.exists() {
             let copied = fs::create_dir_all(folder_of(&copy)).and_then(|()| fs::copy(file, &copy));
             copied.map_err(cannot_write(&copy))?;
-            eprintln!("written: {}", copy.display());
+            noteln!("written: {}", copy.display());
         } else if fs::read(file).ok() != fs::read(&copy).ok() {
-            eprintln!("note: the scenario needs a copy of {} beside it", file.display());
+            noteln!("note: the scenario needs a copy of {} beside it", file.display());
         }
     }
     Ok(text)

@@ -11,18 +11,20 @@ use super::run_selection::seed_override;
 use super::share::SharedSweepWorker;
 use super::signals::Signals;
 use clap::Args;
+use clap::builder::RangedU64ValueParser;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Write;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
+use winstorm_base::SimDuration;
 use winstorm_base::figures::pluralize;
 use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep, threads};
 use winstorm_report::{Folder, OutputError, RowWriter, SummaryExtras, resume_rows};
 use winstorm_scenario::metrics::FaultSpan;
 use winstorm_scenario::metrics::sweep::Sweep;
-use winstorm_scenario::{Plugins, load_sweep, parse_interval};
+use winstorm_scenario::{Plugins, SweepPlan, load_sweep, parse_interval};
 
 /// Maximum number of runs in a sweep. More rows would not fit in memory and would take too long to
 /// produce.
@@ -36,11 +38,11 @@ pub(super) struct SweepArguments {
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// The seeds, both ends included: `1..1000`, or one seed. With --budget and without this: from 1 on.
-    #[arg(long, value_name = "A..B", required_unless_present = "budget")]
-    seeds: Option<String>,
+    #[arg(long, value_name = "A..B", required_unless_present = "budget", value_parser = parse_seeds)]
+    seeds: Option<RangeInclusive<u64>>,
     /// End after this time, `10min`, with the seed that is under way.
-    #[arg(long, value_name = "TIME", conflicts_with = "shard")]
-    budget: Option<String>,
+    #[arg(long, value_name = "TIME", conflicts_with = "shard", value_parser = parse_interval)]
+    budget: Option<SimDuration>,
     /// End with the first seed that fails.
     #[arg(long, conflicts_with = "shard")]
     until_failure: bool,
@@ -52,11 +54,11 @@ pub(super) struct SweepArguments {
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
     /// How many runs at a time; as many as the machine has processors if not given.
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = RangedU64ValueParser::<usize>::new().range(1..))]
     jobs: Option<usize>,
     /// Only the I-th of N equal parts; `winstorm chart` puts the folders of all parts together.
-    #[arg(long, value_name = "I/N", requires = "out")]
-    shard: Option<String>,
+    #[arg(long, value_name = "I/N", requires = "out", value_parser = parse_shard)]
+    shard: Option<(u32, u32)>,
     /// Make the sweep together with all others that are started like this, here or wherever DIR is mounted,
     /// now or later, also with more seeds. The last one writes tables, report and charts into DIR. Exits
     /// with 0 when no run is left, whatever they found; `winstorm chart DIR` exits with the verdict.
@@ -77,38 +79,29 @@ pub(super) struct SweepArguments {
     format: SummaryFormat,
 }
 
+impl SweepArguments {
+    /// Returns the seeds to run with each of `settings` combinations, within [`RUNS_MAX`] runs.
+    fn seed_range(&self, settings: usize) -> Result<RangeInclusive<u64>, Exit> {
+        let seeds = self.seeds.clone().unwrap_or(1..=RUNS_MAX / settings as u64);
+        let (first, last) = (seeds.start(), seeds.end());
+        if (last - first).saturating_add(1).saturating_mul(settings as u64) <= RUNS_MAX {
+            return Ok(seeds);
+        }
+        let each = if settings == 1 { String::new() } else { format!("with {settings} settings ") };
+        Err(usage_error!("--seeds {first}..{last}: {each}more than {RUNS_MAX} runs"))
+    }
+}
+
 pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit, Exit> {
-    let given = arguments.seeds.as_deref();
-    let seeds = given
-        .map(|text| parse_seeds(text).map_err(|why| invalid_option("--seeds", text, &why)))
-        .transpose()?;
-    let budget = arguments.budget.as_deref();
-    let budget = budget
-        .map(|text| parse_interval(text).map_err(|why| invalid_option("--budget", text, &why)))
-        .transpose()?;
-    let shard = arguments.shard.as_deref();
-    let shard =
-        shard.map(|text| parse_shard(text).map_err(|why| invalid_option("--shard", text, &why)));
-    let shard = shard.transpose()?;
+    let (budget, shard) = (arguments.budget, arguments.shard);
     ensure_known_metrics(plugins, &arguments.measure)?;
     if let Some(set) = seed_override(&arguments.set) {
         return Err(invalid_option("--set", set, "the seeds of a sweep are those of --seeds"));
     }
-    let jobs = arguments.jobs.unwrap_or_else(threads);
-    if jobs == 0 {
-        return Err(invalid_option("--jobs", "0", "somebody has to run them"));
-    }
     let plan = load_sweep(plugins, &arguments.file, &arguments.set, &arguments.vary)
         .map_err(report_invalid_input)?;
     print_warnings(&plan.plan.notes);
-    let seeds = seeds.unwrap_or(1..=RUNS_MAX / plan.combinations.len() as u64);
-    let count = (seeds.end() - seeds.start()).saturating_add(1);
-    if count.saturating_mul(plan.combinations.len() as u64) > RUNS_MAX {
-        let settings = plan.combinations.len();
-        let each = if settings == 1 { String::new() } else { format!("with {settings} settings ") };
-        let why = format!("{each}more than {RUNS_MAX} runs");
-        return Err(invalid_option("--seeds", given.unwrap_or_default(), &why));
-    }
+    let seeds = arguments.seed_range(plan.combinations.len())?;
     let name = arguments.file.display().to_string();
     let (signals, unwritable) = (Signals::listen(), AtomicBool::new(false));
     let stopped = || signals.received().is_some() || unwritable.load(Ordering::Relaxed);
@@ -128,24 +121,16 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         varied: &arguments.vary,
         seeds,
         shard,
-        threads: jobs,
+        threads: arguments.jobs.unwrap_or_else(threads),
         stopped: &stopped,
     };
     if let Some(dir) = &arguments.share {
         ensure_output_apart_from("--share", dir, &plan.plan.files)?;
-        let begun = &begin_sweep(&plan, &options).map_err(sweep_failure)?;
+        let empty_sweep = &begin_sweep(&plan, &options).map_err(sweep_failure)?;
         let (metrics, format) = (&arguments.measure, arguments.format);
         let (plan, options, signals) = (&plan, &options, &signals);
-        return SharedSweepWorker {
-            dir,
-            plan,
-            options,
-            empty_sweep: begun,
-            signals,
-            metrics,
-            format,
-        }
-        .main();
+        let worker = SharedSweepWorker { dir, plan, options, empty_sweep, signals, metrics, format };
+        return worker.main();
     }
     let named = || PathBuf::from("out").join(arguments.file.file_stem().unwrap_or_default());
     let out = arguments.out.clone().unwrap_or_else(named);
@@ -157,27 +142,9 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         None => "{wide_bar} {pos} of {len} runs, {msg}{eta} to go",
         Some(_) => "{pos} runs, {msg}{elapsed}",
     };
-    let bar = progress_bar(begun.planned(), template).with_position(begun.rows.len() as u64);
-    let (mut failed, mut kept) = (0u64, Ok(()));
-    let swept = sweep(&plan, &options, begun, |sweep, faults| {
-        bar.inc(1);
-        failed += u64::from(has_just_failed(sweep));
-        if failed > 0 {
-            bar.set_message(format!("{failed} failed, "));
-        }
-        if kept.is_ok() {
-            kept = rows.write(sweep, faults);
-            unwritable.store(kept.is_err(), Ordering::Relaxed);
-        }
-    });
-    bar.finish_and_clear();
-    let swept = swept.map_err(sweep_failure)?;
-    if let Err(error) = kept {
-        eprintln!("what was written is kept: the same command goes on with it");
-        return Err(report_fatal(&error));
-    }
+    let swept = run_logged(&plan, &options, begun, &mut rows, template, &unwritable)?;
     if is_spent() && swept.missing() == 0 && swept.seeds != options.seeds {
-        eprintln!("the budget is spent after seed {}", swept.seeds.end());
+        noteln!("the budget is spent after seed {}", swept.seeds.end());
     }
     print_identical_settings(&swept);
     let again = || winstorm_report::sweep_command(&swept, shard, &arguments.measure, &out);
@@ -196,6 +163,31 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         Exit::Failed | Exit::Inconclusive if arguments.exit_zero => Exit::Success,
         exit => exit,
     })
+}
+
+/// Makes the remaining runs of `begun` under a progress bar and appends each result to `rows`. Sets
+/// `unwritable` if a row cannot be written.
+fn run_logged(plan: &SweepPlan, options: &SweepOptions<'_>, begun: Sweep, rows: &mut RowLog, template: &str, unwritable: &AtomicBool) -> Result<Sweep, Exit> {
+    let bar = progress_bar(begun.planned(), template).with_position(begun.rows.len() as u64);
+    let (mut failed, mut kept) = (0u64, Ok(()));
+    let swept = sweep(plan, options, begun, |sweep, faults| {
+        bar.inc(1);
+        failed += u64::from(has_just_failed(sweep));
+        if failed > 0 {
+            bar.set_message(format!("{failed} failed, "));
+        }
+        if kept.is_ok() {
+            kept = rows.write(sweep, faults);
+            unwritable.store(kept.is_err(), Ordering::Relaxed);
+        }
+    });
+    bar.finish_and_clear();
+    let swept = swept.map_err(sweep_failure)?;
+    if let Err(error) = kept {
+        noteln!("what was written is kept: the same command goes on with it");
+        return Err(report_fatal(&error));
+    }
+    Ok(swept)
 }
 
 fn has_just_failed(sweep: &Sweep) -> bool {
@@ -231,7 +223,7 @@ impl RowLog {
         sweep.dedup_runs().map_err(|error| not_deterministic(&error))?;
         if !sweep.rows.is_empty() {
             let planned = pluralize(sweep.planned(), "run");
-            eprintln!("goes on after {} of {planned}", sweep.rows.len());
+            noteln!("goes on after {} of {planned}", sweep.rows.len());
         }
         let (path, file) = folder.create_rows().map_err(|e| report_fatal(&e))?;
         let mut rows = RowLog { path, file, writer: RowWriter::default() };
@@ -268,7 +260,7 @@ pub(super) fn write_and_show(
     extras: SummaryExtras,
 ) -> Result<(), Exit> {
     for wanted in metrics.iter().filter(|wanted| !winstorm_report::is_measured(sweep, wanted)) {
-        eprintln!("warning: --measure {wanted}: no run measured that; runs.csv has the names");
+        noteln!("warning: --measure {wanted}: no run measured that; runs.csv has the names");
     }
     let files = winstorm_report::sweep_files(sweep, metrics, &extras.resume_commands);
     // Print the summary even if the files could not be written.
@@ -294,7 +286,7 @@ pub(super) fn print_identical_settings(sweep: &Sweep) {
         let histories: Vec<_> = runs.map(|run| (run.seed, run.digest, run.verdict)).collect();
         let name = combination.label(&sweep.axes);
         if let Some(twin) = known.get(&histories).filter(|_| !histories.is_empty()) {
-            eprintln!("note: `{name}` made no difference to `{twin}`: all runs went the same way");
+            noteln!("note: `{name}` made no difference to `{twin}`: all runs went the same way");
         } else {
             known.insert(histories, name);
         }

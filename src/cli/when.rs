@@ -53,7 +53,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &WhenArguments) -> Result<Exit,
         let files = folder
             .replace(&when_files(&failed.result, &curve), Vec::new())
             .map_err(|e| report_fatal(&e))?;
-        files.iter().for_each(|file| eprintln!("written: {}", file.display()));
+        files.iter().for_each(|file| noteln!("written: {}", file.display()));
     }
     Ok(if curve.step().is_some() { Exit::Success } else { Exit::Failed })
 }

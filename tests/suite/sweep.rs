@@ -373,12 +373,12 @@ fn usage_errors_are_reported_and_nothing_runs() {
     let out = folder.path().join("out");
     let file = text(&path);
     for (arguments, said) in [
-        (&["--seeds", "9..1"][..], "--seeds 9..1: the range runs backwards; did you mean 1..9?"),
+        (&["--seeds", "9..1"][..], "the range runs backwards; did you mean 1..9?"),
         (&["--seeds", "one"], "`one` is no seed"),
         (&["--seeds", "1..18446744073709551615"], "more than 10000000 runs"),
-        (&["--seeds", "1..2", "--shard", "3/2"], "--shard 3/2: the parts are 1/2 to 2/2"),
+        (&["--seeds", "1..2", "--shard", "3/2"], "the parts are 1/2 to 2/2"),
         (&["--seeds", "1..2", "--shard", "half"], "write 2/5 for the second of five parts"),
-        (&["--seeds", "1..2", "--jobs", "0"], "--jobs 0"),
+        (&["--seeds", "1..2", "--jobs", "0"], "invalid value '0' for '--jobs"),
         (&["--seeds", "1..2", "--vary", "host.desc.on=office"], "did you mean `desk`?"),
         (&["--seeds", "1..2", "--vary", "host.desk.on=office,offize"], "--vary:1:21"),
         (&["--seeds", "1..2", "--vary", "host.desk.on"], "write path=value,value"),
