@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_explore::{
-    Diagnosis, ExcerptRecorder, RunOptions, Tracer, exports, first_difference, run, threads,
+    Diagnosis, ExcerptRecorder, RunOptions, Tracer, exports, first_difference, run, run_keeping_world, threads,
 };
 use winstorm_report::{Folder, SummaryExtras};
 use winstorm_scenario::metrics::RunResult;
@@ -104,7 +104,6 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     let tracers = trace.iter_mut().map(|it| it as &mut dyn Tracer);
     let options = RunOptions {
         lanes: folder.is_some(),
-        is_last: !arguments.twice,
         has_spare_core: arguments.threads.map_or_else(threads, usize::from) > 1,
         seed: arguments.chosen.seed,
         until,
@@ -114,7 +113,13 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
         at_end: folder.is_some().then_some(&mut at_end),
         ..RunOptions::default()
     };
-    let mut result = run(&name, &plan, options).map_err(|e| report_fatal(&e))?;
+    let (mut result, world) = run_keeping_world(&name, &plan, options).map_err(|e| report_fatal(&e))?;
+    // Dropping a million hosts takes seconds. Do so only if further runs need the memory.
+    if arguments.twice || result.first_failure().is_some() {
+        drop(world);
+    } else {
+        std::mem::forget(world);
+    }
     result.overrides = arguments.chosen.overrides();
     result.excerpts = excerpts.map(ExcerptRecorder::finish).unwrap_or_default();
     bar.finish_and_clear();

@@ -6,7 +6,7 @@
 //! conditions query them constantly keeps them inline.
 
 use super::timeline::NOTABLE_MAX;
-use std::cell::{Cell, OnceCell, RefCell};
+use std::mem::{replace, take};
 use std::sync::mpsc::{Receiver, SyncSender, channel, sync_channel};
 use std::thread::JoinHandle;
 use winstorm_base::SimTime;
@@ -40,11 +40,21 @@ pub(super) struct CollectorSet {
 
 /// The collectors of a run, on whichever thread they currently are.
 pub(super) struct Collectors {
-    inline: OnceCell<CollectorSet>,
-    worker: RefCell<Option<CollectorWorker>>,
+    state: CollectorState,
     may_use_worker: bool,
-    /// The number of events since the collectors were last queried.
-    events_since_sync: Cell<usize>,
+}
+
+enum CollectorState {
+    /// The collectors run on this thread. `unqueried` counts the events since the last query.
+    Inline { set: CollectorSet, unqueried: usize },
+    /// The collectors run on the worker thread.
+    Worker(CollectorWorker),
+}
+
+impl CollectorState {
+    fn inline(set: CollectorSet) -> CollectorState {
+        CollectorState::Inline { set, unqueried: 0 }
+    }
 }
 
 struct CollectorWorker {
@@ -63,14 +73,9 @@ struct HostEventBatch {
 }
 
 impl Collectors {
-    pub(super) fn new(all: Vec<Box<dyn Collector>>, may_leave: bool) -> Collectors {
-        let home = OnceCell::from(CollectorSet { all, ..CollectorSet::default() });
-        Collectors {
-            inline: home,
-            worker: RefCell::default(),
-            may_use_worker: may_leave,
-            events_since_sync: Cell::default(),
-        }
+    pub(super) fn new(all: Vec<Box<dyn Collector>>, may_use_worker: bool) -> Collectors {
+        let set = CollectorSet { all, ..CollectorSet::default() };
+        Collectors { state: CollectorState::inline(set), may_use_worker }
     }
 
     /// Passes an event to the collectors. `place` is the current length of the timeline. `trace`
@@ -82,37 +87,33 @@ impl Collectors {
         place: usize,
         trace: impl FnMut(&str),
     ) {
-        if let Some(away) = self.worker.get_mut() {
-            away.batch.events.push_copy(host_event);
-            away.batch.indices.push(place as u32);
-            if away.batch.indices.len() == BATCH {
-                let next = away.spare.try_recv().unwrap_or_default();
-                // The send fails only if the worker has panicked, and joining it propagates the
-                // panic.
-                let _ = away.to.send(std::mem::replace(&mut away.batch, next));
-            }
-        } else if let Some(worker) = self.inline.get_mut() {
-            worker.on_event(host_event, place, trace);
-            if self.may_use_worker
-                && self.events_since_sync.replace(self.events_since_sync.get() + 1) == BATCH
-            {
-                *self.worker.get_mut() = self.inline.take().map(CollectorWorker::spawn);
+        match &mut self.state {
+            CollectorState::Worker(worker) => worker.push(host_event, place),
+            CollectorState::Inline { set, unqueried } => {
+                set.on_event(host_event, place, trace);
+                *unqueried += 1;
+                if self.may_use_worker && *unqueried > BATCH {
+                    self.state = CollectorState::Worker(CollectorWorker::spawn(take(set)));
+                }
             }
         }
     }
 
     /// Moves the collectors back to this thread once they have processed every event, and returns
     /// them.
-    pub(super) fn sync(&self) -> &CollectorSet {
-        self.events_since_sync.set(0);
-        self.inline
-            .get_or_init(|| self.worker.take().map(CollectorWorker::join).unwrap_or_default())
+    pub(super) fn sync(&mut self) -> &mut CollectorSet {
+        let set = match replace(&mut self.state, CollectorState::inline(CollectorSet::default())) {
+            CollectorState::Inline { set, .. } => set,
+            CollectorState::Worker(worker) => worker.join(),
+        };
+        self.state = CollectorState::inline(set);
+        let CollectorState::Inline { set, .. } = &mut self.state else { unreachable!() };
+        set
     }
 
     /// Waits for the collectors to process every event, and takes them out.
     pub(super) fn finish(&mut self) -> CollectorSet {
-        self.sync();
-        self.inline.take().unwrap_or_default()
+        take(self.sync())
     }
 }
 
@@ -146,6 +147,17 @@ impl CollectorWorker {
             worker
         });
         CollectorWorker { batch: HostEventBatch::default(), to, spare, thread }
+    }
+
+    #[inline]
+    fn push(&mut self, host_event: &HostEvent<'_>, place: usize) {
+        self.batch.events.push_copy(host_event);
+        self.batch.indices.push(place as u32);
+        if self.batch.indices.len() == BATCH {
+            let next = self.spare.try_recv().unwrap_or_default();
+            // The send fails only if the worker has panicked, and joining it propagates the panic.
+            let _ = self.to.send(replace(&mut self.batch, next));
+        }
     }
 
     fn join(self) -> CollectorSet {

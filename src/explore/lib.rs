@@ -37,7 +37,7 @@ pub use exports::exports;
 pub use fingerprint::{FaultPhase, Fingerprint};
 pub use formatting::describe_packet;
 pub use pool::{on_threads, threads};
-pub use run::{RunOptions, first_difference, run};
+pub use run::{RunOptions, first_difference, run, run_keeping_world};
 pub use shrink::{ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink};
 pub use state::state;
 pub use sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep, sweep_block};

@@ -1,6 +1,7 @@
 //! Dispatches the events of a run, and the findings of the oracles, to the observers. Observers
 //! never affect the run.
 
+use super::collectors::Collectors;
 use super::driver::Driver;
 use super::evaluator::Evaluator;
 use super::formatting::describe_lookup;
@@ -59,8 +60,10 @@ impl RunObservers {
         world: &World,
         act: impl FnOnce(&mut Evaluator, &View<'_>) -> T,
     ) -> T {
-        let (oracles, collectors) = (&self.oracles, &self.metrics.collectors);
-        let collectors = &|| &collectors.sync().all[..];
+        let (oracles, collectors) = (&self.oracles, &mut self.metrics.collectors);
+        // Wait for the worker thread only if a condition queries the collectors.
+        let synced = std::cell::LazyCell::new(move || &Collectors::sync(collectors).all[..]);
+        let collectors = &|| *synced;
         act(&mut self.evaluator, &View { plan: &self.plan, world, oracles, collectors })
     }
 

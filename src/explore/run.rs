@@ -36,9 +36,6 @@ pub struct RunOptions<'a> {
     /// Whether a second processor is available for the metric collectors. The result is the same
     /// either way.
     pub has_spare_core: bool,
-    /// Whether the program exits after this run unless it fails. The world is then leaked, because
-    /// dropping a million hosts takes seconds.
-    pub is_last: bool,
     /// A packet capture that receives every frame.
     pub capture: Option<Box<dyn Capture>>,
     /// Tracers that receive a description of the dispatched events.
@@ -106,7 +103,17 @@ const PROGRESS_STEPS: u64 = 200;
 ///
 /// Returns an error if the plan is inconsistent, which the loader should have detected.
 pub fn run(name: &str, plan: &Arc<Plan>, options: RunOptions<'_>) -> Result<RunResult, BuildError> {
-    run_observed(name, plan, options, ()).map(|(result, ())| result)
+    run_keeping_world(name, plan, options).map(|(result, _)| result)
+}
+
+/// Like [`run`], but also returns the final world. Dropping a million hosts takes seconds, so a
+/// caller that is about to exit may prefer to leak it.
+///
+/// # Errors
+///
+/// Fails under the same conditions as [`run`].
+pub fn run_keeping_world(name: &str, plan: &Arc<Plan>, options: RunOptions<'_>) -> Result<(RunResult, World), BuildError> {
+    run_observed(name, plan, options, &mut ())
 }
 
 /// Runs a plan twice, recording every event, and describes where the runs first differ. Returns
@@ -122,8 +129,9 @@ pub fn first_difference(
     until: Option<SimTime>,
 ) -> Result<Option<String>, BuildError> {
     let options = || RunOptions { seed, until, ..RunOptions::default() };
-    let (result, first) = run_observed(name, plan, options(), RunTrace::default())?;
-    let (_, second) = run_observed(name, plan, options(), RunTrace::default())?;
+    let (mut first, mut second) = (RunTrace::default(), RunTrace::default());
+    let result = run_observed(name, plan, options(), &mut first)?.0;
+    run_observed(name, plan, options(), &mut second)?;
     let names: Vec<&str> = result.host_digests.iter().map(|(name, _)| name.as_str()).collect();
     Ok(first.difference(&second).map(|difference| describe_difference(&difference, &names)))
 }
@@ -158,8 +166,8 @@ fn run_observed<O: Observer>(
     name: &str,
     plan: &Arc<Plan>,
     mut options: RunOptions<'_>,
-    mut observer: O,
-) -> Result<(RunResult, O), BuildError> {
+    observer: &mut O,
+) -> Result<(RunResult, World), BuildError> {
     let seed = options.seed.unwrap_or(plan.seed);
     let streams = RngFactory::new(seed);
     let fork = options.fork;
@@ -264,10 +272,7 @@ fn run_observed<O: Observer>(
         excerpts: Vec::new(),
         swarm: driver.budgets.result(plan),
     };
-    if options.is_last && result.first_failure().is_none() {
-        std::mem::forget(world);
-    }
-    Ok((result, observer))
+    (result, world)
 }
 
 /// A run with tracers attached.
