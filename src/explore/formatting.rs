@@ -76,7 +76,7 @@ impl EventFormatter for HostFormatter {
                 let name = programs.get(usize::from(program))?.name.to_string();
                 let description =
                     if runs { format!("runs {name}") } else { format!("runs {name} no more") };
-                return Some((Lifecycle, description, vec![name]));
+                return Some(Annotation::new(Lifecycle, description, vec![name]));
             }
             // The timeline or the affected protocol describes these events.
             HostEventKind::Moved
@@ -88,7 +88,7 @@ impl EventFormatter for HostFormatter {
             | HostEventKind::Violated(_)
             | HostEventKind::Protocol(..) => return None,
         };
-        Some((kind, description.into(), Vec::new()))
+        Some(Annotation::new(kind, description.into(), Vec::new()))
     }
 }
 
@@ -111,5 +111,5 @@ pub(super) fn describe_lookup(
         ),
     };
     let kind = if found.is_empty() || !flaw.is_empty() { Decision } else { Routine };
-    (kind, description, vec![name.to_string()])
+    Annotation::new(kind, description, vec![name.to_string()])
 }

@@ -147,7 +147,7 @@ impl Timeline {
         annotation: impl FnOnce() -> Annotation,
     ) {
         let Some(incidents) = &mut self.incidents else { return };
-        let (kind, description, about) = annotation();
+        let Annotation { kind, description, about } = annotation();
         // Skip duplicates: a protocol may describe a generic host event for its own servers too.
         if !incidents
             .iter()

@@ -10,7 +10,7 @@ use super::{draw, strips};
 use std::collections::BTreeSet;
 use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
 use winstorm_scenario::metrics::sampled::{close_up, first_effective_fault};
-use winstorm_scenario::metrics::{Catalogue, EventOrigin, FaultSpan, RunResult};
+use winstorm_scenario::metrics::{Caption, Catalogue, EventOrigin, FaultSpan, RunResult};
 
 /// The width and height of a chart, in pixels. A chart with few strips is shorter.
 pub(super) const SIZE: (u32, u32) = (1200, 600);
@@ -228,11 +228,11 @@ fn find_or_add_chart<'a>(
 /// Returns the title and axis label of a chart. For an unknown chart, they are derived from its
 /// name.
 fn describe(catalogue: &Catalogue, chart: &str, unit: &str, kind: ChartKind) -> (String, String) {
-    for &(name, title, what) in catalogue.captions() {
+    for &Caption { id: name, title, axis } in catalogue.captions() {
         if let Some(rest) =
             chart.strip_prefix(name).filter(|_| name == chart || name.ends_with('-'))
         {
-            return (format!("{title}{}", humanize(rest)), what.into());
+            return (format!("{title}{}", humanize(rest)), axis.into());
         }
     }
     let words = humanize(chart);
@@ -244,7 +244,7 @@ fn describe(catalogue: &Catalogue, chart: &str, unit: &str, kind: ChartKind) -> 
 
 /// Sorts the charts, adds the fault close-ups, and truncates the list to the limit.
 pub(super) fn finish(mut all: Vec<Chart>, until: f64) -> Vec<Chart> {
-    let rank = |c: &Chart| FIRST_CHARTS.iter().take_while(|first| first.0 != c.key).count();
+    let rank = |c: &Chart| FIRST_CHARTS.iter().take_while(|first| first.id != c.key).count();
     all.sort_by_key(rank); // stable: others keep their order
     let mut out: Vec<Chart> = Vec::new();
     for chart in all {

@@ -70,8 +70,23 @@ pub trait EventFormatter {
     fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation>;
 }
 
-/// The kind, description and subjects of a host's [`Incident`](crate::metrics::Incident).
-pub type Annotation = (IncidentKind, String, Vec<String>);
+/// The part of an [`Incident`](crate::metrics::Incident) that a formatter provides.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Annotation {
+    /// The kind of the incident.
+    pub kind: IncidentKind,
+    /// What the host does, as a sentence without its subject.
+    pub description: String,
+    /// The names, addresses or keys that the incident concerns.
+    pub about: Vec<String>,
+}
+
+impl Annotation {
+    /// Creates an annotation from its fields.
+    pub fn new(kind: IncidentKind, description: String, about: Vec<String>) -> Annotation {
+        Annotation { kind, description, about }
+    }
+}
 
 /// A completed name lookup.
 pub struct CompletedLookup<'a> {

@@ -154,12 +154,21 @@ pub trait Setup: Sync {
     fn join(&self, raw: &mut WorldBuilder<'_>) {}
 }
 
-/// The result of offering a keyword to a plugin: `None` if the keyword belongs to another plugin,
-/// `Some(None)` if it belongs to this one but has an error, which has been reported.
-pub type KeywordMatch<T> = Option<Option<T>>;
+/// The result of offering a keyword to a plugin, or `None` if it belongs to another plugin.
+pub type KeywordMatch<T> = Option<Result<T, Reported>>;
 
-/// A service's registry key, and the reason why the settings under it have no effect.
-pub type IdleService = (&'static str, &'static str);
+/// An error that has already been added to the diagnostics.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Reported;
+
+/// A service on which registry settings have no effect.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct IdleService {
+    /// The name of the service's registry key.
+    pub service: &'static str,
+    /// The reason why its settings have no effect.
+    pub why: &'static str,
+}
 
 /// A pass of the scenario loader.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -121,7 +121,7 @@ impl HookCall {
         name: &NetbiosName,
         turned: Option<RecordTransition>,
     ) -> Option<HookCall> {
-        let (before, _) = turned?;
+        let before = turned?.before;
         if before != Some(RecordState::Active) {
             return None;
         }
@@ -212,7 +212,7 @@ mod tests {
     #[test]
     fn the_program_receives_the_same_arguments_as_from_samba() {
         use RecordState::{Active, Released, Tombstone};
-        let to = |before: Option<RecordState>, after: RecordState| Some((before, Some(after)));
+        let to = |before: Option<RecordState>, after: RecordState| Some(RecordTransition { before, after: Some(after) });
         assert_eq!(hook_arguments(Active, to(None, Active)).unwrap(), "add FILES-1 20 60 10.0.0.9");
         assert_eq!(
             hook_arguments(Active, to(Some(Released), Active)).unwrap(),

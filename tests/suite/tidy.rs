@@ -107,7 +107,7 @@ fn reports_know_no_protocol_nor_what_one_measures_or_draws() {
         literals.extend(stems.map(|stem| format!("\"{stem}")));
     }
     literals.extend(
-        winstorm::plugins().catalogue().captions().iter().map(|chart| format!("\"{}\"", chart.0)),
+        winstorm::plugins().catalogue().captions().iter().map(|chart| format!("\"{}\"", chart.id)),
     );
     let knows = |line: &str| {
         let line = line.split("// ").next().unwrap_or_default().to_lowercase();

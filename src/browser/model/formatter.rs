@@ -23,7 +23,7 @@ impl EventFormatter for BrowserFormatter {
     fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation> {
         if let Some(BrowseRequestEvent::Finished(_, outcome)) = host_event.kind.protocol_event() {
             let kind = if outcome.is_ok() { Routine } else { Decision };
-            return Some((
+            return Some(Annotation::new(
                 kind,
                 format!("browses, and {}", describe_browse_outcome(outcome)),
                 Vec::new(),
@@ -32,7 +32,7 @@ impl EventFormatter for BrowserFormatter {
         Some(match &host_event.kind.protocol_event::<BrowserProtocolEvent>()?.1 {
             BrowserEventKind::Contest(domain, turn) => {
                 let domain = domain.text().to_string();
-                (Decision, describe_election_step(*turn, &domain), vec![domain])
+                Annotation::new(Decision, describe_election_step(*turn, &domain), vec![domain])
             }
             &BrowserEventKind::Received(FrameKind::LocalMasterAnnouncement, from) => {
                 let domain = browser_statuses(HostRef(host_event.host.0), world)
@@ -42,7 +42,7 @@ impl EventFormatter for BrowserFormatter {
                     .text()
                     .to_string();
                 let other = host_name_at(&self.0, world, from);
-                (
+                Annotation::new(
                     Decision,
                     format!(
                         "is master of {domain}, and hears {other} announce itself as master too"
@@ -52,7 +52,7 @@ impl EventFormatter for BrowserFormatter {
             }
             BrowserEventKind::Announced(name, period) => {
                 let name = name.text().to_string();
-                (
+                Annotation::new(
                     Routine,
                     format!("notes an announcement of {name}, with a period of {period}"),
                     vec![name],
@@ -74,7 +74,7 @@ impl EventFormatter for BrowserFormatter {
                 )
             }
             BrowserEventKind::Fetched(from, Ok(())) => {
-                (Routine, format!("fetches the list of {}", from.text()), Vec::new())
+                Annotation::new(Routine, format!("fetches the list of {}", from.text()), Vec::new())
             }
             // The remaining events already appear in the timeline or as packets.
             BrowserEventKind::Status(_)

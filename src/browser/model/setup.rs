@@ -13,7 +13,7 @@ use std::sync::Arc;
 use winstorm_base::EnumNames;
 use winstorm_netbios::nbt::model::client_config::needs_netbt;
 use winstorm_netbios::nbt::model::plan::{AdditionalNames, NbtPlanExt};
-use winstorm_netbios::nbt::model::possible_holders::NameAssignment;
+use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment};
 use winstorm_netbios::nbt::{NameUse, Role};
 use winstorm_registry::Registry;
 use winstorm_registry::services::browser::READS;
@@ -23,7 +23,7 @@ use winstorm_scenario::metrics::definition::MetricRequirement;
 use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{
     EntityKind, ExplainSections, FaultPlan, HostProfile, HostRef, HostTarget, IdleService,
-    KeywordMatch, Plan, PlanBuilder, ReadPass, RegistryValues, Setup, WorldBuilder, WorldPlan,
+    KeywordMatch, Reported, Plan, PlanBuilder, ReadPass, RegistryValues, Setup, WorldBuilder, WorldPlan,
     amounts, changes,
 };
 use winstorm_wire::{NameError, NetbiosName, Suffix};
@@ -74,12 +74,12 @@ impl Setup for BrowserSetup {
         span: Span,
     ) -> KeywordMatch<Vec<HostRef>> {
         if let Some(target) = targets::by_role(builder, text, span) {
-            if target.is_some() {
+            if target.is_ok() {
                 builder.out.refuse(span, "nobody is elected before the run", "name the hosts");
             }
-            return Some(None);
+            return Some(Err(Reported));
         }
-        (text == ALL).then(|| Some(builder.plan.browsers().collect()))
+        (text == ALL).then(|| Ok(builder.plan.browsers().collect()))
     }
 
     fn target(
@@ -104,7 +104,7 @@ impl Setup for BrowserSetup {
             }
             Some(_) => return Vec::new(),
         };
-        READS.iter().map(|service| (service.name, why)).collect()
+        READS.iter().map(|service| IdleService { service: service.name, why }).collect()
     }
 
     fn check_edit(
@@ -200,7 +200,7 @@ fn plan_names(plan: &mut WorldPlan, host: HostRef) {
         [(domain.with_suffix(Suffix::LOCAL_MASTER), false), (NetbiosName::MSBROWSE, true)];
     plan.parts
         .of_mut()
-        .extend(of_masters.map(|(name, group)| NameAssignment(name, group, Ok(host))));
+        .extend(of_masters.map(|(name, group)| NameAssignment { name, group, holder: Assignee::Host(host) }));
     // A Samba domain master need not be a domain controller. A PDC already has the `<1B>` name.
     let is_pdc = plan.nbt_of(host).is_some_and(|nbt| nbt.role == Role::PrimaryController);
     if !is_pdc && plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController) {

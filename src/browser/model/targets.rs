@@ -9,15 +9,15 @@ use std::sync::Arc;
 use winstorm_netbios::nbt::model::client_config::read_domain;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::document::{Item, Span, Table, text_node};
-use winstorm_scenario::{DynamicTarget, HostRef, HostTarget, KeywordMatch, PlanBuilder, Selection};
+use winstorm_scenario::{DynamicTarget, HostRef, HostTarget, KeywordMatch, Reported, PlanBuilder, Selection};
 use winstorm_sim::World;
 use winstorm_wire::NetbiosName;
 
 /// The role selectors: keyword, description and predicate.
 pub(super) const ROLES: [(&str, &str, fn(&BrowserStatus) -> bool); 3] = [
-    ("master-browser", "whoever is master browser", BrowserStatus::is_master),
-    ("backup-browsers", "whoever is backup browser", |post| post.role == BrowserRole::Backup),
-    ("domain-master", "whoever is domain master browser", |post| post.is_domain_master),
+    ("master-browser", "target is master browser", BrowserStatus::is_master),
+    ("backup-browsers", "target is backup browser", |post| post.role == BrowserRole::Backup),
+    ("domain-master", "target is domain master browser", |post| post.is_domain_master),
 ];
 
 const INSTALL: &str = "add `browser = true`";
@@ -31,18 +31,18 @@ pub(super) fn by_role(
     let (word, of) = text.trim().split_once(" of ").unwrap_or((text.trim(), ""));
     let is_host = builder.hosts_by_name.contains_key(text);
     let (_, who, is_it) = ROLES.into_iter().find(|role| role.0 == word && !is_host)?;
-    let Some(place) = parse_filter(builder, of, span) else { return Some(None) };
+    let Some(place) = parse_filter(builder, of, span) else { return Some(Err(Reported)) };
     let hosts = Vec::from_iter(builder.plan.browsers());
     let is_meant = move |host: HostRef, world: &World| {
         browser_statuses(host, world).any(|post| is_it(post) && place.matches(&post.electorate))
     };
     let all = hosts.clone();
-    let whoever = DynamicTarget {
+    let target = DynamicTarget {
         description: format!("{who}{}", place.describe(&builder.plan)),
         matches: Box::new(is_meant),
         is_settled: Box::new(move |world| all.iter().any(|&host| is_meant(host, world))),
     };
-    Some(Some(HostTarget { hosts, selection: Selection::Dynamic(Arc::new(whoever)) }))
+    Some(Ok(HostTarget { hosts, selection: Selection::Dynamic(Arc::new(target)) }))
 }
 
 /// Parses a filter that is empty, `SUBNET`, `DOMAIN` or `DOMAIN on SUBNET`.

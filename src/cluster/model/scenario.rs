@@ -18,7 +18,7 @@ use winstorm_scenario::document::{Span, text_node};
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{
-    Describer, EntityKind, ExplainSections, HostRef, HostTarget, KeywordMatch, Plan, PlanBuilder,
+    Describer, EntityKind, ExplainSections, HostRef, HostTarget, KeywordMatch, Reported, Plan, PlanBuilder,
     ReadPass, Setup, WorldBuilder, WorldPlan,
 };
 use winstorm_sim::HostId;
@@ -60,7 +60,7 @@ impl Setup for ClusterSetup {
     ) -> KeywordMatch<Vec<HostRef>> {
         let name = text_node(text.strip_prefix("cluster ")?.trim(), span);
         let cluster = cluster_named(builder, Some(&name), span);
-        Some(cluster.map(|cluster| builder.plan.cluster(cluster).hosts.clone()))
+        Some(cluster.map(|cluster| builder.plan.cluster(cluster).hosts.clone()).ok_or(Reported))
     }
 
     fn target(

@@ -323,6 +323,7 @@ impl Setup for DhcpSetup {
     fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
         let why = "a DHCP server has the scopes of its scenario; the values are kept";
         // In a cluster, checkpoints carry them from node to node.
-        Vec::from_iter(plan.failover_set_of(host).is_none().then_some((dhcp::SERVICE, why)))
+        let idle = IdleService { service: dhcp::SERVICE, why };
+Vec::from_iter(plan.failover_set_of(host).is_none().then_some(idle))
     }
 }

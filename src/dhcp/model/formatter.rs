@@ -47,7 +47,7 @@ impl EventFormatter for DhcpFormatter {
                 }
                 LeaseOrigin::Kept => return None,
             };
-            return Some((kind, description, vec![address.to_string()]));
+            return Some(Annotation::new(kind, description, vec![address.to_string()]));
         }
         let who = |client: HardwareAddress| {
             super::owner_of(client.as_bytes(), &self.plan).unwrap_or(client.to_string())
@@ -97,6 +97,6 @@ impl EventFormatter for DhcpFormatter {
             | ServerEvent::TornFile { .. }
             | ServerEvent::WriteFailed => return None,
         };
-        Some((kind, description, vec![address.to_string()]))
+        Some(Annotation::new(kind, description, vec![address.to_string()]))
     }
 }

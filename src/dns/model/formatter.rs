@@ -31,6 +31,6 @@ impl EventFormatter for DnsFormatter {
                 (Decision, format!("refuses an update of {name}: {why}"))
             }
         };
-        Some((kind, description, super::packets::about(name)))
+        Some(Annotation::new(kind, description, super::packets::about(name)))
     }
 }

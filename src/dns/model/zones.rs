@@ -8,7 +8,7 @@ use crate::{DnsName, DnsServerConfig, Zone, ZoneData};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_netbios::nbt::model::possible_holders::{NameAssignment, NetbiosAlias};
+use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment, NetbiosAlias};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::{
@@ -259,14 +259,14 @@ pub(super) fn names_defined_by(plan: &WorldPlan, records: &ZoneRecords) -> Vec<N
         });
         let holders = match chain.take(DEPTH).last().unwrap_or(data) {
             ZoneData::Addresses(all) | ZoneData::Registered(all, _) => {
-                all.iter().copied().map(Err).collect()
+                all.iter().copied().map(Assignee::Address).collect()
             }
             ZoneData::Alias(to) => {
                 let computer = to.first_label().as_str().to_uppercase();
                 Vec::from_iter(
                     plan.host_refs()
                         .filter(|it| plan.hosts[it.index()].computer == computer)
-                        .map(Ok),
+                        .map(Assignee::Host),
                 )
             }
         };
@@ -281,12 +281,12 @@ pub(super) fn names_defined_by(plan: &WorldPlan, records: &ZoneRecords) -> Vec<N
 /// table.
 pub(super) fn note_aliases(plan: &mut WorldPlan, given: &[NameAssignment]) {
     plan.parts.of_mut().extend(
-        given.iter().filter_map(|NameAssignment(name, _, by)| Some(NetbiosAlias(*name, by.ok()?))),
+        given.iter().filter_map(|given| match given.holder { Assignee::Host(host) => Some(NetbiosAlias(given.name, host)), Assignee::Address(_) => None }),
     );
 }
 
 /// Returns the two NetBIOS names, `<00>` and `<20>`, that the DNS name `label` can substitute for.
-pub(super) fn short_names(label: &str, holder: Result<HostRef, Ipv4Addr>) -> Vec<NameAssignment> {
+pub(super) fn short_names(label: &str, holder: Assignee) -> Vec<NameAssignment> {
     let names = [Suffix::WORKSTATION, Suffix::SERVER].map(|suffix| NetbiosName::new(label, suffix));
-    names.into_iter().flatten().map(|name| NameAssignment(name, false, holder)).collect()
+    names.into_iter().flatten().map(|name| NameAssignment { name, group: false, holder }).collect()
 }

@@ -85,7 +85,13 @@ pub trait Effects {
 }
 
 /// A record's state before and after a change. `None` means that there is no record.
-pub type RecordTransition = (Option<RecordState>, Option<RecordState>);
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct RecordTransition {
+    /// The state before the change.
+    pub before: Option<RecordState>,
+    /// The state after the change.
+    pub after: Option<RecordState>,
+}
 
 /// Reusable output buffers for the two state machines.
 #[derive(Debug, Default)]
@@ -446,7 +452,7 @@ impl NameHost {
                     server.fold_store(op, &out);
                     let turned = match out.items.get(i + 1) {
                         Some(WinsOutput::Observe(Observation::State { before, after, .. })) => {
-                            Some((*before, *after))
+                            Some(RecordTransition { before: *before, after: *after })
                         }
                         _ => None,
                     };

@@ -162,7 +162,7 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
     }
     all.retain(|(_, chart)| !is_flat(chart));
     // Put overall charts before those of a single site or server.
-    let first = catalogue::FIRST_CHARTS[0].0;
+    let first = catalogue::FIRST_CHARTS[0].id;
     all.sort_by_key(|(chart, made)| (*chart != first, !made.title.contains("all sites")));
     all.truncate(LINES_MAX);
     for (_, chart) in &mut all {

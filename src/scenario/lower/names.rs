@@ -33,7 +33,7 @@ impl PlanBuilder<'_> {
                         "a word for nodes cannot be one of several in a list",
                     );
                 }
-                return owner;
+                return owner.ok();
             }
             let (drawn, rest) = quantity(text);
             if drawn != Selection::All && items.len() > 1 {
@@ -99,7 +99,7 @@ impl PlanBuilder<'_> {
         } else if let Some(set) =
             self.plugins.setups().find_map(|setup| setup.select(self, text, span))
         {
-            set?
+            set.ok()?
         } else if text.contains('{') {
             let names = self.template(text, span)?;
             return names.iter().map(|made| self.host(&text_node(&made.name, span))).collect();

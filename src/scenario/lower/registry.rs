@@ -115,7 +115,7 @@ impl PlanBuilder<'_> {
     /// Warns where a host's registry files configure a service on which they have no effect.
     pub(super) fn warn_ineffective_registries(&mut self) {
         for (host, _) in self.first_hosts() {
-            for (service, why) in self.idle_services(host) {
+            for IdleService { service, why } in self.idle_services(host) {
                 self.warn_ineffective_service(&self.service_values(host, service), service, why);
             }
         }
@@ -160,9 +160,9 @@ impl PlanBuilder<'_> {
     /// Warns about registry values written by a step that have no effect, or a surprising one.
     pub fn check_edit(&mut self, hosts: &[HostRef], text: &RegistryValues<'_>) {
         let idle = hosts.first().map(|&host| self.idle_services(host)).unwrap_or_default();
-        for (service, why) in idle {
+        for IdleService { service, why } in idle {
             let everywhere =
-                |&host: &HostRef| self.idle_services(host).iter().any(|(idle, _)| *idle == service);
+                |&host: &HostRef| self.idle_services(host).iter().any(|idle| idle.service == service);
             if hosts.iter().all(everywhere) {
                 self.warn_ineffective_service(text, service, why);
             }

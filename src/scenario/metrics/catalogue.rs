@@ -151,9 +151,9 @@ static RANKS: [(&str, Rank); 10] = [
 
 /// The captions of the charts that are shown first, in display order.
 pub static FIRST_CHARTS: [Caption; 3] = [
-    ("resolution", "Look-ups over time", "of look-ups"),
-    ("names-known", "Name records known", "records in the database"),
-    ("replication-lag", "Replication lag", "from a change to its replica"),
+    Caption { id: "resolution", title: "Look-ups over time", axis: "of look-ups" },
+    Caption { id: "names-known", title: "Name records known", axis: "records in the database" },
+    Caption { id: "replication-lag", title: "Replication lag", axis: "from a change to its replica" },
 ];
 
 /// Formats an event ID together with its message from `among`, if any, as in

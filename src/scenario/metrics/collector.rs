@@ -56,9 +56,17 @@ pub enum Rank {
     Detail(u8),
 }
 
-/// A chart's `(ID, title, axis label)`. An ID that ends in `-` is a prefix, and the rest of a
-/// matching ID is appended to the title.
-pub type Caption = (&'static str, &'static str, &'static str);
+/// The texts of a chart.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Caption {
+    /// The chart's ID. An ID that ends in `-` is a prefix, and the rest of a matching ID is
+    /// appended to the title.
+    pub id: &'static str,
+    /// The chart's title.
+    pub title: &'static str,
+    /// The label of the value axis.
+    pub axis: &'static str,
+}
 
 /// The metrics and chart data collected in a run.
 #[derive(Default, Debug)]

@@ -67,9 +67,9 @@ metrics! {
 }
 
 pub(super) const CHARTS: [Caption; 3] = [
-    ("list-completeness", "How complete the browse lists are", "of the running servers are listed"),
-    ("list-staleness", "How stale the browse lists are", "of the listed servers are gone"),
-    ("master-browsers", "Who is master browser", "subnet: host"),
+    Caption { id: "list-completeness", title: "How complete the browse lists are", axis: "of the running servers are listed" },
+    Caption { id: "list-staleness", title: "How stale the browse lists are", axis: "of the listed servers are gone" },
+    Caption { id: "master-browsers", title: "Who is master browser", axis: "subnet: host" },
 ];
 
 /// Creates the browser collector, or returns `None` if the plan has no browsers.

@@ -13,7 +13,7 @@ use crate::{DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use std::sync::Arc;
 use winstorm_scenario::diagnose::{Basis, Diagnostic, listed, nearest};
 use winstorm_scenario::document::{Item, Span, text_node};
-use winstorm_scenario::{DynamicTarget, HostRef, HostTarget, KeywordMatch, PlanBuilder, Selection};
+use winstorm_scenario::{DynamicTarget, HostRef, HostTarget, KeywordMatch, Reported, PlanBuilder, Selection};
 
 /// The maximum number of names listed in a diagnostic.
 const LISTED: usize = 24;
@@ -213,7 +213,7 @@ pub fn dynamic_node_target(
     if let Some(rest) = word.strip_prefix("owner-of ").or(word.strip_prefix("owner of ")) {
         let group = group_named(builder, &text_node(rest, span));
         return Some(
-            group.and_then(|(cluster, group)| read_owner(builder, cluster, Some(group), others)),
+            group.and_then(|(cluster, group)| read_owner(builder, cluster, Some(group), others)).ok_or(Reported),
         );
     }
     let all = ["both-nodes", "all-nodes"].iter().find_map(|word| text.strip_prefix(word));
@@ -222,10 +222,11 @@ pub fn dynamic_node_target(
         rest => Some(text_node(rest.trim().strip_prefix("of ")?.trim(), span)),
     };
     let cluster = cluster_named(builder, named.as_ref(), span);
-    Some(cluster.and_then(|cluster| match all {
+    let target = cluster.and_then(|cluster| match all {
         Some(_) => read_among(builder, cluster, Selection::All),
         None => read_owner(builder, cluster, None, others),
-    }))
+    });
+    Some(target.ok_or(Reported))
 }
 
 /// Builds a target for the owner of `group`, or of the quorum if `group` is `None`. If `others` is

@@ -57,7 +57,7 @@ impl EventFormatter for ClusterFormatter {
         match protocol_event {
             ClusterProtocolEvent::Up => {
                 *known = NodeMemory::default();
-                Some((Lifecycle, "starts its cluster service".into(), Vec::new()))
+                Some(Annotation::new(Lifecycle, "starts its cluster service".into(), Vec::new()))
             }
             ClusterProtocolEvent::Observed(sighting) => known.observed(sighting, node, now),
             ClusterProtocolEvent::Key { key, event, .. } => known.key(key, event, node, now),
@@ -73,13 +73,13 @@ impl EventFormatter for ClusterFormatter {
                     };
                     description.extend(runs.then(|| format!(", with {key} {is}")));
                 }
-                Some((Change, description, about(resource, node, now)))
+                Some(Annotation::new(Change, description, about(resource, node, now)))
             }
             ClusterProtocolEvent::ResourceError { resource, error } => {
                 let error = if error == 0 { String::new() } else { format!(" with error {error}") };
                 let description =
                     format!("finds that {} has failed{error}", now.resource(node, resource));
-                Some((Decision, description, about(resource, node, now)))
+                Some(Annotation::new(Decision, description, about(resource, node, now)))
             }
             ClusterProtocolEvent::Down(_) | ClusterProtocolEvent::Answer { .. } => None,
         }
@@ -127,7 +127,7 @@ impl NodeMemory {
             KeyEvent::Unwatched => (Change, format!("watches {key} no more")),
             _ => return None,
         };
-        Some((kind, description, vec![key.to_string()]))
+        Some(Annotation::new(kind, description, vec![key.to_string()]))
     }
 
     fn observed(
@@ -140,10 +140,10 @@ impl NodeMemory {
             |set: NodeSet| set.iter().map(|one| now.node(one)).collect::<Vec<_>>().join(", ");
         let update = |kind, does: &str, sequence: u64, digest: u64| {
             let update = format!("update {sequence}");
-            (kind, format!("{does} {update} (content {:04x})", digest as u16), vec![update])
+            Annotation::new(kind, format!("{does} {update} (content {:04x})", digest as u16), vec![update])
         };
         Some(match sighting {
-            ClusterObservation::ReplayBegan { sequence } => (
+            ClusterObservation::ReplayBegan { sequence } => Annotation::new(
                 Change,
                 format!("loads the database as of update {sequence}, and replays the quorum log"),
                 Vec::new(),
@@ -168,20 +168,20 @@ impl NodeMemory {
                     .take(4)
                     .map(|n| format!("update {n}"))
                     .collect();
-                (Decision, format!("is the locker after the regroup: {has}"), about)
+                Annotation::new(Decision, format!("is the locker after the regroup: {has}"), about)
             }
             ClusterObservation::Members(members) => {
-                (Change, format!("goes on with the members {}", nodes(members)), Vec::new())
+                Annotation::new(Change, format!("goes on with the members {}", nodes(members)), Vec::new())
             }
-            ClusterObservation::Silent(silent) => (
+            ClusterObservation::Silent(silent) => Annotation::new(
                 Decision,
                 format!("gives {} up: the deadline for a heartbeat has expired", nodes(silent)),
                 Vec::new(),
             ),
-            ClusterObservation::RegroupBegan => (Change, "begins a regroup".into(), Vec::new()),
+            ClusterObservation::RegroupBegan => Annotation::new(Change, "begins a regroup".into(), Vec::new()),
             ClusterObservation::GroupGiven(group) => {
                 let name = now.plan.config.groups.get(usize::from(group.0))?.name.clone();
-                (Change, format!("gives {name} away"), vec![name])
+                Annotation::new(Change, format!("gives {name} away"), vec![name])
             }
             ClusterObservation::Resource { resource, state } if state != ResourceState::Failed => {
                 let description = format!(
@@ -189,7 +189,7 @@ impl NodeMemory {
                     now.resource(node, resource),
                     describe_state(state)
                 );
-                (Routine, description, about(resource, node, now))
+                Annotation::new(Routine, description, about(resource, node, now))
             }
             ClusterObservation::CheckpointSaving { resource, .. } => {
                 self.writing.push(resource);
@@ -200,7 +200,7 @@ impl NodeMemory {
                 let (.., key) = checkpoints(node, now)
                     .into_iter()
                     .find(|it| (it.0, it.1) == (resource, number))?;
-                (
+                Annotation::new(
                     Change,
                     format!("has saved what it read of {key} to the quorum"),
                     vec![key.to_string()],
@@ -230,7 +230,7 @@ impl NodeMemory {
             ClusterObservation::ArbitrationBegan { challenge } => {
                 self.challenges_since = challenge.then_some(now.at);
                 let role = if challenge { "challenger" } else { "defender" };
-                (
+                Annotation::new(
                     Decision,
                     format!("begins an arbitration for the quorum, as {role}"),
                     vec![QUORUM.into()],

@@ -27,7 +27,7 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, key};
 use winstorm_scenario::metrics::definition::MetricRequirement;
 use winstorm_scenario::{
-    Describer, EntityKind, ExplainSections, FaultPlan, HostRef, IdleService, KeywordMatch, Plan,
+    Describer, EntityKind, ExplainSections, FaultPlan, HostRef, IdleService, KeywordMatch, Reported, Plan,
     PlanBuilder, Plugin, ReadPass, RegistryValues, Setup, WorldBuilder, WorldPlan, host_row,
 };
 use winstorm_wire::NameError;
@@ -180,10 +180,10 @@ impl Setup for NameSetup {
     ) -> KeywordMatch<Vec<HostRef>> {
         if SERVERS.contains(&text) {
             let all = builder.plan.host_refs();
-            return Some(Some(all.filter(|&host| builder.plan.own_wins(host).is_some()).collect()));
+            return Some(Ok(all.filter(|&host| builder.plan.own_wins(host).is_some()).collect()));
         }
         let domain = read_domain(builder, &text_node(text.strip_prefix("domain ")?.trim(), span));
-        Some(domain.map(|domain| builder.plan.members_of(domain).collect()))
+        Some(domain.map(|domain| builder.plan.members_of(domain).collect()).ok_or(Reported))
     }
 
     fn may_refer_to(&self, text: &str, sort: EntityKind) -> bool {
@@ -200,10 +200,12 @@ impl Setup for NameSetup {
         let mut idle = Vec::new();
         // A cluster node is exempt, because checkpoints carry the values from node to node.
         if plan.own_wins(host).is_none() && plan.failover_set_of(host).is_none() {
-            idle.push((wins::SERVICE, "the host runs no WINS; add `wins = true`"));
+            let why = "the host runs no WINS; add `wins = true`";
+idle.push(IdleService { service: wins::SERVICE, why });
         }
         if plan.nbt_of(host).is_none() {
-            idle.push((netbt::SERVICE, "the host has no NetBIOS over TCP/IP"));
+            let why = "the host has no NetBIOS over TCP/IP";
+idle.push(IdleService { service: netbt::SERVICE, why });
         }
         idle
     }

@@ -2,7 +2,7 @@
 
 use super::ground_truth::connects;
 use super::plan::NbtPlanExt;
-use super::possible_holders::NameAssignment;
+use super::possible_holders::{Assignee, NameAssignment};
 use super::steps::netbios_unavailable;
 use crate::nameserver::model::operations::{NetbiosHostExt, NetbiosWorldExt};
 use crate::nbt::Role;
@@ -40,7 +40,7 @@ pub(super) const PROMOTE: Keyword<Step> = keyword(
             }
             context.world.set_primary_controller(host.id(), true, context.sched);
         });
-        Some(step.with_fact(NameAssignment(name, false, Ok(host))))
+        Some(step.with_fact(NameAssignment { name, group: false, holder: Assignee::Host(host) }))
     },
 );
 

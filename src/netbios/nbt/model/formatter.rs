@@ -47,6 +47,6 @@ impl EventFormatter for NbtFormatter {
             // This event is reported later, once it is known whether the answer is correct.
             NbtProtocolEvent::Resolved { .. } => return None,
         };
-        Some((kind, description, name.iter().map(ToString::to_string).collect()))
+        Some(Annotation::new(kind, description, name.iter().map(ToString::to_string).collect()))
     }
 }

@@ -29,13 +29,28 @@ pub struct LookupTarget {
 /// A plan fact: the names that a step, workload or probe looks up.
 pub struct LookedUpNames(pub Vec<LookupTarget>);
 
-/// A plan fact that assigns a name: the name, whether it is a group name, and either the host that
-/// claims it (`Ok`) or the address to which it is mapped manually (`Err`).
+/// A plan fact that assigns a name to a holder.
 ///
 /// Steps declare this as a fact. Services that claim names while running add it to the parts of the
 /// plan.
-#[derive(Debug)]
-pub struct NameAssignment(pub NetbiosName, pub bool, pub Result<HostRef, Ipv4Addr>);
+#[derive(Copy, Clone, Debug)]
+pub struct NameAssignment {
+    /// The assigned name.
+    pub name: NetbiosName,
+    /// Whether the name is a group name.
+    pub group: bool,
+    /// The host or address that receives the name.
+    pub holder: Assignee,
+}
+
+/// The receiver of a [`NameAssignment`].
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Assignee {
+    /// A host that claims the name.
+    Host(HostRef),
+    /// An address to which the name is mapped manually.
+    Address(Ipv4Addr),
+}
 
 /// A plan part that makes a name refer to a host, at whatever address, without being in that host's
 /// name table.
@@ -72,9 +87,8 @@ impl Holders {
     }
 }
 
-/// A callback that receives a name, whether it is a group name, and a possible holder: a host, or
-/// an address with the time from which it applies.
-type HolderVisitor<'a> = dyn FnMut(NetbiosName, bool, Result<HostRef, (Ipv4Addr, SimTime)>) + 'a;
+/// A callback that receives an assignment and the time from which it applies.
+type HolderVisitor<'a> = dyn FnMut(NameAssignment, SimTime) + 'a;
 
 /// Extends [`Plan`] with the accessors of this protocol.
 pub trait NameHoldersExt {
@@ -92,6 +106,7 @@ pub trait NameHoldersExt {
     /// is.
     fn held_names(&self) -> BTreeSet<NetbiosName>;
 
+    /// Calls `tell` with every assignment of a name in the scenario.
     fn visit_holders(&self, tell: &mut HolderVisitor<'_>);
 }
 
@@ -104,7 +119,7 @@ impl NameHoldersExt for Plan {
         let national = |name: &NetbiosName| !name.base().is_ascii();
         let mut found = self.looked_up_names().any(|target| national(&target.name));
         if !found {
-            self.visit_holders(&mut |name, _, _| found |= national(&name));
+            self.visit_holders(&mut |given, _| found |= national(&given.name));
         }
         found
     }
@@ -115,13 +130,13 @@ impl NameHoldersExt for Plan {
         if names.is_empty() {
             return found;
         }
-        self.visit_holders(&mut |name, group, holder| {
+        self.visit_holders(&mut |NameAssignment { name, group, holder }, from| {
             let Some(holders) = found.get_mut(&name) else { return };
             holders.group |= group;
             match holder {
-                Ok(host) if !holders.hosts.contains(&host) => holders.hosts.push(host),
-                Ok(_) => {}
-                Err((address, from)) => holders.addresses.push((address, from, SimTime::MAX)),
+                Assignee::Host(host) if !holders.hosts.contains(&host) => holders.hosts.push(host),
+                Assignee::Host(_) => {}
+                Assignee::Address(address) => holders.addresses.push((address, from, SimTime::MAX)),
             }
         });
         for NetbiosAlias(name, host) in self.parts.of() {
@@ -142,13 +157,12 @@ impl NameHoldersExt for Plan {
 
     fn held_names(&self) -> BTreeSet<NetbiosName> {
         let mut all = BTreeSet::new();
-        self.visit_holders(&mut |name, _, _| {
-            all.insert(name);
-        });
+        self.visit_holders(&mut |given, _| _ = all.insert(given.name));
         all
     }
 
     fn visit_holders(&self, tell: &mut HolderVisitor<'_>) {
+        let mut at_start = |name, group, holder| tell(NameAssignment { name, group, holder }, SimTime::ZERO);
         let booted: BTreeSet<HostRef> =
             self.facts::<Boots>().flat_map(|(_, boots)| boots.0.iter().copied()).collect();
         for (host, plan) in (0u32..).map(HostRef).zip(&self.hosts) {
@@ -157,20 +171,20 @@ impl NameHoldersExt for Plan {
             }
             let names = self.identity(host).map(|identity| identity.startup_names());
             for own in names.into_iter().flatten() {
-                tell(own.name, own.kind == NameUse::Group, Ok(host));
+                at_start(own.name, own.kind == NameUse::Group, Assignee::Host(host));
             }
         }
         for file in self.by_group().filter_map(|(host, _)| self.nbt_of(host)?.lmhosts.as_ref()) {
             for line in file.mappings().iter().filter(|line| !line.name.suffix().is_domain_suffix())
             {
-                let at = Err((line.address, SimTime::ZERO));
+                let at = Assignee::Address(line.address);
                 let suffixes =
                     if line.exact { &[line.name.suffix()][..] } else { &Suffix::OF_COMPUTER };
                 for &suffix in suffixes {
-                    tell(line.name.with_suffix(suffix), false, at);
+                    at_start(line.name.with_suffix(suffix), false, at);
                 }
                 if let Some(group) = line.keywords.group {
-                    tell(group, true, at);
+                    at_start(group, true, at);
                 }
             }
         }
@@ -178,13 +192,9 @@ impl NameHoldersExt for Plan {
             let Some(wins) = self.wins_of(server) else { continue };
             let mappings = wins.statics.iter().flat_map(|one| self.mapped_names(server, one));
             let files = wins.static_files.iter().flat_map(|file| self.names_in(server, file));
-            for NameAssignment(name, group, by) in mappings.chain(files) {
-                tell(name, group, by.map_err(|address| (address, SimTime::ZERO)));
-            }
+            mappings.chain(files).for_each(|given| tell(given, SimTime::ZERO));
         }
         let by_services = self.parts.of().iter().map(|given| (SimTime::ZERO, given));
-        for (at, NameAssignment(name, group, by)) in by_services.chain(self.facts()) {
-            tell(*name, *group, by.map_err(|address| (address, at)));
-        }
+        by_services.chain(self.facts()).for_each(|(at, given)| tell(*given, at));
     }
 }

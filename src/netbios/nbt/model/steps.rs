@@ -5,7 +5,7 @@ use super::controllers::{DEMOTE, PROMOTE};
 use super::keywords::NAME_SCOPE;
 use super::lookups::LOOKUP;
 use super::plan::NbtPlanExt;
-use super::possible_holders::{NameAssignment, NameWithdrawal};
+use super::possible_holders::{Assignee, NameAssignment, NameWithdrawal};
 use crate::nameserver::model::operations::{NetbiosHostExt, NetbiosWorldExt};
 use crate::nbt::{NameUse, NbtInput};
 use crate::wins::model::descriptions::name_of_address;
@@ -55,7 +55,7 @@ pub static STEPS: &[Keyword<Step>] = &[
                     let input = NbtInput::AddName { name, kind };
                     context.world.send_netbt_input(host.id(), input, context.sched);
                 });
-            Some(step.with_fact(NameAssignment(name, group, Ok(host))))
+            Some(step.with_fact(NameAssignment { name, group, holder: Assignee::Host(host) }))
         },
     ),
     table_keyword(
@@ -128,7 +128,7 @@ pub static STEPS: &[Keyword<Step>] = &[
                         context.sched,
                     );
                 });
-            Some(step.with_fact(NameAssignment(user, false, Ok(host))))
+            Some(step.with_fact(NameAssignment { name: user, group: false, holder: Assignee::Host(host) }))
         },
     ),
     keyword(
@@ -266,8 +266,8 @@ pub fn netbios_unavailable(host: HostRef, world: &World) -> Option<&'static str>
 fn may_hold(plan: &Plan, host: HostRef, name: &NetbiosName) -> bool {
     let Ok(own) = plan.identity(host) else { return true };
     let extra = own.extra.iter().map(|(name, _)| *name);
-    let later = plan.facts::<NameAssignment>().filter(|(_, named)| named.2 == Ok(host));
-    let given = own.user.into_iter().chain(extra).chain(later.map(|(_, named)| named.0));
+    let later = plan.facts::<NameAssignment>().filter(|(_, named)| named.holder == Assignee::Host(host));
+    let given = own.user.into_iter().chain(extra).chain(later.map(|(_, named)| named.name));
     let is_browsers = name.base().first().is_none_or(|byte| !byte.is_ascii_graphic());
     is_browsers || given.chain([own.computer, own.domain]).any(|held| held.base() == name.base())
 }
@@ -313,6 +313,6 @@ fn claim(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     });
     Some(match release {
         true => step.with_fact(NameWithdrawal(name)),
-        false => step.with_fact(NameAssignment(name, is_group, Err(address))),
+        false => step.with_fact(NameAssignment { name, group: is_group, holder: Assignee::Address(address) }),
     })
 }

@@ -44,10 +44,10 @@ impl EventFormatter for WinsFormatter {
         let who = |address| host_name_at(&self.plan, world, address);
         match event {
             WinsProtocolEvent::Up => Some(known.opened(wins?)),
-            WinsProtocolEvent::Down => Some((Lifecycle, "stops WINS".into(), Vec::new())),
+            WinsProtocolEvent::Down => Some(Annotation::new(Lifecycle, "stops WINS".into(), Vec::new())),
             WinsProtocolEvent::Record { name, .. } => {
                 let (kind, description) = known.changed(name, wins?, &who)?;
-                Some((kind, description, vec![name.to_string()]))
+                Some(Annotation::new(kind, description, vec![name.to_string()]))
             }
             WinsProtocolEvent::Observed(observation) => known.observed(observation, &who),
             WinsProtocolEvent::Changed(_) | WinsProtocolEvent::Committed => None,
@@ -146,7 +146,7 @@ impl ServerHistory {
     }
 
     fn observed(&mut self, observation: Observation, who: AddressNamer<'_>) -> Option<Annotation> {
-        let whole = |kind, description| Some((kind, description, Vec::new()));
+        let whole = |kind, description| Some(Annotation::new(kind, description, Vec::new()));
         let (kind, description, name) = match observation {
             Observation::Answered { request: RequestKind::Query, name, positive: false } => {
                 (Change, format!("answers that it has no active record of {name}"), name)
@@ -226,7 +226,7 @@ impl ServerHistory {
             | Observation::RangeScavenged { .. }
             | Observation::Logged(..) => return None,
         };
-        Some((kind, description, vec![name.to_string()]))
+        Some(Annotation::new(kind, description, vec![name.to_string()]))
     }
 }
 

@@ -19,6 +19,7 @@ mod state;
 mod steps;
 pub mod warnings;
 
+use winstorm_scenario::metrics::Caption;
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Instrumentation, Plugin};
 
@@ -36,7 +37,7 @@ pub static WINS: Plugin = Plugin {
         collector: metrics::collector,
         metrics: &[(Heading::Servers, metrics::METRICS)],
         ranks: &[("wins.", Rank::Detail(10)), ("server.", Rank::Detail(30))],
-        charts: &[("queue", "Queue length", "requests waiting")],
+        charts: &[Caption { id: "queue", title: "Queue length", axis: "requests waiting" }],
         events: events::events,
         builtin_invariants: None,
         formatter: formatter::formatter,

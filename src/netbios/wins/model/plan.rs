@@ -1,7 +1,7 @@
 //! The WINS part of a plan: the servers, their configuration and their static mappings.
 
 use crate::nameserver::WinsInstall;
-use crate::nbt::model::possible_holders::NameAssignment;
+use crate::nbt::model::possible_holders::{Assignee, NameAssignment};
 use crate::wins::{
     OperatorAction, PULL_INTERVAL, Partner, PullPartner, PushPartner, StaticMapping, StaticType,
     WinsConfig, WinsProfile, WinsVersion, parse_lmhosts,
@@ -159,7 +159,7 @@ impl WinsPlanExt for WorldPlan {
             _ => &mapping.addresses,
         };
         let each = |name| {
-            addresses.iter().map(move |&address| NameAssignment(name, several, Err(address)))
+            addresses.iter().map(move |&address| NameAssignment { name, group: several, holder: Assignee::Address(address) })
         };
         mapping.names(version).flat_map(each).collect()
     }

@@ -10,7 +10,7 @@ use super::server_config::{read_lmhosts, read_partners, static_mapping, wins_hos
 use crate::nameserver::model::operations::{NetbiosHostExt, NetbiosWorldExt};
 use crate::nbt::model::client_config::scope_of_name;
 use crate::nbt::model::keywords::NAME_SCOPE;
-use crate::nbt::model::possible_holders::{NameAssignment, NameWithdrawal};
+use crate::nbt::model::possible_holders::{Assignee, NameAssignment, NameWithdrawal};
 use crate::wins::{
     MEMBERS_MAX, NameKind, OperatorAction, Owner, Partner, PutRecord, RecordState, VersionId,
 };
@@ -395,7 +395,7 @@ fn put_record(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let several = !matches!(kind, NameKind::Unique | NameKind::Multihomed);
     let given = addresses.iter().filter(|_| state == RecordState::Active);
     let given: Vec<NameAssignment> =
-        given.map(|address| NameAssignment(name, several, Err(*address))).collect();
+        given.map(|address| NameAssignment { name, group: several, holder: Assignee::Address(*address) }).collect();
     let version = version.map(VersionId);
     let (scope, in_scope) = scope_of_name(builder, table);
     description.push_str(&in_scope);

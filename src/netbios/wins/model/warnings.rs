@@ -5,7 +5,7 @@
 
 use super::plan::{NewPartners, WinsPlan, WinsPlanExt};
 use crate::nbt::model::plan::NbtPlanExt;
-use crate::nbt::model::possible_holders::NameAssignment;
+use crate::nbt::model::possible_holders::{Assignee, NameAssignment};
 use crate::nbt::{NameUse, Role};
 use crate::wins::{MEMBERS_MAX, StaticType};
 use std::collections::{BTreeMap, BTreeSet};
@@ -85,8 +85,8 @@ fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
             add(own.name, own.kind == NameUse::Group, host);
         }
     }
-    for (_, NameAssignment(name, group, by)) in builder.plan.facts() {
-        if let Ok(host) = by {
+    for (_, NameAssignment { name, group, holder }) in builder.plan.facts() {
+        if let Assignee::Host(host) = holder {
             add(*name, *group && registers(*host), *host);
         }
     }
