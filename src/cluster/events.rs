@@ -6,11 +6,11 @@ use winstorm_registry::KeyPath;
 /// Defines `ClusterEvent` from one line per event: the ID, the variant name, the fields and the
 /// message.
 macro_rules! events {
-    ($($(#[$more:meta])* $id:literal $name:ident $({ $($field:ident: $type:ty),* })? $words:literal)*) => {
+    ($($(#[$more:meta])* $id:literal $name:ident $({ $($field:ident: $type:ty),* })? $message:literal)*) => {
         /// An entry of the event log (source ClusSvc).
         #[derive(Clone, PartialEq, Eq, Debug)]
         pub enum ClusterEvent {$(
-            #[doc = concat!($id, ": ", $words, ".")]
+            #[doc = concat!($id, ": ", $message, ".")]
             $(#[$more])*
             $name $({ $(#[doc = concat!("Which ", stringify!($field), ".")] $field: $type),* })?,
         )*}
@@ -24,9 +24,9 @@ macro_rules! events {
 
             /// Returns the message of the event with this ID, without a final full stop, or `None`
             /// if the ID is not in [`ClusterEvent::IDS`].
-            pub const fn words(id: u16) -> Option<&'static str> {
+            pub const fn message(id: u16) -> Option<&'static str> {
                 match id {
-                    $($id => Some($words),)*
+                    $($id => Some($message),)*
                     _ => None,
                 }
             }

@@ -97,7 +97,7 @@ impl EventLog {
         }
         let Some(left_out) = self.limits.entry(event).or_default().admit(now) else { return };
         let id = event.number(self.version);
-        let words = event.words();
+        let words = event.message();
         let left_out = (left_out > 0).then_some(left_out);
         let (name, peer) = (about.name.map(display), about.peer.map(display));
         match event {

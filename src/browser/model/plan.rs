@@ -45,7 +45,7 @@ impl ElectorateFilter {
     }
 }
 
-/// Extends [`WorldPlan`] with the accessors of this protocol.
+/// Looks up which hosts of a [`WorldPlan`] take part in browsing, and with which settings.
 pub trait BrowserPlanExt {
     fn browser_of(&self, host: HostRef) -> Option<&Arc<BrowserPlan>>;
 

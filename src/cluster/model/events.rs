@@ -11,7 +11,7 @@ pub(super) const ENDED_WITH_ERROR: LogEntry =
 
 /// Returns the cluster service's event log entry with the given ID.
 pub(super) fn entry(id: u16) -> LogEntry {
-    LogEntry::new(id, ClusterEvent::words(id).unwrap_or_default())
+    LogEntry::new(id, ClusterEvent::message(id).unwrap_or_default())
 }
 
 /// Returns every entry that a node can write to the event log.

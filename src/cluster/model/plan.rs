@@ -46,7 +46,7 @@ pub struct ClusterPlan {
     pub changed: Vec<ParameterOverride>,
 }
 
-/// Extends [`WorldPlan`] with the accessors of this protocol.
+/// Looks up the clusters of a [`WorldPlan`] and their nodes.
 pub trait ClusterPlanExt {
     /// Returns all clusters of the plan.
     fn clusters(&self) -> &[ClusterPlan];

@@ -4,7 +4,7 @@ use crate::{DnsServerConfig, ResolverConfig};
 use std::sync::Arc;
 use winstorm_scenario::{HostRef, WorldPlan};
 
-/// Extends [`WorldPlan`] with the accessors of this protocol.
+/// Looks up the resolvers and DNS servers of a [`WorldPlan`].
 pub trait DnsPlanExt {
     /// Returns the resolver configuration of `host`, or `None` if the host uses only NetBIOS.
     fn resolver_of(&self, host: HostRef) -> Option<&Arc<ResolverConfig>>;

@@ -12,16 +12,16 @@ macro_rules! events {
     (@number $number:literal) => { Some($number) };
     (@written) => { true };
     (@written never) => { false };
-    ($($(#[$more:meta])* ($old:tt, $new:tt) $name:ident $($never:ident)? : $words:literal;)*) => {
+    ($($(#[$more:meta])* ($old:tt, $new:tt) $name:ident $($never:ident)? : $message:literal;)*) => {
         /// Entries of the event log whose numbers are public (Q123168-Q123171, RAIW 3.1.4).
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
         pub enum WinsEvent {
-            $(#[doc = concat!("Says: ", $words, ".")] $(#[$more])* $name,)*
+            $(#[doc = concat!("Says: ", $message, ".")] $(#[$more])* $name,)*
         }
 
         impl WinsEvent {
             /// All events.
-            pub const ALL: [WinsEvent; [$($words),*].len()] = [$(WinsEvent::$name),*];
+            pub const ALL: [WinsEvent; [$($message),*].len()] = [$(WinsEvent::$name),*];
 
             /// Returns whether this implementation ever writes the event.
             pub const fn is_modelled(self) -> bool {
@@ -35,8 +35,8 @@ macro_rules! events {
             }
 
             /// Returns the event's description, as a sentence without final punctuation.
-            pub const fn words(self) -> &'static str {
-                match self { $(Self::$name => $words,)* }
+            pub const fn message(self) -> &'static str {
+                match self { $(Self::$name => $message,)* }
             }
         }
     };

@@ -54,7 +54,7 @@ pub fn install_clustered_wins(
 }
 
 /// What a host is to those who watch names.
-/// Extends [`Host`] with the accessors of this protocol.
+/// Gives read access to the NetBIOS name services that run on a [`Host`].
 pub trait NetbiosHostExt {
     /// Returns the host's NetBT client if it is running.
     fn nbt(&self) -> Option<&NbtClient>;
@@ -89,7 +89,7 @@ impl NetbiosHostExt for Host {
 }
 
 /// What people do with names. Nothing comes of it at a host that is not on.
-/// Extends [`World`] with the accessors of this protocol.
+/// Operates the NetBIOS name services of the hosts in a [`World`], as a program or user would.
 pub trait NetbiosWorldExt {
     /// Passes an input from a program, service or user to a host's NetBT client.
     fn send_netbt_input(&mut self, id: HostId, input: NbtInput<'_>, sched: &mut Kernel);

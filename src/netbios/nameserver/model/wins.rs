@@ -170,7 +170,7 @@ impl WinsPart {
             cx.emit(HostEventKind::Logged(LogEntry {
                 name,
                 peer,
-                ..LogEntry::new(id, event.words())
+                ..LogEntry::new(id, event.message())
             }));
         }
     }

@@ -111,7 +111,7 @@ pub struct AdditionalNames {
     pub extra: Vec<(NetbiosName, NameUse)>,
 }
 
-/// Extends [`WorldPlan`] with the accessors of this protocol.
+/// Looks up the domains of a [`WorldPlan`] and the NetBT settings of its hosts.
 pub trait NbtPlanExt {
     /// Returns all domains and workgroups.
     fn domains(&self) -> &[DomainPlan];

@@ -90,7 +90,7 @@ impl Holders {
 /// A callback that receives an assignment and the time from which it applies.
 type HolderVisitor<'a> = dyn FnMut(NameAssignment, SimTime) + 'a;
 
-/// Extends [`Plan`] with the accessors of this protocol.
+/// Derives from a [`Plan`] which names are looked up and who may hold them.
 pub trait NameHoldersExt {
     /// Returns every lookup target in the scenario.
     fn looked_up_names(&self) -> impl Iterator<Item = &LookupTarget>;

@@ -40,7 +40,7 @@ pub(super) fn events() -> Vec<LogEntry> {
         let taken: Vec<u16> = all.iter().map(|entry| entry.id).collect();
         for event in WinsEvent::ALL.iter().filter(|event| event.is_modelled()) {
             let id = event.number(version).filter(|id| !taken.contains(id));
-            all.extend(id.map(|id| LogEntry::new(id, event.words())));
+            all.extend(id.map(|id| LogEntry::new(id, event.message())));
         }
     }
     all

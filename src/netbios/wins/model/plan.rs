@@ -74,7 +74,7 @@ pub struct ClusteredWins {
     pub settings: WinsPlan,
 }
 
-/// Extends [`WorldPlan`] with the accessors of this protocol.
+/// Looks up the WINS servers of a [`WorldPlan`] and the names that their static mappings create.
 pub trait WinsPlanExt {
     /// Returns the WINS service configured on `host` itself, ignoring any on its cluster.
     fn own_wins(&self, host: HostRef) -> Option<&WinsPlan>;
