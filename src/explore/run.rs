@@ -201,7 +201,7 @@ fn run_observed<O: Observer>(
         fresh = fresh.or_else(|| fork.activate(at));
         at = (at + step).min(if fresh.is_some() { end } else { end.min(fork.at) });
         if options.tracers.is_empty() {
-            kernel.run_observed(at, &mut running, &mut observer);
+            kernel.run_observed(at, &mut running, observer);
         } else {
             let (tracers, names) = (&mut options.tracers[..], &actor_names[..]);
             kernel.run_until(at, &mut TracedRun { running: &mut running, tracers, names });
@@ -217,14 +217,29 @@ fn run_observed<O: Observer>(
     }
     // Dropping the capture signals that no more frames will follow.
     drop(running.world.net.set_capture(None));
-    let (end, missing) = (at, end.since(at));
-    let RunState { world, mut driver, mut watch } = running;
+    let RunState { world, mut driver, watch } = running;
     if let Some((wanted, drawn)) = options.drawn.take().zip(driver.action_state.drawn.take()) {
         *wanted = drawn;
     }
-    watch.probes.sample(end, &world);
-    watch.with_evaluator(&world, |judge, view| judge.observe(end + SimDuration(1), view));
-    let broken = watch.end(end, &mut driver, &world);
+    let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
+    let result = RunResult {
+        scenario: name.to_string(),
+        seed,
+        digest: kernel.digest(),
+        events: kernel.events_dispatched(),
+        missing: end.since(at),
+        ends_early: at < planned,
+        host_digests: actor_names.into_iter().zip(digests).collect(),
+        ..evaluate(plan, at, &world, driver, watch)
+    };
+    Ok((result, world))
+}
+
+/// Ends the observation of a run at `end`, and returns its metrics, verdicts and timeline.
+fn evaluate(plan: &Plan, end: SimTime, world: &World, mut driver: Driver, mut watch: RunObservers) -> RunResult {
+    watch.probes.sample(end, world);
+    watch.with_evaluator(world, |judge, view| judge.observe(end + SimDuration(1), view));
+    let broken = watch.end(end, &mut driver, world);
     let occurrences = &driver.occurrences;
     let mut worker = watch.metrics.collectors.finish();
     watch.timeline.add_notes(&mut worker);
@@ -237,24 +252,16 @@ fn run_observed<O: Observer>(
     watch.probes.charts(&mut series);
     let on = std::mem::take(&mut watch.metrics.on);
     let mut expectations =
-        watch.with_evaluator(&world, |judge, view| judge.verdicts(end, &metrics, view, &on));
+        watch.with_evaluator(world, |judge, view| judge.verdicts(end, &metrics, view, &on));
     expectations.extend(broken);
     driver.budgets.excuse(&mut expectations);
-    let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, &world);
+    let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, world);
     let faults = watch.timeline.spans(end, occurrences, hit);
-    let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
-    let result = RunResult {
+    RunResult {
         catalogue: plan.plugins().catalogue().clone(),
-        scenario: name.to_string(),
         title: plan.title.clone(),
-        seed,
-        overrides: Vec::new(),
-        digest: kernel.digest(),
-        events: kernel.events_dispatched(),
         epoch_unix_s: plan.epoch_unix_s,
         sim_time: end.since(SimTime::ZERO),
-        missing,
-        ends_early: end < planned,
         expectations,
         metrics,
         labels,
@@ -263,16 +270,13 @@ fn run_observed<O: Observer>(
         faults,
         notable_left_out: watch.timeline.notable_left_out,
         notable: watch.timeline.notable,
-        host_digests: actor_names.into_iter().zip(digests).collect(),
         notes: plan.notes.clone(),
         warnings,
         impact,
-        why: None,
         lanes: watch.lanes.finish(),
-        excerpts: Vec::new(),
         swarm: driver.budgets.result(plan),
-    };
-    (result, world)
+    ..RunResult::default()
+}
 }
 
 /// A run with tracers attached.

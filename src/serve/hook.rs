@@ -98,8 +98,8 @@ impl HookCall {
         let active = RecordState::Active;
         let (operation, held) = match turned {
             None if record.state == active => ("refresh", true),
-            Some((before, _)) if record.state == active && before != Some(active) => ("add", true),
-            Some((Some(RecordState::Active), _)) => ("delete", false),
+            Some(turned) if record.state == active && turned.before != Some(active) => ("add", true),
+            Some(turned) if turned.before == Some(active) => ("delete", false),
             _ => return None,
         };
         let name = safe_name(&record.name)?;
@@ -226,7 +226,7 @@ mod tests {
         assert_eq!(hook_arguments(Tombstone, to(Some(Released), Tombstone)), None);
         assert_eq!(hook_arguments(Tombstone, None), None);
         let name = record(b"FILES-1", Active).name;
-        let gone = |before| HookCall::deleted(&name, Some((Some(before), None)));
+        let gone = |before| HookCall::deleted(&name, Some(RecordTransition { before: Some(before), after: None }));
         assert_eq!(gone(Active).unwrap().arguments.join(" "), "delete FILES-1 20 0");
         assert_eq!(gone(Released), None);
     }
