@@ -25,7 +25,12 @@ pub fn wrap<'a>(items: impl Iterator<Item = &'a str>, by: &str, width: usize) ->
 }
 
 /// Like [`wrap`], but starts each continuation line with `indent`, which counts towards `width`.
-pub fn wrap_indented<'a>(items: impl Iterator<Item = &'a str>, by: &str, indent: &str, width: usize) -> Vec<String> {
+pub fn wrap_indented<'a>(
+    items: impl Iterator<Item = &'a str>,
+    by: &str,
+    indent: &str,
+    width: usize,
+) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for item in items {
         match lines.last_mut() {

@@ -13,7 +13,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_explore::{
-    Diagnosis, ExcerptRecorder, RunOptions, Tracer, exports, first_difference, run, run_keeping_world, threads,
+    Diagnosis, ExcerptRecorder, RunOptions, Tracer, exports, first_difference, run,
+    run_keeping_world, threads,
 };
 use winstorm_report::{Folder, SummaryExtras};
 use winstorm_scenario::metrics::RunResult;
@@ -113,7 +114,8 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
         at_end: folder.is_some().then_some(&mut at_end),
         ..RunOptions::default()
     };
-    let (mut result, world) = run_keeping_world(&name, &plan, options).map_err(|e| report_fatal(&e))?;
+    let (mut result, world) =
+        run_keeping_world(&name, &plan, options).map_err(|e| report_fatal(&e))?;
     // Dropping a million hosts takes seconds. Do so only if further runs need the memory.
     if arguments.twice || result.first_failure().is_some() {
         drop(world);

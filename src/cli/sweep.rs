@@ -129,7 +129,8 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         let empty_sweep = &begin_sweep(&plan, &options).map_err(sweep_failure)?;
         let (metrics, format) = (&arguments.measure, arguments.format);
         let (plan, options, signals) = (&plan, &options, &signals);
-        let worker = SharedSweepWorker { dir, plan, options, empty_sweep, signals, metrics, format };
+        let worker =
+            SharedSweepWorker { dir, plan, options, empty_sweep, signals, metrics, format };
         return worker.main();
     }
     let named = || PathBuf::from("out").join(arguments.file.file_stem().unwrap_or_default());
@@ -167,7 +168,14 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
 
 /// Makes the remaining runs of `begun` under a progress bar and appends each result to `rows`. Sets
 /// `unwritable` if a row cannot be written.
-fn run_logged(plan: &SweepPlan, options: &SweepOptions<'_>, begun: Sweep, rows: &mut RowLog, template: &str, unwritable: &AtomicBool) -> Result<Sweep, Exit> {
+fn run_logged(
+    plan: &SweepPlan,
+    options: &SweepOptions<'_>,
+    begun: Sweep,
+    rows: &mut RowLog,
+    template: &str,
+    unwritable: &AtomicBool,
+) -> Result<Sweep, Exit> {
     let bar = progress_bar(begun.planned(), template).with_position(begun.rows.len() as u64);
     let (mut failed, mut kept) = (0u64, Ok(()));
     let swept = sweep(plan, options, begun, |sweep, faults| {

@@ -199,7 +199,7 @@ impl Driver {
                 context.sched.schedule(at, event.target, kind::PROBE | index as u32);
             }
             kind::LATER => context.run_deferred(host),
-            other => debug_assert!(false, "an event of kind {other:#x} is nobody's"),
+            other => unreachable!("no handler for events of kind {other:#x}"),
         }
     }
 

@@ -112,7 +112,11 @@ pub fn run(name: &str, plan: &Arc<Plan>, options: RunOptions<'_>) -> Result<RunR
 /// # Errors
 ///
 /// Fails under the same conditions as [`run`].
-pub fn run_keeping_world(name: &str, plan: &Arc<Plan>, options: RunOptions<'_>) -> Result<(RunResult, World), BuildError> {
+pub fn run_keeping_world(
+    name: &str,
+    plan: &Arc<Plan>,
+    options: RunOptions<'_>,
+) -> Result<(RunResult, World), BuildError> {
     run_observed(name, plan, options, &mut ())
 }
 
@@ -236,7 +240,13 @@ fn run_observed<O: Observer>(
 }
 
 /// Ends the observation of a run at `end`, and returns its metrics, verdicts and timeline.
-fn evaluate(plan: &Plan, end: SimTime, world: &World, mut driver: Driver, mut watch: RunObservers) -> RunResult {
+fn evaluate(
+    plan: &Plan,
+    end: SimTime,
+    world: &World,
+    mut driver: Driver,
+    mut watch: RunObservers,
+) -> RunResult {
     watch.probes.sample(end, world);
     watch.with_evaluator(world, |judge, view| judge.observe(end + SimDuration(1), view));
     let broken = watch.end(end, &mut driver, world);
@@ -275,8 +285,8 @@ fn evaluate(plan: &Plan, end: SimTime, world: &World, mut driver: Driver, mut wa
         impact,
         lanes: watch.lanes.finish(),
         swarm: driver.budgets.result(plan),
-    ..RunResult::default()
-}
+        ..RunResult::default()
+    }
 }
 
 /// A run with tracers attached.

@@ -258,7 +258,8 @@ mod tests {
     #[test]
     fn frames_have_the_expected_headers_and_checksums() {
         let udp = "4500001d00010000801126c50a0100070a01000200890089000972bf78";
-        let tcp = "45000029ffff40008006e6c40a0100070a01000200890089ffffffff00000009500b001122a2000078";
+        let tcp =
+            "45000029ffff40008006e6c40a0100070a01000200890089ffffffff00000009500b001122a2000078";
         for (packet, expected) in [(datagram(b"x"), udp), (segment(b"x"), tcp)] {
             let mut frame = Vec::new();
             push_frame(&packet, &mut frame);

@@ -89,7 +89,8 @@ pub use registry_file::{
 };
 pub use schema::schema;
 pub use setup::{
-    Cells, EntityKind, ExplainSections, IdleService, KeywordMatch, Reported, ReadPass, Setup, WorldBuilder,
+    Cells, EntityKind, ExplainSections, IdleService, KeywordMatch, ReadPass, Reported, Setup,
+    WorldBuilder,
 };
 pub use step::{EffectCheck, Step, StepPlan};
 pub use world_plan::{

@@ -4,9 +4,9 @@
 //! All arithmetic uses integers. An error states what was expected, and suggests a correction where
 //! one is evident.
 
-use chrono::{Datelike, NaiveDate};
 use super::limits::{Amount, LimitValue};
 use super::types::DurationRange;
+use chrono::{Datelike, NaiveDate};
 use std::net::Ipv4Addr;
 use winstorm_base::parse::{Parsed, decimal, parse_error, split_unit};
 use winstorm_base::{Odds, Prefix, SimDuration, SimTime};

@@ -98,7 +98,9 @@ impl HookCall {
         let active = RecordState::Active;
         let (operation, held) = match turned {
             None if record.state == active => ("refresh", true),
-            Some(turned) if record.state == active && turned.before != Some(active) => ("add", true),
+            Some(turned) if record.state == active && turned.before != Some(active) => {
+                ("add", true)
+            }
             Some(turned) if turned.before == Some(active) => ("delete", false),
             _ => return None,
         };
@@ -212,7 +214,9 @@ mod tests {
     #[test]
     fn the_program_receives_the_same_arguments_as_from_samba() {
         use RecordState::{Active, Released, Tombstone};
-        let to = |before: Option<RecordState>, after: RecordState| Some(RecordTransition { before, after: Some(after) });
+        let to = |before: Option<RecordState>, after: RecordState| {
+            Some(RecordTransition { before, after: Some(after) })
+        };
         assert_eq!(hook_arguments(Active, to(None, Active)).unwrap(), "add FILES-1 20 60 10.0.0.9");
         assert_eq!(
             hook_arguments(Active, to(Some(Released), Active)).unwrap(),
@@ -226,7 +230,9 @@ mod tests {
         assert_eq!(hook_arguments(Tombstone, to(Some(Released), Tombstone)), None);
         assert_eq!(hook_arguments(Tombstone, None), None);
         let name = record(b"FILES-1", Active).name;
-        let gone = |before| HookCall::deleted(&name, Some(RecordTransition { before: Some(before), after: None }));
+        let gone = |before| {
+            HookCall::deleted(&name, Some(RecordTransition { before: Some(before), after: None }))
+        };
         assert_eq!(gone(Active).unwrap().arguments.join(" "), "delete FILES-1 20 0");
         assert_eq!(gone(Released), None);
     }

@@ -88,10 +88,12 @@ impl HostContext<'_> {
 
     /// Makes the service responsible for persisting the hive `name`; the system no longer keeps a
     /// file for it.
+    ///
+    /// # Panics
+    ///
+    /// Panics if no system is installed on the host.
     pub fn take_over_hive(&mut self, name: &str) {
-        if let Some(system) = &mut self.world.hosts[self.h].system {
-            system.hives.hand_over_hive(name);
-        }
+        self.installed_system().hives.hand_over_hive(name);
     }
 
     /// Returns `true` if the host has a service or program called `name` that [`HostNotice::Run`]
@@ -103,10 +105,16 @@ impl HostContext<'_> {
     }
 
     /// Writes initial registry contents before the first boot, as Windows Setup does.
+    ///
+    /// # Panics
+    ///
+    /// Panics if no system is installed on the host.
     pub fn set_up_registry(&mut self, write: impl FnOnce(&mut Registry)) {
-        if let Some(system) = &mut self.world.hosts[self.h].system {
-            system.set_up(write);
-        }
+        self.installed_system().set_up(write);
+    }
+
+    fn installed_system(&mut self) -> &mut SystemPart {
+        self.world.hosts[self.h].system.as_mut().expect("the host has no registry")
     }
 
     /// Returns the host's processor and disk, or `None` if the host is not a server.
@@ -296,5 +304,37 @@ impl HostContext<'_> {
     /// Sets the host's subscription to broadcasts about `topic` on a subnet and port.
     pub fn listen(&mut self, on: SubnetId, port: u16, topic: Topic, how: Subscription) {
         self.world.ports.listen(on, (port, topic), self.h as u32, how);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::HostSpec;
+    use crate::net::{MediumConfig, Network};
+    use winstorm_base::{ActorId, Prefix};
+
+    /// Runs `act` on a host that has no system installed.
+    fn on_bare_host(act: impl FnOnce(&mut HostContext<'_>)) {
+        let (mut kernel, address) = (Kernel::new(), Ipv4Addr::new(10, 0, 0, 1));
+        kernel.add_actor();
+        let mut net = Network::new(RngFactory::new(1));
+        let prefix = Prefix::new(Ipv4Addr::new(10, 0, 0, 0), 24).unwrap();
+        let subnet = net.add_subnet("lan", ActorId(0), prefix, MediumConfig::default()).unwrap();
+        let mut world = World::new(net, RngFactory::new(1));
+        world.add_host(HostSpec { subnet, address, clock: (0, 0) }, &mut kernel).unwrap();
+        act(&mut HostContext { world: &mut world, sched: &mut kernel, h: 0, slot: 0 });
+    }
+
+    #[test]
+    #[should_panic = "the host has no registry"]
+    fn setting_up_a_missing_registry_panics() {
+        on_bare_host(|cx| cx.set_up_registry(|_| ()));
+    }
+
+    #[test]
+    #[should_panic = "the host has no registry"]
+    fn taking_over_a_hive_of_a_missing_registry_panics() {
+        on_bare_host(|cx| cx.take_over_hive("Cluster"));
     }
 }

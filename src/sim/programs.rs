@@ -56,7 +56,7 @@ impl World {
 
     pub(super) fn on_waiting(&mut self, h: usize, number: u32, sched: &mut Kernel) {
         let host = &mut self.hosts[h];
-        let Some(system) = &mut host.system else { return };
+        let system = host.system.as_mut().expect("only programs schedule steps");
         if host.state == HostState::Paused {
             return system.waiting.overdue.push(number);
         }

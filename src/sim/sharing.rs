@@ -67,8 +67,7 @@ impl World {
         let timer = sched.new_timer(actor, kind::BUS | number as u32);
         let mut bus = SharedBus::new(spec.params);
         for (_, disk) in &spec.disks {
-            let added = bus.add_disk(*disk);
-            debug_assert!(added.is_ok(), "signatures were checked: {added:?}");
+            bus.add_disk(*disk).expect("the signatures of the disks were checked");
         }
         for host in &spec.hosts {
             let me = bus.add_node(false);

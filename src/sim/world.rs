@@ -567,7 +567,7 @@ impl World {
     }
 
     fn on_cpu(&mut self, h: usize, sched: &mut Kernel) {
-        let Some(hardware) = &mut self.hosts[h].hardware else { return };
+        let hardware = self.hosts[h].hardware.as_mut().expect("only hardware has a CPU timer");
         if let Some(queued) = hardware.cpu.finish() {
             self.serve(h, queued, sched);
         }

@@ -23,8 +23,8 @@ use winstorm_scenario::metrics::definition::MetricRequirement;
 use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{
     EntityKind, ExplainSections, FaultPlan, HostProfile, HostRef, HostTarget, IdleService,
-    KeywordMatch, Reported, Plan, PlanBuilder, ReadPass, RegistryValues, Setup, WorldBuilder, WorldPlan,
-    amounts, changes,
+    KeywordMatch, Plan, PlanBuilder, ReadPass, RegistryValues, Reported, Setup, WorldBuilder,
+    WorldPlan, amounts, changes,
 };
 use winstorm_wire::{NameError, NetbiosName, Suffix};
 
@@ -198,9 +198,11 @@ fn plan_names(plan: &mut WorldPlan, host: HostRef) {
     let domain = plan.workgroup_of(host);
     let of_masters =
         [(domain.with_suffix(Suffix::LOCAL_MASTER), false), (NetbiosName::MSBROWSE, true)];
-    plan.parts
-        .of_mut()
-        .extend(of_masters.map(|(name, group)| NameAssignment { name, group, holder: Assignee::Host(host) }));
+    plan.parts.of_mut().extend(of_masters.map(|(name, group)| NameAssignment {
+        name,
+        group,
+        holder: Assignee::Host(host),
+    }));
     // A Samba domain master need not be a domain controller. A PDC already has the `<1B>` name.
     let is_pdc = plan.nbt_of(host).is_some_and(|nbt| nbt.role == Role::PrimaryController);
     if !is_pdc && plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController) {

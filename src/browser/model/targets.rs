@@ -9,7 +9,9 @@ use std::sync::Arc;
 use winstorm_netbios::nbt::model::client_config::read_domain;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::document::{Item, Span, Table, text_node};
-use winstorm_scenario::{DynamicTarget, HostRef, HostTarget, KeywordMatch, Reported, PlanBuilder, Selection};
+use winstorm_scenario::{
+    DynamicTarget, HostRef, HostTarget, KeywordMatch, PlanBuilder, Reported, Selection,
+};
 use winstorm_sim::World;
 use winstorm_wire::NetbiosName;
 

@@ -123,6 +123,7 @@ impl ClusterHost {
             let Some(answer) = answer else { return };
             self.input(answer, cx);
         }
+        panic!("the cluster service made {ANSWERS_MAX} requests without time passing");
     }
 
     /// Handles a scheduled item that has come due.

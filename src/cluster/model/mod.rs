@@ -34,8 +34,8 @@ pub use site::{ClusterSite, ClusterSpec};
 
 use crate::model::lowering::servers::check_ineffective_cluster_settings;
 use plan::ClusterPlanExt;
-use winstorm_scenario::metrics::Caption;
 use winstorm_scenario::grammar::Kind;
+use winstorm_scenario::metrics::Caption;
 use winstorm_scenario::metrics::catalogue::InvariantGroup;
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{BuiltinInvariants, Instrumentation, Plugin};
@@ -50,7 +50,11 @@ pub static CLUSTER: Plugin = Plugin {
         collector: metrics::collector,
         metrics: &[(Heading::Failover, metrics::METRICS)],
         ranks: &[("cluster.", Rank::First(30))],
-        charts: &[Caption { id: "owners-", title: "Which node owns the groups of ", axis: "group: owner" }],
+        charts: &[Caption {
+            id: "owners-",
+            title: "Which node owns the groups of ",
+            axis: "group: owner",
+        }],
         events: events::events,
         invariant_sets: &[],
         builtin_invariants: Some(BuiltinInvariants {

@@ -19,7 +19,7 @@ impl ClusterHost {
         action: RegistryAction,
         cx: &mut HostContext<'_>,
     ) {
-        let Some(registry) = cx.registry_mut() else { return };
+        let registry = cx.registry_mut().expect("a cluster node has a system");
         match action {
             RegistryAction::Save(key) => {
                 let saved = registry.save(&key, CALLER);

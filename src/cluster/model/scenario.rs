@@ -18,8 +18,8 @@ use winstorm_scenario::document::{Span, text_node};
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{
-    Describer, EntityKind, ExplainSections, HostRef, HostTarget, KeywordMatch, Reported, Plan, PlanBuilder,
-    ReadPass, Setup, WorldBuilder, WorldPlan,
+    Describer, EntityKind, ExplainSections, HostRef, HostTarget, KeywordMatch, Plan, PlanBuilder,
+    ReadPass, Reported, Setup, WorldBuilder, WorldPlan,
 };
 use winstorm_sim::HostId;
 use winstorm_sim::shared::{BusFault, BusParams, BusQuirks, MediaError, SharedDiskSpec, Signature};
@@ -135,9 +135,9 @@ impl Setup for ClusterSetup {
             for (disk, plan) in disks(cluster).iter().zip(&cluster.disks) {
                 if plan.dirty {
                     let fault = BusFault::Media { disk: disk.signature, error: MediaError::Dirty };
-                    let done =
-                        world.with_bus(site, |bus, _| bus.fault(&fault, SimTime::ZERO), sched);
-                    debug_assert!(done.is_ok(), "the disk was attached above: {done:?}");
+                    world
+                        .with_bus(site, |bus, _| bus.fault(&fault, SimTime::ZERO), sched)
+                        .expect("the disk was attached above");
                 }
             }
         }

@@ -30,9 +30,8 @@ pub(super) fn set_up(
     let bus = world.add_bus(bus, actor, sched);
     let mut database = Database::initial(&spec.config);
     for &host in &spec.hosts {
-        if let Some(system) = world.host(host).system() {
-            database.import(system.registry());
-        }
+        let system = world.host(host).system().expect("a cluster node has a system");
+        database.import(system.registry());
     }
     let clusdb = database.save();
     let cards: Arc<[_]> = (0..spec.hosts.len()).map(|place| cards(world, &spec, place)).collect();
@@ -41,12 +40,13 @@ pub(super) fn set_up(
     for (&host, node) in spec.hosts.iter().zip(1..) {
         let service = ClusterHost::new(site, NodeId(node), spec.clone(), cards.clone());
         world.add_service(host, Box::new(service));
-        world.with(host, sched, |_: &mut ClusterHost, cx| cx.take_over_hive(CLUSTER_KEY));
-        if let Some(system) = world.host(host).system() {
-            let written = system.disk().replace_file(&own_path(CLUSDB), &clusdb);
-            debug_assert!(written.is_ok(), "a new disk is neither full nor failed");
-            system.disk().submit(SimTime::ZERO);
-        }
+        world
+            .with(host, sched, |_: &mut ClusterHost, cx| cx.take_over_hive(CLUSTER_KEY))
+            .expect("a node has the cluster service");
+        let system = world.host(host).system().expect("a cluster node has a system");
+        let written = system.disk().replace_file(&own_path(CLUSDB), &clusdb);
+        debug_assert!(written.is_ok(), "a new disk is neither full nor failed");
+        system.disk().submit(SimTime::ZERO);
     }
     world.shared_mut::<Clusters>().0.push(ClusterSite {
         bus,
@@ -89,9 +89,7 @@ fn first_checkpoints(world: &mut World, spec: &ClusterSpec, bus: usize, sched: &
         let preferred = config.groups[usize::from(group.0)].preferred_owners.first();
         let node = preferred.map_or(0, |node| usize::from(node.0).saturating_sub(1));
         let Some(&host) = spec.hosts.get(node) else { continue };
-        let Some(registry) = world.host(host).system().map(|system| system.registry()) else {
-            continue;
-        };
+        let registry = world.host(host).system().expect("a cluster node has a system").registry();
         let (saved, digest) = (registry.save(&key, CALLER), registry.digest(&key));
         // A key that is missing or inaccessible to the service could not have been added.
         let Ok(bytes) = saved else { continue };
@@ -99,6 +97,8 @@ fn first_checkpoints(world: &mut World, spec: &ClusterSpec, bus: usize, sched: &
         world.with_bus(bus, |bus, _| bus.tamper(signature, &path, |_| Some(bytes)), sched);
         let what =
             ClusterProtocolEvent::Key { key: key_number(&key), event: KeyEvent::Saved, digest };
-        world.with(host, sched, |_: &mut ClusterHost, cx| cx.emit_event(what));
+        world
+            .with(host, sched, |_: &mut ClusterHost, cx| cx.emit_event(what))
+            .expect("a node has the cluster service");
     }
 }

@@ -114,7 +114,7 @@ impl ClusterHost {
         let now = cx.time();
         let (result, at) = match place {
             FileLocation::Own => {
-                let Some(system) = cx.system() else { return };
+                let system = cx.system().expect("a cluster node has a system");
                 let done = on_own_disk(system.disk(), path, operation, now);
                 system.disk().settle(now);
                 done

@@ -324,6 +324,6 @@ impl Setup for DhcpSetup {
         let why = "a DHCP server has the scopes of its scenario; the values are kept";
         // In a cluster, checkpoints carry them from node to node.
         let idle = IdleService { service: dhcp::SERVICE, why };
-Vec::from_iter(plan.failover_set_of(host).is_none().then_some(idle))
+        Vec::from_iter(plan.failover_set_of(host).is_none().then_some(idle))
     }
 }

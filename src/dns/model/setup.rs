@@ -8,10 +8,10 @@ use super::server::DnsService;
 use super::zones::{dns_server, names_defined_by, note_aliases, short_names};
 use crate::{DnsName, DnsServerConfig, NameSource, ResolverConfig, Zone};
 use std::sync::Arc;
-use winstorm_netbios::nbt::model::possible_holders::Assignee;
 use winstorm_base::figures::pluralize;
 use winstorm_base::keyword_of;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::nbt::model::possible_holders::Assignee;
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::definition::MetricRequirement;
 use winstorm_scenario::{
@@ -122,13 +122,16 @@ fn declare_dns_names(plan: &mut WorldPlan) {
         }
         let Some(config) = plan.resolver_of(first) else { continue };
         given.extend(
-            config.hosts_file.iter().flat_map(|(name, &at)| short_names(name.as_str(), Assignee::Address(at))),
+            config
+                .hosts_file
+                .iter()
+                .flat_map(|(name, &at)| short_names(name.as_str(), Assignee::Address(at))),
         );
         if plan.nbt_of(first).is_none() {
             given.extend(
-                (first.0..)
-                    .zip(hosts)
-                    .flat_map(|(host, own)| short_names(&own.computer, Assignee::Host(HostRef(host)))),
+                (first.0..).zip(hosts).flat_map(|(host, own)| {
+                    short_names(&own.computer, Assignee::Host(HostRef(host)))
+                }),
             );
         }
     }

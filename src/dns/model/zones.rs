@@ -280,9 +280,10 @@ pub(super) fn names_defined_by(plan: &WorldPlan, records: &ZoneRecords) -> Vec<N
 /// Records the names that DNS assigns to hosts as aliases, because they appear in no NetBT name
 /// table.
 pub(super) fn note_aliases(plan: &mut WorldPlan, given: &[NameAssignment]) {
-    plan.parts.of_mut().extend(
-        given.iter().filter_map(|given| match given.holder { Assignee::Host(host) => Some(NetbiosAlias(given.name, host)), Assignee::Address(_) => None }),
-    );
+    plan.parts.of_mut().extend(given.iter().filter_map(|given| match given.holder {
+        Assignee::Host(host) => Some(NetbiosAlias(given.name, host)),
+        Assignee::Address(_) => None,
+    }));
 }
 
 /// Returns the two NetBIOS names, `<00>` and `<20>`, that the DNS name `label` can substitute for.

@@ -161,8 +161,9 @@ impl PlanBuilder<'_> {
     pub fn check_edit(&mut self, hosts: &[HostRef], text: &RegistryValues<'_>) {
         let idle = hosts.first().map(|&host| self.idle_services(host)).unwrap_or_default();
         for IdleService { service, why } in idle {
-            let everywhere =
-                |&host: &HostRef| self.idle_services(host).iter().any(|idle| idle.service == service);
+            let everywhere = |&host: &HostRef| {
+                self.idle_services(host).iter().any(|idle| idle.service == service)
+            };
             if hosts.iter().all(everywhere) {
                 self.warn_ineffective_service(text, service, why);
             }

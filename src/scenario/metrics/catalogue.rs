@@ -39,7 +39,11 @@ impl Catalogue {
     ) -> Catalogue {
         let mut lists = Vec::from_iter(LISTS.iter().chain(metrics));
         lists.sort_by_key(|(heading, _)| *heading);
-        let others = &[("resolve-time", "Time a look-up takes", "from question to answer")];
+        let others = &[Caption {
+            id: "resolve-time",
+            title: "Time a look-up takes",
+            axis: "from question to answer",
+        }];
         Catalogue {
             metrics: lists.into_iter().flat_map(|(_, list)| list.iter().copied()).collect(),
             ranks: RANKS.iter().chain(ranks).copied().collect(),
@@ -153,7 +157,11 @@ static RANKS: [(&str, Rank); 10] = [
 pub static FIRST_CHARTS: [Caption; 3] = [
     Caption { id: "resolution", title: "Look-ups over time", axis: "of look-ups" },
     Caption { id: "names-known", title: "Name records known", axis: "records in the database" },
-    Caption { id: "replication-lag", title: "Replication lag", axis: "from a change to its replica" },
+    Caption {
+        id: "replication-lag",
+        title: "Replication lag",
+        axis: "from a change to its replica",
+    },
 ];
 
 /// Formats an event ID together with its message from `among`, if any, as in

@@ -113,7 +113,7 @@ impl MetricDefinition {
     /// Creates a single-valued metric. `parts` fill the name's placeholders in order; empty parts
     /// are omitted.
     pub fn count(&self, parts: &[&str], value: f64) -> Metric {
-        debug_assert!(!self.each, "{} is a distribution", self.name);
+        assert!(!self.each, "{} is a distribution", self.name);
         let (min, p50, p90, p99, max) = (value, value, value, value, value);
         let (name, unit) = (self.named(parts), self.unit.into());
         Metric { name, unit, n: 1, min, p50, p90, p99, max, dispersion: None }
@@ -122,7 +122,7 @@ impl MetricDefinition {
     /// Creates a metric that summarizes a distribution, or returns `None` if the distribution is
     /// empty.
     pub fn summarize(&self, parts: &[&str], values: &Distribution) -> Option<Metric> {
-        debug_assert!(self.each && self.unit == "s", "{} is none", self.name);
+        assert!(self.each && self.unit == "s", "{} is not a distribution of times", self.name);
         let (n, [min, p50, p90, p99, max]) = values.summary()?;
         let (name, unit) = (self.named(parts), self.unit.into());
         let dispersion = Some(Box::new(values.dispersion()));

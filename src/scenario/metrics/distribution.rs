@@ -46,8 +46,7 @@ impl Distribution {
         self.min_max = (self.min_max.0.min(value), self.min_max.1.max(value));
         let wide = u128::from(value);
         self.sums = (self.sums.0 + wide, self.sums.1.saturating_add(wide * wide));
-        let grown = self.values.record(value);
-        debug_assert!(grown.is_ok(), "an auto-resizing histogram takes every value");
+        self.values.record(value).expect("an auto-resizing histogram takes every value");
     }
 
     /// Records the time from `began` to `now`. Does nothing if `began` is `None`.

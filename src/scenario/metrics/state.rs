@@ -24,7 +24,7 @@ pub struct StateTables {
 impl StateTables {
     /// Adds a row for the current host to the table `head`, creating the table if necessary.
     pub fn row(&mut self, head: StateTableHeader, cells: &[&dyn ToString]) {
-        debug_assert_eq!(head.1.len(), cells.len(), "{}", head.0);
+        assert_eq!(head.1.len(), cells.len(), "{}", head.0);
         let row = [self.host.clone()]
             .into_iter()
             .chain(cells.iter().map(|cell| cell.to_string()))

@@ -67,8 +67,16 @@ metrics! {
 }
 
 pub(super) const CHARTS: [Caption; 3] = [
-    Caption { id: "list-completeness", title: "How complete the browse lists are", axis: "of the running servers are listed" },
-    Caption { id: "list-staleness", title: "How stale the browse lists are", axis: "of the listed servers are gone" },
+    Caption {
+        id: "list-completeness",
+        title: "How complete the browse lists are",
+        axis: "of the running servers are listed",
+    },
+    Caption {
+        id: "list-staleness",
+        title: "How stale the browse lists are",
+        axis: "of the listed servers are gone",
+    },
     Caption { id: "master-browsers", title: "Who is master browser", axis: "subnet: host" },
 ];
 

@@ -13,7 +13,9 @@ use crate::{DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use std::sync::Arc;
 use winstorm_scenario::diagnose::{Basis, Diagnostic, listed, nearest};
 use winstorm_scenario::document::{Item, Span, text_node};
-use winstorm_scenario::{DynamicTarget, HostRef, HostTarget, KeywordMatch, Reported, PlanBuilder, Selection};
+use winstorm_scenario::{
+    DynamicTarget, HostRef, HostTarget, KeywordMatch, PlanBuilder, Reported, Selection,
+};
 
 /// The maximum number of names listed in a diagnostic.
 const LISTED: usize = 24;
@@ -213,7 +215,9 @@ pub fn dynamic_node_target(
     if let Some(rest) = word.strip_prefix("owner-of ").or(word.strip_prefix("owner of ")) {
         let group = group_named(builder, &text_node(rest, span));
         return Some(
-            group.and_then(|(cluster, group)| read_owner(builder, cluster, Some(group), others)).ok_or(Reported),
+            group
+                .and_then(|(cluster, group)| read_owner(builder, cluster, Some(group), others))
+                .ok_or(Reported),
         );
     }
     let all = ["both-nodes", "all-nodes"].iter().find_map(|word| text.strip_prefix(word));

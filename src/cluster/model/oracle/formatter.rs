@@ -140,7 +140,11 @@ impl NodeMemory {
             |set: NodeSet| set.iter().map(|one| now.node(one)).collect::<Vec<_>>().join(", ");
         let update = |kind, does: &str, sequence: u64, digest: u64| {
             let update = format!("update {sequence}");
-            Annotation::new(kind, format!("{does} {update} (content {:04x})", digest as u16), vec![update])
+            Annotation::new(
+                kind,
+                format!("{does} {update} (content {:04x})", digest as u16),
+                vec![update],
+            )
         };
         Some(match sighting {
             ClusterObservation::ReplayBegan { sequence } => Annotation::new(
@@ -170,15 +174,19 @@ impl NodeMemory {
                     .collect();
                 Annotation::new(Decision, format!("is the locker after the regroup: {has}"), about)
             }
-            ClusterObservation::Members(members) => {
-                Annotation::new(Change, format!("goes on with the members {}", nodes(members)), Vec::new())
-            }
+            ClusterObservation::Members(members) => Annotation::new(
+                Change,
+                format!("goes on with the members {}", nodes(members)),
+                Vec::new(),
+            ),
             ClusterObservation::Silent(silent) => Annotation::new(
                 Decision,
                 format!("gives {} up: the deadline for a heartbeat has expired", nodes(silent)),
                 Vec::new(),
             ),
-            ClusterObservation::RegroupBegan => Annotation::new(Change, "begins a regroup".into(), Vec::new()),
+            ClusterObservation::RegroupBegan => {
+                Annotation::new(Change, "begins a regroup".into(), Vec::new())
+            }
             ClusterObservation::GroupGiven(group) => {
                 let name = now.plan.config.groups.get(usize::from(group.0))?.name.clone();
                 Annotation::new(Change, format!("gives {name} away"), vec![name])

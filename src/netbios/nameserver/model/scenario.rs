@@ -27,8 +27,9 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, key};
 use winstorm_scenario::metrics::definition::MetricRequirement;
 use winstorm_scenario::{
-    Describer, EntityKind, ExplainSections, FaultPlan, HostRef, IdleService, KeywordMatch, Reported, Plan,
-    PlanBuilder, Plugin, ReadPass, RegistryValues, Setup, WorldBuilder, WorldPlan, host_row,
+    Describer, EntityKind, ExplainSections, FaultPlan, HostRef, IdleService, KeywordMatch, Plan,
+    PlanBuilder, Plugin, ReadPass, RegistryValues, Reported, Setup, WorldBuilder, WorldPlan,
+    host_row,
 };
 use winstorm_wire::NameError;
 
@@ -201,11 +202,11 @@ impl Setup for NameSetup {
         // A cluster node is exempt, because checkpoints carry the values from node to node.
         if plan.own_wins(host).is_none() && plan.failover_set_of(host).is_none() {
             let why = "the host runs no WINS; add `wins = true`";
-idle.push(IdleService { service: wins::SERVICE, why });
+            idle.push(IdleService { service: wins::SERVICE, why });
         }
         if plan.nbt_of(host).is_none() {
             let why = "the host has no NetBIOS over TCP/IP";
-idle.push(IdleService { service: netbt::SERVICE, why });
+            idle.push(IdleService { service: netbt::SERVICE, why });
         }
         idle
     }

@@ -162,7 +162,8 @@ impl NameHoldersExt for Plan {
     }
 
     fn visit_holders(&self, tell: &mut HolderVisitor<'_>) {
-        let mut at_start = |name, group, holder| tell(NameAssignment { name, group, holder }, SimTime::ZERO);
+        let mut at_start =
+            |name, group, holder| tell(NameAssignment { name, group, holder }, SimTime::ZERO);
         let booted: BTreeSet<HostRef> =
             self.facts::<Boots>().flat_map(|(_, boots)| boots.0.iter().copied()).collect();
         for (host, plan) in (0u32..).map(HostRef).zip(&self.hosts) {

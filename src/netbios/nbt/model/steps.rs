@@ -128,7 +128,11 @@ pub static STEPS: &[Keyword<Step>] = &[
                         context.sched,
                     );
                 });
-            Some(step.with_fact(NameAssignment { name: user, group: false, holder: Assignee::Host(host) }))
+            Some(step.with_fact(NameAssignment {
+                name: user,
+                group: false,
+                holder: Assignee::Host(host),
+            }))
         },
     ),
     keyword(
@@ -266,7 +270,8 @@ pub fn netbios_unavailable(host: HostRef, world: &World) -> Option<&'static str>
 fn may_hold(plan: &Plan, host: HostRef, name: &NetbiosName) -> bool {
     let Ok(own) = plan.identity(host) else { return true };
     let extra = own.extra.iter().map(|(name, _)| *name);
-    let later = plan.facts::<NameAssignment>().filter(|(_, named)| named.holder == Assignee::Host(host));
+    let later =
+        plan.facts::<NameAssignment>().filter(|(_, named)| named.holder == Assignee::Host(host));
     let given = own.user.into_iter().chain(extra).chain(later.map(|(_, named)| named.name));
     let is_browsers = name.base().first().is_none_or(|byte| !byte.is_ascii_graphic());
     is_browsers || given.chain([own.computer, own.domain]).any(|held| held.base() == name.base())
@@ -313,6 +318,10 @@ fn claim(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     });
     Some(match release {
         true => step.with_fact(NameWithdrawal(name)),
-        false => step.with_fact(NameAssignment { name, group: is_group, holder: Assignee::Address(address) }),
+        false => step.with_fact(NameAssignment {
+            name,
+            group: is_group,
+            holder: Assignee::Address(address),
+        }),
     })
 }

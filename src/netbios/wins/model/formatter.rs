@@ -44,7 +44,9 @@ impl EventFormatter for WinsFormatter {
         let who = |address| host_name_at(&self.plan, world, address);
         match event {
             WinsProtocolEvent::Up => Some(known.opened(wins?)),
-            WinsProtocolEvent::Down => Some(Annotation::new(Lifecycle, "stops WINS".into(), Vec::new())),
+            WinsProtocolEvent::Down => {
+                Some(Annotation::new(Lifecycle, "stops WINS".into(), Vec::new()))
+            }
             WinsProtocolEvent::Record { name, .. } => {
                 let (kind, description) = known.changed(name, wins?, &who)?;
                 Some(Annotation::new(kind, description, vec![name.to_string()]))

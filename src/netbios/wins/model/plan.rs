@@ -159,7 +159,11 @@ impl WinsPlanExt for WorldPlan {
             _ => &mapping.addresses,
         };
         let each = |name| {
-            addresses.iter().map(move |&address| NameAssignment { name, group: several, holder: Assignee::Address(address) })
+            addresses.iter().map(move |&address| NameAssignment {
+                name,
+                group: several,
+                holder: Assignee::Address(address),
+            })
         };
         mapping.names(version).flat_map(each).collect()
     }

@@ -394,8 +394,9 @@ fn put_record(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     description.extend([at, by, version_text].into_iter().flatten());
     let several = !matches!(kind, NameKind::Unique | NameKind::Multihomed);
     let given = addresses.iter().filter(|_| state == RecordState::Active);
-    let given: Vec<NameAssignment> =
-        given.map(|address| NameAssignment { name, group: several, holder: Assignee::Address(*address) }).collect();
+    let given: Vec<NameAssignment> = given
+        .map(|address| NameAssignment { name, group: several, holder: Assignee::Address(*address) })
+        .collect();
     let version = version.map(VersionId);
     let (scope, in_scope) = scope_of_name(builder, table);
     description.push_str(&in_scope);
