@@ -11,8 +11,8 @@ use std::sync::Arc;
 use winstorm_base::{ActorId, Event, Fork, RngFactory, RngStreamPool, Scheduler, SimTime};
 use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::{
-    ActionContext, ActionState, Boot, DrawnFault, EntryRef, HostRef, Occurrence, Plan, PlanActors,
-    ProbeSource, StepRef, WorkloadRef,
+    ActionContext, ActionState, Annotation, Boot, DrawnFault, EntryRef, HostRef, Occurrence, Plan,
+    PlanActors, ProbeSource, StepRef, WorkloadRef,
 };
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{World, kind};
@@ -116,7 +116,7 @@ impl Driver {
         let host = HostRef(event.target.0);
         if matches!(event.payload & !kind::INDEX, kind::BOOT | kind::BACK) {
             timeline.trace(event.time, event.target, || {
-                (IncidentKind::Lifecycle, "is switched on".into(), Vec::new())
+                Annotation::new(IncidentKind::Lifecycle, "is switched on".into(), Vec::new())
             });
         }
         let mut context =

@@ -112,7 +112,7 @@ impl Evaluator {
                 telling.truncate(OBSERVATIONS_MAX);
                 telling.push((
                     at,
-                    format!("{} {}", self.plan.name_of(host), describe_lookup(ended).1),
+                    format!("{} {}", self.plan.name_of(host), describe_lookup(ended).description),
                 ));
             }
         }

@@ -135,7 +135,7 @@ impl Timeline {
             let description = format!("{}: {what}", self.span(at, occurrence).title());
             let victims =
                 occurrence.hosts.iter().map(|&host| self.plan.name_of(host).into()).collect();
-            self.trace(at, by, || (kind, description, victims));
+            self.trace(at, by, || Annotation::new(kind, description, victims));
         }
     }
 
@@ -174,7 +174,9 @@ impl Timeline {
 
     /// Adds a notable event to the trace only.
     pub(super) fn trace_note(&mut self, at: SimTime, host: HostRef, what: &str) {
-        self.trace(at, ActorId(host.0), || (IncidentKind::Notable, what.into(), Vec::new()));
+        self.trace(at, ActorId(host.0), || {
+            Annotation::new(IncidentKind::Notable, what.into(), Vec::new())
+        });
     }
 
     /// Merges the collectors' notes into the timeline at the end of the run.
@@ -203,7 +205,9 @@ impl Timeline {
 
     /// Records that a step was executed, with the description `what`.
     pub(super) fn record_step(&mut self, at: SimTime, step: StepRef, what: String) {
-        self.trace(at, self.operator, || (IncidentKind::Step, what.clone(), Vec::new()));
+        self.trace(at, self.operator, || {
+            Annotation::new(IncidentKind::Step, what.clone(), Vec::new())
+        });
         self.step_indices.insert(step, self.notable.len());
         self.push_notable(NotableEvent { at, who: "operator".into(), what, by: EventOrigin::Step });
     }
@@ -212,7 +216,9 @@ impl Timeline {
     pub(super) fn record_step_outcome(&mut self, at: SimTime, step: StepRef, outcome: &str) {
         let Some(&place) = self.step_indices.get(&step) else { return };
         let description = format!("of `{}`: {outcome}", self.notable[place].what);
-        self.trace(at, self.operator, || (IncidentKind::Step, description, Vec::new()));
+        self.trace(at, self.operator, || {
+            Annotation::new(IncidentKind::Step, description, Vec::new())
+        });
         let reported = &mut self.notable[place].what;
         if reported.len() < STEP_TEXT_MAX {
             reported.push_str("; ");

@@ -34,7 +34,7 @@ impl EventFormatter for DhcpFormatter {
                 "starts DHCP; the leases of {} are not among those saved on its disk",
                 abbreviate_list(&lost)
             );
-            return (!lost.is_empty()).then_some((Decision, description, lost));
+            return (!lost.is_empty()).then_some(Annotation::new(Decision, description, lost));
         }
         if let Some(&ClientProtocolEvent::Has(address, server, how)) =
             host_event.kind.protocol_event()

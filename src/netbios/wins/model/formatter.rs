@@ -83,7 +83,7 @@ impl ServerHistory {
             wins.core().names.iter().map(|record| (record.name, record.into_owned())).collect();
         let starts = format!("starts WINS with {}", pluralize(self.records.len() as u64, "record"));
         match lost.is_empty() {
-            true => (Lifecycle, starts, lost),
+            true => Annotation::new(Lifecycle, starts, lost),
             false => (
                 Decision,
                 format!(
