@@ -156,7 +156,8 @@ profile! {
     roll_call_delay: DurationRange = millis(0, 30_000);
     /// How long the host announces itself continuously when its 32-bit millisecond uptime wraps,
     /// after 1193 hours (Q136935). The article names no service pack for the fix; SP2 is assumed.
-    wrap_storm: SimDuration = secs(if nt && (version, service_pack) < (Nt351, 2) { 330 } else { 0 });
+    wrap_storm: SimDuration =
+        secs(if nt && (version, service_pack) < (Nt351, 2) { 330 } else { 0 });
     /// The intervals between a master's first domain announcements, in minutes. Later intervals are
     /// 15 minutes (Resource Kit, MS-BRWS 3.3.6, seen).
     first_domain_periods: Vec<u8> = match version {

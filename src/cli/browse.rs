@@ -58,7 +58,10 @@ pub(super) fn main(arguments: &BrowseArguments) -> Result<Exit, Exit> {
     lines.extend(silent.iter().map(|name| format!("\n{name}: no member answered")));
     lines.extend(problems.iter().map(|problem| format!("problem: {problem}")));
     if lines.len() == 1 {
-        lines.push("nobody answered: check firewalls for UDP port 137, or try --subnet, --workgroup or --timeout".into());
+        lines.push(
+            "nobody answered: check firewalls for UDP port 137, or try --subnet, --workgroup or --timeout"
+                .into(),
+        );
     }
     let object = json!({
         "subnets": subnets, "workgroups": workgroups, "silent_workgroups": silent, "problems": problems

@@ -156,16 +156,20 @@ profile! {
     quorum_log_max: u32 = 64 * 1024;
     /// The interval between checkpoints of the cluster hive. Zero disables them (NT 4.0 before
     /// SP5).
-    hive_checkpoint_interval: SimDuration = SimDuration::from_hours(if from(Nt40, 5) { 4 } else { 0 });
+    hive_checkpoint_interval: SimDuration =
+        SimDuration::from_hours(if from(Nt40, 5) { 4 } else { 0 });
     /// Whether the log stores and verifies a checksum of its checkpoint.
     checkpoint_checksum: bool = from(Nt40, 5);
     /// The response to a missing or damaged quorum log.
     ///
     /// Later builds create a new log automatically, but the checkpoint must exist before 2003 SP1
     /// (KB 258078).
-    bad_log: BadLogPolicy = if version == W2k { BadLogPolicy::Refuse } else { BadLogPolicy::Rebuild };
+    bad_log: BadLogPolicy =
+        if version == W2k { BadLogPolicy::Refuse } else { BadLogPolicy::Rebuild };
     /// The response to a missing or damaged hive checkpoint, in versions that verify it.
-    bad_checkpoint: BadLogPolicy = if from(W2k, 0) && !from(W2k3, 1) { BadLogPolicy::Refuse } else { BadLogPolicy::Rebuild };
+    bad_checkpoint: BadLogPolicy =
+        if from(W2k, 0) && !from(W2k3, 1) { BadLogPolicy::Refuse }
+        else { BadLogPolicy::Rebuild };
     /// Whether a quorum resource without any cluster files counts as new, so that the node's own
     /// copy is used (Q217147, Q243195). Otherwise its log counts as missing.
     empty_quorum_is_new: bool = true;
@@ -237,7 +241,8 @@ profile! {
     /// The model picks the node by a hash of the cluster, the group and its moves.
     random_owner_on_node_failure: bool = from(W2k3, 0);
     /// The Windows error code returned for requests on a group that is moving.
-    moving_error: u32 = if from(W2k3, 0) { errors::GROUP_MOVING.0 } else { errors::GROUP_NOT_AVAILABLE.0 };
+    moving_error: u32 =
+        if from(W2k3, 0) { errors::GROUP_MOVING.0 } else { errors::GROUP_NOT_AVAILABLE.0 };
     /// Whether a resource monitor's death leaves no event log entry (Q242386, before SP6).
     monitor_death_silent: bool = !from(Nt40, 6);
 

@@ -170,7 +170,9 @@ pub fn when_text(result: &RunResult, curve: &Likelihood, style: Style) -> String
     if from == SimTime::ZERO {
         out.push_str("  clocks, and the families of a swarm, are drawn at the start\n");
     } else if curve.reasons.is_empty() {
-        out.push_str("  nothing that the failure is about happens then: a length of time was drawn, or ran out\n");
+        out.push_str(
+            "  nothing that the failure is about happens then: a length of time was drawn, or ran out\n",
+        );
     }
     out.extend(curve.certain_from().map(|at| format!("\nno return from {at} on\n")));
     out

@@ -198,7 +198,8 @@ pub(super) fn write_batch(
     });
     if let Err(error) = outcome {
         for (part, _) in &parts {
-            let _ = disk.remove(part); // those renamed are gone already; the first error is the one to tell
+            // Renamed parts are already gone, and only the first error is reported.
+            let _ = disk.remove(part);
         }
         return Err(error);
     }

@@ -400,7 +400,9 @@ pub fn describe(kind: &Kind) -> String {
         Kind::Calendar => "a date such as \"1998-03-02\"".into(),
         Kind::Odds => "a ratio such as \"1/200\" or a percentage such as \"0.5%\"".into(),
         Kind::Amount => "a number such as 10 or a percentage such as \"0.1%\"".into(),
-        Kind::Limit => "a number, a percentage such as \"95%\" or a duration such as \"20min\"".into(),
+        Kind::Limit => {
+            "a number, a percentage such as \"95%\" or a duration such as \"20min\"".into()
+        }
         Kind::Bandwidth => "a bandwidth such as \"64kbit/s\" or \"10Mbit/s\"".into(),
         Kind::Size => "a size such as \"64KB\" or \"2GB\"".into(),
         Kind::Keyword([one]) => format!("\"{one}\""),

@@ -98,7 +98,7 @@ impl ListSessions {
         self.keep(stream, SessionSide::Client(Box::new(ListClient::new(order))), Vec::new(), now);
     }
 
-    /// Handles an event on a stream. Events on unknown streams are ignored, except for `AcceptOutcome`.
+    /// Handles an event on a stream. Events on unknown streams are ignored, except for `Accepted`.
     pub fn stream(
         &mut self,
         stream: u32,

@@ -68,14 +68,16 @@ fn read(plan: &BrowserPlan, registry: &Registry) -> (BrowserProfile, Vec<Ignored
     let (browser, server) = browser::read(registry).settings;
     let secs = |value, allowed| time(value, allowed, SimDuration::from_secs);
     take! { PARAMETERS, BrowserParameters:
-        MAINTAIN_SERVER_LIST => maintain_server_list = browser.maintain_server_list.map(keeps_list).map(Ok);
+        MAINTAIN_SERVER_LIST => maintain_server_list =
+            browser.maintain_server_list.map(keeps_list).map(Ok);
         IS_DOMAIN_MASTER => preferred_master = browser.is_domain_master.map(is_preferred);
         MASTER_PERIODICITY => master_periodicity = secs(browser.master_periodicity, MASTER_PERIODS);
         BACKUP_PERIODICITY => backup_periodicity = secs(browser.backup_periodicity, BACKUP_PERIODS);
     }
     take! { SERVER_PARAMETERS, AnnounceParameters:
         ANNOUNCE => announce = secs(server.announce, 1..=65_535);
-        ANNOUNCE_DELTA => announce_delta = time(server.announce_delta, 0..=65_535, SimDuration::from_millis);
+        ANNOUNCE_DELTA => announce_delta =
+            time(server.announce_delta, 0..=65_535, SimDuration::from_millis);
         LM_ANNOUNCE => lm_announce = server.lm_announce.map(Ok);
         HIDDEN => hidden = server.hidden.map(Ok);
         COMMENT => comment = server.comment.map(Ok);

@@ -34,7 +34,8 @@ pub enum QuorumFileOperation {
     DeleteTree,
 }
 layout!(enum QuorumFileOperation {
-    1 => Read, 2 => Replace(bytes as Rest), 3 => Overwrite(bytes as Rest), 4 => Delete, 5 => DeleteTree,
+    1 => Read, 2 => Replace(bytes as Rest), 3 => Overwrite(bytes as Rest), 4 => Delete,
+    5 => DeleteTree,
 });
 
 /// The result of a [`QuorumFileOperation`].

@@ -21,7 +21,9 @@ impl WinsAudit<'_> {
         let enough = granted.unwrap_or(RENEWAL_INTERVAL) / 2;
         if seen.span < enough {
             let [span, enough] = [seen.span, enough].map(|time| duration(time.as_secs_f64()));
-            notes.push(format!("{span} is short: every client shows only in half a renewal interval ({enough}), some programs at a month's end"));
+            notes.push(format!(
+                "{span} is short: every client shows only in half a renewal interval ({enough}), some programs at a month's end"
+            ));
         }
         let users = seen.hosts.values().filter(|host| !host.wins_servers.is_empty()).count();
         if users <= 1 {
@@ -29,11 +31,17 @@ impl WinsAudit<'_> {
         }
         let mut needs = self.clients.iter().flat_map(|client| client.needs());
         if users > 0 && seen.files.iter().all(|file| file.dns_packets == 0) {
-            notes.push("no DNS was captured: it may have names that only WINS was seen to answer; add a capture of port 53".into());
+            notes.push(
+                "no DNS was captured: it may have names that only WINS was seen to answer; add a capture of port 53"
+                    .into(),
+            );
         } else if needs
             .any(|it| is_host_name(&it.name) && it.seen.dns.asked == 0 && !it.seen.is_for_dns)
         {
-            notes.push("\"DNS not asked\" is weak evidence: DNS may have answered before the capture began".into());
+            notes.push(
+                "\"DNS not asked\" is weak evidence: DNS may have answered before the capture began"
+                    .into(),
+            );
         }
         if seen
             .questions

@@ -145,7 +145,9 @@ impl WinsAudit<'_> {
         [
             self.for_clients(
                 "silent-server",
-                &format!("No answer of {silent} was seen: clients wait for it in vain, or the capture has one direction only."),
+                &format!(
+                    "No answer of {silent} was seen: clients wait for it in vain, or the capture has one direction only."
+                ),
                 |client| client.host.wins_servers.iter().any(|server| is_silent(*server)),
             ),
             self.for_clients(
@@ -158,13 +160,19 @@ impl WinsAudit<'_> {
                 "Change node type P (DHCP option 46, or NodeType): without WINS it finds not even its neighbours by NetBIOS.",
                 |client| client.node_type().as_deref() == Some("P"),
             ),
-            self.for_clients("option-44", "Take option 44 out of DHCP, and wait a lease before a server stops.", |client| {
-                !client.servers_by_dhcp().is_empty()
-            }),
-            self.for_clients("by-hand", "Remove the WINS addresses that were set by hand: DHCP did not give them.", |client| {
-                let is_by_hand = |server| !client.servers_by_dhcp().contains(server);
-                client.host.lease.is_some() && client.host.wins_servers.iter().any(is_by_hand)
-            }),
+            self.for_clients(
+                "option-44",
+                "Take option 44 out of DHCP, and wait a lease before a server stops.",
+                |client| !client.servers_by_dhcp().is_empty(),
+            ),
+            self.for_clients(
+                "by-hand",
+                "Remove the WINS addresses that were set by hand: DHCP did not give them.",
+                |client| {
+                    let is_by_hand = |server| !client.servers_by_dhcp().contains(server);
+                    client.host.lease.is_some() && client.host.wins_servers.iter().any(is_by_hand)
+                },
+            ),
             self.for_clients(
                 "remove-address",
                 "Remove the WINS addresses before a server stops: by hand or in DHCP, the capture shows no lease.",

@@ -190,7 +190,10 @@ impl ImportedNetwork {
                 {
                     self.uncertainties.contradictions.insert(format!(
                         "{address} is {} by {at}, but {} by {by}; one host has both names here. If two subnets \
-                         have the same addresses, import each site alone", computer.text(), name.text()));
+                         have the same addresses, import each site alone",
+                        computer.text(),
+                        name.text()
+                    ));
                 }
             }
         }

@@ -114,7 +114,9 @@ impl ImportedNetwork {
                         && !UPDATE_COUNTS.contains(count)
                     {
                         let limit = (*count).clamp(*UPDATE_COUNTS.start(), *UPDATE_COUNTS.end());
-                        self.uncertainties.guesses.push(format!("{address} notifies {other} after {limit} changes, the limit, not {count}"));
+                        self.uncertainties.guesses.push(format!(
+                            "{address} notifies {other} after {limit} changes, the limit, not {count}"
+                        ));
                         *count = limit;
                     }
                     how.retain(|own, value| match *value {

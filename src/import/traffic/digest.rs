@@ -120,7 +120,9 @@ impl TrafficDigest {
         }
         seen.notes.extend(self.tables.full.0.iter().map(|TableBound(what, most)| {
             let most = grouped(*most as u64);
-            format!("the table of {what} is full at {most}: further ones are left out; filter the capture by subnet")
+            format!(
+                "the table of {what} is full at {most}: further ones are left out; filter the capture by subnet"
+            )
         }));
         seen.notes.extend(shared_note(&seen));
         seen

@@ -62,7 +62,9 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
     page.heading("Run it again");
     page.markup(&format!(
         "<p>The same scenario, overrides and seed give the same history on any machine: the digest must \
-         read <code>{digest:016x}</code>.</p>\n<pre>{}</pre>", escape(&replay_command(result))));
+         read <code>{digest:016x}</code>.</p>\n<pre>{}</pre>",
+        escape(&replay_command(result))
+    ));
     if let Some(why) = &result.why {
         page.paragraph(
             "",
@@ -116,7 +118,10 @@ fn cause(page: &mut Html, why: &Explanation) {
 /// Appends the description from the opening comment of the scenario file.
 fn about(page: &mut Html, plan: &Plan) {
     page.heading("What this is");
-    page.paragraph("soft", "One run of a simulated network, made by winstorm. Its seed decides all that is left to chance.");
+    page.paragraph(
+        "soft",
+        "One run of a simulated network, made by winstorm. Its seed decides all that is left to chance.",
+    );
     for lines in plan.opening_comment.split(String::is_empty).filter(|lines| !lines.is_empty()) {
         match lines.iter().any(|line| line.starts_with([' ', '-'])) {
             true => page.lines(&lines.join("\n")),
@@ -159,8 +164,11 @@ fn faults(page: &mut Html, result: &RunResult) {
     }
     page.heading("Faults and what they cost");
     if result.faults.len() > 1 {
-        page.paragraph("soft", "Each has what went wrong while it lasted, and the look-ups that failed in the hour after it, \
-             whichever fault was to blame: so two faults can show the same damage.");
+        page.paragraph(
+            "soft",
+            "Each has what went wrong while it lasted, and the look-ups that failed in the hour after it, \
+             whichever fault was to blame: so two faults can show the same damage.",
+        );
     }
     let rows = result.faults.iter().take(ENTRIES_MAX).enumerate().map(|(i, fault)| {
         let figures = [outages(result, fault), fault_figures(result, i)].concat().join(" · ");

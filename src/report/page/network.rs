@@ -122,7 +122,9 @@ fn hosts_on(plan: &Plan, subnet: usize) -> String {
             if hosts[0].has_server || hosts[0].needs_registry { "chip serving" } else { "chip on" };
         let mut chip = |host: u32, name: &str, fact: String| {
             let (name, fact) = (escape(name), escape(&format!("{fact} · {}", group.profile)));
-            entries.push(format!("<a class=\"{class}\" href=\"#messages\" data-host=\"{host}\">{name} <small>{fact}</small></a>"));
+            entries.push(format!(
+                "<a class=\"{class}\" href=\"#messages\" data-host=\"{host}\">{name} <small>{fact}</small></a>"
+            ));
         };
         match here[..] {
             [(n, ..), _, _, _, _, ..] => {

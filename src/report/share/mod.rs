@@ -309,7 +309,8 @@ impl Drop for BlockClaim<'_> {
     fn drop(&mut self) {
         let mut held = self.share.held.lock().unwrap_or_else(PoisonError::into_inner);
         held.retain(|block| *block != self.block);
-        let _ = fs::remove_file(&self.path); // one that stays is as harmless as that of a killed program
+        // A leftover file is as harmless as that of a killed process.
+        let _ = fs::remove_file(&self.path);
     }
 }
 

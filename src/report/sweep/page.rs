@@ -48,7 +48,7 @@ pub fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> String {
          for each expectation that failed or was not judged in a run, the <code>.parquet</code> files have \
          measures, verdicts and values over time for analysis, <code>summary.json</code> what stands \
          here.</p>",
-);
+    );
     page.end()
 }
 

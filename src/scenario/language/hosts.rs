@@ -58,8 +58,16 @@ pub static HOST: Spec = spec(
             Keyword(PROFILES),
             "The version it behaves like. Default nt40 (service pack 6).",
         ),
-        key("address", Either(&[Address, List(&Text)]), "Its address; of a template the first, or a list of addresses and ranges. Default: the next free."),
-        key("boot", Either(&[TimeRange, Keyword(&["off"])]), "When it is switched on. Default 00:00."),
+        key(
+            "address",
+            Either(&[Address, List(&Text)]),
+            "Its address; of a template the first, or a list of addresses and ranges. Default: the next free.",
+        ),
+        key(
+            "boot",
+            Either(&[TimeRange, Keyword(&["off"])]),
+            "When it is switched on. Default 00:00.",
+        ),
         key(
             "also_on",
             Either(&[Named("subnet", &Address), Refs("subnet")]),

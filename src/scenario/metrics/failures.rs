@@ -111,7 +111,7 @@ impl Sweep {
                     first_seed: row.seed,
                 });
             }
-            groups[first..].sort_by_key(|g| std::cmp::Reverse(g.count)); // stable: else in file order
+            groups[first..].sort_by_key(|g| std::cmp::Reverse(g.count)); // stable
         }
         groups
     }

@@ -70,7 +70,12 @@ impl ListAges {
                 name.text(),
                 at.since(received)
             );
-            BrowserViolation::new(BrowserInvariant::AnnouncedServersStay, at, HostRef(id.0.0), action)
+            BrowserViolation::new(
+                BrowserInvariant::AnnouncedServersStay,
+                at,
+                HostRef(id.0.0),
+                action,
+            )
         })
     }
 

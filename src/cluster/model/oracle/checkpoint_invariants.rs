@@ -124,7 +124,10 @@ impl CheckpointChecker {
                 let due = at + scene.profile().checkpoint_save_delay + SAVE_TOLERANCE;
                 let due = self.retries.get(&node).map_or(due, |retry| due.max(*retry));
                 self.unsaved.entry(of).or_insert(due);
-                let changed = |before: &StartPrecondition| matches!(before, StartPrecondition::Kept { key: k, .. } if *k == key);
+                let changed = |before: &StartPrecondition| match before {
+                    StartPrecondition::Kept { key: kept, .. } => *kept == key,
+                    _ => false,
+                };
                 for (_, all) in self.starting.iter_mut().filter(|((on, _), _)| *on == node) {
                     all.retain(|_, before| !changed(before));
                 }
