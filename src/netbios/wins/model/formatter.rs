@@ -84,7 +84,7 @@ impl ServerHistory {
         let starts = format!("starts WINS with {}", pluralize(self.records.len() as u64, "record"));
         match lost.is_empty() {
             true => Annotation::new(Lifecycle, starts, lost),
-            false => (
+            false => Annotation::new(
                 Decision,
                 format!(
                     "{starts}; the last changes of {} are not among those saved",
