@@ -9,6 +9,18 @@ use winstorm_scenario::metrics::definition::slug;
 
 const CSS: &str = include_str!("style.css");
 
+/// HTML in which all text has been escaped. Tables accept nothing else, so plain text cannot reach
+/// a cell by accident.
+#[derive(Clone)]
+pub(super) struct Markup(pub String);
+
+impl Markup {
+    /// Concatenates `parts`.
+    pub fn join(parts: &[Markup]) -> Markup {
+        Markup(parts.iter().map(|part| part.0.as_str()).collect())
+    }
+}
+
 /// An HTML page under construction.
 pub(super) struct Html {
     /// The markup above the navigation links.
@@ -77,7 +89,7 @@ impl Html {
 
     /// Appends a table of cells made by [`td`], under the column names in `head`, if any. A leading
     /// `#` marks a numeric column.
-    pub fn table(&mut self, head: &[&str], rows: impl Iterator<Item = impl AsRef<[String]>>) {
+    pub fn table(&mut self, head: &[&str], rows: impl Iterator<Item = impl AsRef<[Markup]>>) {
         let th = |name: &&str| match name.strip_prefix('#') {
             Some(name) => element("th", "n", name),
             None => element("th", "", name),
@@ -91,14 +103,14 @@ impl Html {
             Some(_) => format!("<div class=\"wide\" tabindex=\"0\" style=\"{labels}\"><table>"),
             None => "<div><table class=\"list\">".into(),
         });
-        for row in head.into_iter().chain(rows.map(|cells| cells.as_ref().concat())) {
+        for row in head.into_iter().chain(rows.map(|cells| Markup::join(cells.as_ref()).0)) {
             self.markup(&format!("<tr>{row}</tr>"));
         }
         self.markup("</table></div>");
     }
 
     /// Appends a table without a header, with all but the first ten rows collapsed.
-    pub fn long_list(&mut self, mut rows: impl ExactSizeIterator<Item = impl AsRef<[String]>>) {
+    pub fn long_list(&mut self, mut rows: impl ExactSizeIterator<Item = impl AsRef<[Markup]>>) {
         const OPEN: usize = 10;
         self.table(&[], rows.by_ref().take(OPEN));
         if rows.len() > 0 {
@@ -126,8 +138,8 @@ impl Html {
 }
 
 /// Returns the markup of a table cell.
-pub(super) fn td(class: &str, text: impl Display) -> String {
-    element("td", class, &text.to_string())
+pub(super) fn td(class: &str, text: impl Display) -> Markup {
+    Markup(element("td", class, &text.to_string()))
 }
 
 fn element(tag: &str, class: &str, text: &str) -> String {

@@ -2,7 +2,7 @@
 //! is written to the terminal, the page, CSV and JSON.
 
 use super::format::{clock, duration, escape, grouped, pluralize, unique_in_order};
-use super::html::{Html, td};
+use super::html::{Html, Markup, td};
 use super::summary::{Paint, Style, heading, more};
 use serde::Serialize;
 use winstorm_base::text::{columns, hanging, one_line, wrap};
@@ -350,7 +350,7 @@ pub(super) fn section(page: &mut Html, all: &Impacts) {
                 };
                 [
                     td(&format!("t {class}"), what),
-                    format!("<td><code class=\"names\">{}</code></td>", escape(names)),
+                    Markup(format!("<td><code class=\"names\">{}</code></td>", escape(names))),
                     td("", who),
                     td("t", since),
                     td("t", takes),

@@ -9,7 +9,7 @@ use super::command::{failure_command, replay_command};
 use super::format::{
     clock, date, duration, escape, grouped, metric_label_in, pluralize, title_of, value,
 };
-use super::html::{Html, td};
+use super::html::{Html, Markup, td};
 use super::summary::{fault_time, missing, verdict_key, verdict_word};
 use super::timeline::fault_figures;
 use super::{Chart, timeline};
@@ -91,8 +91,8 @@ fn link(seconds: f64, more: &str, text: &str) -> String {
 }
 
 /// Returns a table cell with a time that links to the message diagram.
-fn time_cell(seconds: f64, more: &str, text: &str) -> String {
-    format!("<td class=\"t\">{}</td>", link(seconds, more, text))
+fn time_cell(seconds: f64, more: &str, text: &str) -> Markup {
+    Markup(format!("<td class=\"t\">{}</td>", link(seconds, more, text)))
 }
 
 fn cause(page: &mut Html, why: &Explanation) {
@@ -152,7 +152,7 @@ fn expectations(page: &mut Html, result: &RunResult) {
         [
             td(&class, verdict_word(e.verdict)),
             td("", e.title()),
-            format!("<td>{}{}</td>", escape(&e.detail), there.collect::<String>()),
+            Markup(format!("<td>{}{}</td>", escape(&e.detail), there.collect::<String>())),
         ]
     });
     page.table(&[], rows);
@@ -208,7 +208,10 @@ fn metrics_section(page: &mut Html, result: &RunResult) {
     }
     page.heading("Measures");
     let row = |m: &Metric| {
-        [td("", metric_label_in(result, &m.name)), cells(m).map(|cell| td("n", cell)).concat()]
+        [
+            td("", metric_label_in(result, &m.name)),
+            Markup::join(&cells(m).map(|cell| td("n", cell))),
+        ]
     };
     let head = ["measure", "#values", "#min", "#median", "#p90", "#p99", "#max"];
     page.table(&head, result.metrics.iter().map(row));

@@ -6,7 +6,7 @@ use super::stats::{ComparedMetric, informative_metrics};
 use crate::Chart;
 use crate::chart::ChartLine;
 use crate::format::{capitalize, escape, quantile, unique_in_order, value};
-use crate::html::{Html, td};
+use crate::html::{Html, Markup, td};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::Sweep;
 
@@ -167,7 +167,9 @@ fn heat_map(
         Some(figure) => {
             let heat = if high > low { 0.6 * (figure - low) / (high - low) } else { 0.0 };
             let text = escape(&value(figure, unit));
-            format!("<td class=\"n\" style=\"background:rgba(230,110,30,{heat:.2})\">{text}</td>")
+            Markup(format!(
+                "<td class=\"n\" style=\"background:rgba(230,110,30,{heat:.2})\">{text}</td>"
+            ))
         }
     };
     page.markup(&format!("<h3>{}</h3>", escape(title)));
@@ -178,7 +180,9 @@ fn heat_map(
             .into_iter()
             .chain(columns.iter().map(|it| format!("#{it}"))),
     );
-    let rows =
-        rows.iter().zip(&figures).map(|(name, row)| [td("", name), row.iter().map(cell).collect()]);
+    let rows = rows
+        .iter()
+        .zip(&figures)
+        .map(|(name, row)| [td("", name), Markup::join(&Vec::from_iter(row.iter().map(cell)))]);
     page.table(&head.iter().map(String::as_str).collect::<Vec<_>>(), rows);
 }

@@ -10,7 +10,7 @@ use super::tables::describe_failures;
 use super::{losses, missing, replay_command, why_command};
 use crate::Chart;
 use crate::format::{escape, grouped, pluralize, quantile, unique_in_order, value};
-use crate::html::{Html, td};
+use crate::html::{Html, Markup, td};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::{Combination, Sweep};
@@ -99,19 +99,19 @@ pub fn facts(sweep: &Sweep) -> String {
 }
 
 /// Returns the table cell that names a setting.
-fn setting(sweep: &Sweep, combination: usize) -> String {
+fn setting(sweep: &Sweep, combination: usize) -> Markup {
     td("", sweep.combinations[combination].label(&sweep.axes))
 }
 
 /// Returns the table cell with the command that replays a run.
-fn command(sweep: &Sweep, combination: usize, seed: u64) -> String {
-    format!("<td><code>{}</code></td>", escape(&replay_command(sweep, combination, seed)))
+fn command(sweep: &Sweep, combination: usize, seed: u64) -> Markup {
+    Markup(format!("<td><code>{}</code></td>", escape(&replay_command(sweep, combination, seed))))
 }
 
 /// Returns the table cells for the numbers of passed, failed and inconclusive runs.
-fn verdicts([passed, failed, open]: [u64; 3]) -> String {
+fn verdicts([passed, failed, open]: [u64; 3]) -> Markup {
     let failed = td(if failed > 0 { "n fail" } else { "n" }, grouped(failed));
-    [td("n", grouped(passed)), failed, td("n", grouped(open))].concat()
+    Markup::join(&[td("n", grouped(passed)), failed, td("n", grouped(open))])
 }
 
 fn settings(page: &mut Html, sweep: &Sweep) {
@@ -157,15 +157,15 @@ fn failures(page: &mut Html, sweep: &Sweep) {
     let rows = groups.iter().map(|g| {
         let (c, seed) = (g.combination as usize, g.first_seed);
         let figures = [grouped(g.count), grouped(g.runs), value(g.share(), "%"), seed.to_string()];
-        let figures = figures.map(|figure| td("n", figure)).concat();
-        let what = td("fail", &g.expectation) + &td("", &g.detail);
+        let figures = Markup::join(&figures.map(|figure| td("n", figure)));
+        let what = Markup::join(&[td("fail", &g.expectation), td("", &g.detail)]);
         let [again, why] =
             [replay_command(sweep, c, seed), why_command(sweep, g)].map(|command| escape(&command));
         [
             setting(sweep, c),
             what,
             figures,
-            format!("<td><code>{again}</code><code>{why}</code></td>"),
+            Markup(format!("<td><code>{again}</code><code>{why}</code></td>")),
         ]
     });
     page.table(&head, rows);
@@ -217,14 +217,14 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
     }
 }
 
-fn subject_row(sweep: &Sweep, subject: &ComparedMetric, c: usize) -> Vec<String> {
+fn subject_row(sweep: &Sweep, subject: &ComparedMetric, c: usize) -> Vec<Markup> {
     let count = sweep.combinations.len();
-    let name = || format!("<td rowspan=\"{count}\">{}</td>", escape(&subject.name));
+    let name = || Markup(format!("<td rowspan=\"{count}\">{}</td>", escape(&subject.name)));
     let mut row = Vec::from_iter((c == 0).then(name));
     row.extend((count > 1).then(|| setting(sweep, c)));
     let figure = |v: Option<f64>| td("n", v.map_or(String::new(), |v| value(v, &subject.unit)));
     match subject.spread(sweep, c) {
-        None => row.extend([td("n", 0), td("", "").repeat(4)]),
+        None => row.extend([td("n", 0), Markup::join(&vec![td("", ""); 4])]),
         Some(s) => {
             row.push(td("n", grouped(s.n)));
             row.extend([Some(s.median), Some(s.p10), Some(s.p90), s.worst].map(figure));
@@ -308,7 +308,7 @@ fn outliers_section(page: &mut Html, sweep: &Sweep) {
         [
             td("", &it.subject.name),
             setting(sweep, it.combination),
-            figures.concat(),
+            Markup::join(&figures),
             command(sweep, it.combination, it.seed),
         ]
     });
