@@ -67,7 +67,7 @@ impl EventFormatter for BrowserFormatter {
                 let parts = parts.map(|(does, new, way)| {
                     format!("{does} {} {way} its list", abbreviate_list(names(new)))
                 });
-                (
+                Annotation::new(
                     Change,
                     parts.collect::<Vec<_>>().join(", and "),
                     names(true).chain(names(false)).collect(),

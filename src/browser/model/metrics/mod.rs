@@ -231,7 +231,7 @@ impl BrowserCollector {
     }
 
     fn draw(&self, all: &[&ElectorateState], out: &mut Readings) {
-        let [completeness, staleness, masters] = CHARTS.map(|caption| caption.0);
+        let [completeness, staleness, masters] = CHARTS.map(|caption| caption.id);
         let is_shared =
             all.windows(2).any(|two| two[0].electorate.subnet == two[1].electorate.subnet);
         let name = |is: &Electorate| match is_shared {

@@ -229,7 +229,7 @@ impl NodeMemory {
                     (true, None) => (Change, format!("reserves the disk {name}")),
                     (false, _) => (Change, format!("holds the disk {name} no more")),
                 };
-                (
+                Annotation::new(
                     kind,
                     description,
                     is_quorum.then(|| QUORUM.into()).into_iter().chain([name]).collect(),
