@@ -13,7 +13,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_explore::{
-    Diagnosis, ExcerptRecorder, RunOptions, Tracer, exports, first_difference, run, threads,
+    Diagnosis, ExcerptRecorder, RunOptions, Tracer, exports, first_difference, run,
+    run_keeping_world, threads,
 };
 use winstorm_report::{Folder, SummaryExtras};
 use winstorm_scenario::metrics::RunResult;
@@ -104,7 +105,6 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     let tracers = trace.iter_mut().map(|it| it as &mut dyn Tracer);
     let options = RunOptions {
         lanes: folder.is_some(),
-        is_last: !arguments.twice,
         has_spare_core: arguments.threads.map_or_else(threads, usize::from) > 1,
         seed: arguments.chosen.seed,
         until,
@@ -114,7 +114,14 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
         at_end: folder.is_some().then_some(&mut at_end),
         ..RunOptions::default()
     };
-    let mut result = run(&name, &plan, options).map_err(|e| report_fatal(&e))?;
+    let (mut result, world) =
+        run_keeping_world(&name, &plan, options).map_err(|e| report_fatal(&e))?;
+    // Dropping a million hosts takes seconds. Do so only if further runs need the memory.
+    if arguments.twice || result.first_failure().is_some() {
+        drop(world);
+    } else {
+        std::mem::forget(world);
+    }
     result.overrides = arguments.chosen.overrides();
     result.excerpts = excerpts.map(ExcerptRecorder::finish).unwrap_or_default();
     bar.finish_and_clear();
@@ -192,17 +199,17 @@ fn check_determinism(
     let options = RunOptions { seed: arguments.chosen.seed, until, ..RunOptions::default() };
     let second = run(name, plan, options).map_err(|e| report_fatal(&e))?;
     if second.digest == first.digest && second.host_digests == first.host_digests {
-        eprintln!("twice: the same {} events, digest {:016x}", first.events, first.digest);
+        noteln!("twice: the same {} events, digest {:016x}", first.events, first.digest);
         return Ok(());
     }
-    eprintln!("NOT DETERMINISTIC: digests {:016x} and {:016x}", first.digest, second.digest);
+    noteln!("NOT DETERMINISTIC: digests {:016x} and {:016x}", first.digest, second.digest);
     let actors = first.host_digests.iter().zip(&second.host_digests).filter(|(a, b)| a != b);
     let actors = actors.map(|(a, _)| a.0.as_str()).take(8).collect::<Vec<_>>().join(", ");
     match first_difference(name, plan, arguments.chosen.seed, until)
         .map_err(|e| report_fatal(&e))?
     {
-        Some(difference) => eprintln!("{difference}"),
-        None => eprintln!("two further runs did not differ; actors that did: {actors}"),
+        Some(difference) => noteln!("{difference}"),
+        None => noteln!("two further runs did not differ; actors that did: {actors}"),
     }
     Err(Exit::NotDeterministic)
 }

@@ -36,9 +36,6 @@ pub struct RunOptions<'a> {
     /// Whether a second processor is available for the metric collectors. The result is the same
     /// either way.
     pub has_spare_core: bool,
-    /// Whether the program exits after this run unless it fails. The world is then leaked, because
-    /// dropping a million hosts takes seconds.
-    pub is_last: bool,
     /// A packet capture that receives every frame.
     pub capture: Option<Box<dyn Capture>>,
     /// Tracers that receive a description of the dispatched events.
@@ -106,7 +103,21 @@ const PROGRESS_STEPS: u64 = 200;
 ///
 /// Returns an error if the plan is inconsistent, which the loader should have detected.
 pub fn run(name: &str, plan: &Arc<Plan>, options: RunOptions<'_>) -> Result<RunResult, BuildError> {
-    run_observed(name, plan, options, ()).map(|(result, ())| result)
+    run_keeping_world(name, plan, options).map(|(result, _)| result)
+}
+
+/// Like [`run`], but also returns the final world. Dropping a million hosts takes seconds, so a
+/// caller that is about to exit may prefer to leak it.
+///
+/// # Errors
+///
+/// Fails under the same conditions as [`run`].
+pub fn run_keeping_world(
+    name: &str,
+    plan: &Arc<Plan>,
+    options: RunOptions<'_>,
+) -> Result<(RunResult, World), BuildError> {
+    run_observed(name, plan, options, &mut ())
 }
 
 /// Runs a plan twice, recording every event, and describes where the runs first differ. Returns
@@ -122,8 +133,9 @@ pub fn first_difference(
     until: Option<SimTime>,
 ) -> Result<Option<String>, BuildError> {
     let options = || RunOptions { seed, until, ..RunOptions::default() };
-    let (result, first) = run_observed(name, plan, options(), RunTrace::default())?;
-    let (_, second) = run_observed(name, plan, options(), RunTrace::default())?;
+    let (mut first, mut second) = (RunTrace::default(), RunTrace::default());
+    let result = run_observed(name, plan, options(), &mut first)?.0;
+    run_observed(name, plan, options(), &mut second)?;
     let names: Vec<&str> = result.host_digests.iter().map(|(name, _)| name.as_str()).collect();
     Ok(first.difference(&second).map(|difference| describe_difference(&difference, &names)))
 }
@@ -158,8 +170,8 @@ fn run_observed<O: Observer>(
     name: &str,
     plan: &Arc<Plan>,
     mut options: RunOptions<'_>,
-    mut observer: O,
-) -> Result<(RunResult, O), BuildError> {
+    observer: &mut O,
+) -> Result<(RunResult, World), BuildError> {
     let seed = options.seed.unwrap_or(plan.seed);
     let fork = options.fork;
     let streams = &RngFactory::with_fork(seed, fork);
@@ -193,7 +205,7 @@ fn run_observed<O: Observer>(
         fresh = fresh.or_else(|| streams.activate_fork(at));
         at = (at + step).min(if fresh.is_some() { end } else { end.min(fork.at) });
         if options.tracers.is_empty() {
-            kernel.run_observed(at, &mut running, &mut observer);
+            kernel.run_observed(at, &mut running, observer);
         } else {
             let (tracers, names) = (&mut options.tracers[..], &actor_names[..]);
             kernel.run_until(at, &mut TracedRun { running: &mut running, tracers, names });
@@ -209,14 +221,36 @@ fn run_observed<O: Observer>(
     }
     // Dropping the capture signals that no more frames will follow.
     drop(running.world.net.set_capture(None));
-    let (end, missing) = (at, end.since(at));
-    let RunState { world, mut driver, mut watch } = running;
+    let RunState { world, mut driver, watch } = running;
     if let Some((wanted, drawn)) = options.drawn.take().zip(driver.action_state.drawn.take()) {
         *wanted = drawn;
     }
-    watch.probes.sample(end, &world);
-    watch.with_evaluator(&world, |judge, view| judge.observe(end + SimDuration(1), view));
-    let broken = watch.end(end, &mut driver, &world);
+    let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
+    let mut result = RunResult {
+        scenario: name.to_string(),
+        seed,
+        digest: kernel.digest(),
+        events: kernel.events_dispatched(),
+        missing: end.since(at),
+        ends_early: at < planned,
+        host_digests: actor_names.into_iter().zip(digests).collect(),
+        ..evaluate(plan, at, &world, driver, watch)
+    };
+    result.decode_names(plan.code_page);
+    Ok((result, world))
+}
+
+/// Ends the observation of a run at `end`, and returns its metrics, verdicts and timeline.
+fn evaluate(
+    plan: &Plan,
+    end: SimTime,
+    world: &World,
+    mut driver: Driver,
+    mut watch: RunObservers,
+) -> RunResult {
+    watch.probes.sample(end, world);
+    watch.with_evaluator(world, |judge, view| judge.observe(end + SimDuration(1), view));
+    let broken = watch.end(end, &mut driver, world);
     let occurrences = &driver.occurrences;
     let mut worker = watch.metrics.collectors.finish();
     watch.timeline.add_notes(&mut worker);
@@ -229,24 +263,16 @@ fn run_observed<O: Observer>(
     watch.probes.charts(&mut series);
     let on = std::mem::take(&mut watch.metrics.on);
     let mut expectations =
-        watch.with_evaluator(&world, |judge, view| judge.verdicts(end, &metrics, view, &on));
+        watch.with_evaluator(world, |judge, view| judge.verdicts(end, &metrics, view, &on));
     expectations.extend(broken);
     driver.budgets.excuse(&mut expectations);
-    let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, &world);
+    let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, world);
     let faults = watch.timeline.spans(end, occurrences, hit);
-    let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
-    let mut result = RunResult {
+    RunResult {
         catalogue: plan.plugins().catalogue().clone(),
-        scenario: name.to_string(),
         title: plan.title.clone(),
-        seed,
-        overrides: Vec::new(),
-        digest: kernel.digest(),
-        events: kernel.events_dispatched(),
         epoch_unix_s: plan.epoch_unix_s,
         sim_time: end.since(SimTime::ZERO),
-        missing,
-        ends_early: end < planned,
         expectations,
         metrics,
         labels,
@@ -255,20 +281,13 @@ fn run_observed<O: Observer>(
         faults,
         notable_left_out: watch.timeline.notable_left_out,
         notable: watch.timeline.notable,
-        host_digests: actor_names.into_iter().zip(digests).collect(),
         notes: plan.notes.clone(),
         warnings,
         impact,
-        why: None,
         lanes: watch.lanes.finish(),
-        excerpts: Vec::new(),
         swarm: driver.budgets.result(plan),
-    };
-    result.decode_names(plan.code_page);
-    if options.is_last && result.first_failure().is_none() {
-        std::mem::forget(world);
+        ..RunResult::default()
     }
-    Ok((result, observer))
 }
 
 /// A run with tracers attached.

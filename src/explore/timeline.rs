@@ -135,7 +135,7 @@ impl Timeline {
             let description = format!("{}: {what}", self.span(at, occurrence).title());
             let victims =
                 occurrence.hosts.iter().map(|&host| self.plan.name_of(host).into()).collect();
-            self.trace(at, by, || (kind, description, victims));
+            self.trace(at, by, || Annotation::new(kind, description, victims));
         }
     }
 
@@ -147,11 +147,8 @@ impl Timeline {
         annotation: impl FnOnce() -> Annotation,
     ) {
         let Some(incidents) = &mut self.incidents else { return };
-        let (kind, mut description, mut about) = annotation();
-        about
-            .iter_mut()
-            .chain([&mut description])
-            .for_each(|it| self.plan.code_page.decode_escapes(it));
+        let Annotation { kind, mut description, mut about } = annotation();
+about.iter_mut().chain([&mut description]).for_each(|it| self.plan.code_page.decode_escapes(it));
         // Skip duplicates: a protocol may describe a generic host event for its own servers too.
         if !incidents
             .iter()
@@ -178,7 +175,9 @@ impl Timeline {
 
     /// Adds a notable event to the trace only.
     pub(super) fn trace_note(&mut self, at: SimTime, host: HostRef, what: &str) {
-        self.trace(at, ActorId(host.0), || (IncidentKind::Notable, what.into(), Vec::new()));
+        self.trace(at, ActorId(host.0), || {
+            Annotation::new(IncidentKind::Notable, what.into(), Vec::new())
+        });
     }
 
     /// Merges the collectors' notes into the timeline at the end of the run.
@@ -207,7 +206,9 @@ impl Timeline {
 
     /// Records that a step was executed, with the description `what`.
     pub(super) fn record_step(&mut self, at: SimTime, step: StepRef, what: String) {
-        self.trace(at, self.operator, || (IncidentKind::Step, what.clone(), Vec::new()));
+        self.trace(at, self.operator, || {
+            Annotation::new(IncidentKind::Step, what.clone(), Vec::new())
+        });
         self.step_indices.insert(step, self.notable.len());
         self.push_notable(NotableEvent { at, who: "operator".into(), what, by: EventOrigin::Step });
     }
@@ -216,7 +217,9 @@ impl Timeline {
     pub(super) fn record_step_outcome(&mut self, at: SimTime, step: StepRef, outcome: &str) {
         let Some(&place) = self.step_indices.get(&step) else { return };
         let description = format!("of `{}`: {outcome}", self.notable[place].what);
-        self.trace(at, self.operator, || (IncidentKind::Step, description, Vec::new()));
+        self.trace(at, self.operator, || {
+            Annotation::new(IncidentKind::Step, description, Vec::new())
+        });
         let reported = &mut self.notable[place].what;
         if reported.len() < STEP_TEXT_MAX {
             reported.push_str("; ");

@@ -19,7 +19,7 @@ use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{
     Describer, EntityKind, ExplainSections, HostRef, HostTarget, KeywordMatch, Plan, PlanBuilder,
-    ReadPass, Setup, WorldBuilder, WorldPlan,
+    ReadPass, Reported, Setup, WorldBuilder, WorldPlan,
 };
 use winstorm_sim::HostId;
 use winstorm_sim::shared::{BusFault, BusParams, BusQuirks, MediaError, SharedDiskSpec, Signature};
@@ -60,7 +60,7 @@ impl Setup for ClusterSetup {
     ) -> KeywordMatch<Vec<HostRef>> {
         let name = text_node(text.strip_prefix("cluster ")?.trim(), span);
         let cluster = cluster_named(builder, Some(&name), span);
-        Some(cluster.map(|cluster| builder.plan.cluster(cluster).hosts.clone()))
+        Some(cluster.map(|cluster| builder.plan.cluster(cluster).hosts.clone()).ok_or(Reported))
     }
 
     fn target(
@@ -136,9 +136,9 @@ impl Setup for ClusterSetup {
             for (disk, plan) in disks(cluster).iter().zip(&cluster.disks) {
                 if plan.dirty {
                     let fault = BusFault::Media { disk: disk.signature, error: MediaError::Dirty };
-                    let done =
-                        world.with_bus(site, |bus, _| bus.fault(&fault, SimTime::ZERO), sched);
-                    debug_assert!(done.is_ok(), "the disk was attached above: {done:?}");
+                    world
+                        .with_bus(site, |bus, _| bus.fault(&fault, SimTime::ZERO), sched)
+                        .expect("the disk was attached above");
                 }
             }
         }

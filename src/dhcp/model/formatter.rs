@@ -34,7 +34,7 @@ impl EventFormatter for DhcpFormatter {
                 "starts DHCP; the leases of {} are not among those saved on its disk",
                 abbreviate_list(&lost)
             );
-            return (!lost.is_empty()).then_some((Decision, description, lost));
+            return (!lost.is_empty()).then_some(Annotation::new(Decision, description, lost));
         }
         if let Some(&ClientProtocolEvent::Has(address, server, how)) =
             host_event.kind.protocol_event()
@@ -47,7 +47,7 @@ impl EventFormatter for DhcpFormatter {
                 }
                 LeaseOrigin::Kept => return None,
             };
-            return Some((kind, description, vec![address.to_string()]));
+            return Some(Annotation::new(kind, description, vec![address.to_string()]));
         }
         let who = |client: HardwareAddress| {
             super::owner_of(client.as_bytes(), &self.plan).unwrap_or(client.to_string())
@@ -97,6 +97,6 @@ impl EventFormatter for DhcpFormatter {
             | ServerEvent::TornFile { .. }
             | ServerEvent::WriteFailed => return None,
         };
-        Some((kind, description, vec![address.to_string()]))
+        Some(Annotation::new(kind, description, vec![address.to_string()]))
     }
 }

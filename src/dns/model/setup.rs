@@ -11,6 +11,7 @@ use std::sync::Arc;
 use winstorm_base::figures::pluralize;
 use winstorm_base::keyword_of;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::nbt::model::possible_holders::Assignee;
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::definition::MetricRequirement;
 use winstorm_scenario::{
@@ -124,13 +125,13 @@ fn declare_dns_names(plan: &mut WorldPlan) {
             config
                 .hosts_file
                 .iter()
-                .flat_map(|(name, &at)| short_names(plan, name.as_str(), Err(at))),
+                .flat_map(|(name, &at)| short_names(plan, name.as_str(), Assignee::Address(at))),
         );
         if plan.nbt_of(first).is_none() {
             given.extend(
-                (first.0..)
-                    .zip(hosts)
-                    .flat_map(|(host, own)| short_names(plan, &own.computer, Ok(HostRef(host)))),
+                (first.0..).zip(hosts).flat_map(|(host, own)| {
+                    short_names(plan, &own.computer, Assignee::Host(HostRef(host)))
+                }),
             );
         }
     }

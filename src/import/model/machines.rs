@@ -194,7 +194,10 @@ impl ImportedNetwork {
                 {
                     self.uncertainties.contradictions.insert(format!(
                         "{address} is {} by {at}, but {} by {by}; one host has both names here. If two subnets \
-                         have the same addresses, import each site alone", computer.text_in(self.code_page), name.text_in(self.code_page)));
+                         have the same addresses, import each site alone",
+                        computer.text_in(self.code_page),
+                        name.text_in(self.code_page)
+                    ));
                 }
             }
         }

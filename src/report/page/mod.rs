@@ -9,7 +9,7 @@ use super::command::{failure_command, replay_command};
 use super::format::{
     clock, date, duration, escape, grouped, metric_label_in, pluralize, title_of, value,
 };
-use super::html::{Html, td};
+use super::html::{Html, Markup, td};
 use super::summary::{fault_time, missing, verdict_key, verdict_word};
 use super::timeline::fault_figures;
 use super::{Chart, timeline};
@@ -62,7 +62,9 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
     page.heading("Run it again");
     page.markup(&format!(
         "<p>The same scenario, overrides and seed give the same history on any machine: the digest must \
-         read <code>{digest:016x}</code>.</p>\n<pre>{}</pre>", escape(&replay_command(result))));
+         read <code>{digest:016x}</code>.</p>\n<pre>{}</pre>",
+        escape(&replay_command(result))
+    ));
     if let Some(why) = &result.why {
         page.paragraph(
             "",
@@ -89,8 +91,8 @@ fn link(seconds: f64, more: &str, text: &str) -> String {
 }
 
 /// Returns a table cell with a time that links to the message diagram.
-fn time_cell(seconds: f64, more: &str, text: &str) -> String {
-    format!("<td class=\"t\">{}</td>", link(seconds, more, text))
+fn time_cell(seconds: f64, more: &str, text: &str) -> Markup {
+    Markup(format!("<td class=\"t\">{}</td>", link(seconds, more, text)))
 }
 
 fn cause(page: &mut Html, why: &Explanation) {
@@ -116,7 +118,10 @@ fn cause(page: &mut Html, why: &Explanation) {
 /// Appends the description from the opening comment of the scenario file.
 fn about(page: &mut Html, plan: &Plan) {
     page.heading("What this is");
-    page.paragraph("soft", "One run of a simulated network, made by winstorm. Its seed decides all that is left to chance.");
+    page.paragraph(
+        "soft",
+        "One run of a simulated network, made by winstorm. Its seed decides all that is left to chance.",
+    );
     for lines in plan.opening_comment.split(String::is_empty).filter(|lines| !lines.is_empty()) {
         match lines.iter().any(|line| line.starts_with([' ', '-'])) {
             true => page.lines(&lines.join("\n")),
@@ -147,7 +152,7 @@ fn expectations(page: &mut Html, result: &RunResult) {
         [
             td(&class, verdict_word(e.verdict)),
             td("", e.title()),
-            format!("<td>{}{}</td>", escape(&e.detail), there.collect::<String>()),
+            Markup(format!("<td>{}{}</td>", escape(&e.detail), there.collect::<String>())),
         ]
     });
     page.table(&[], rows);
@@ -159,8 +164,11 @@ fn faults(page: &mut Html, result: &RunResult) {
     }
     page.heading("Faults and what they cost");
     if result.faults.len() > 1 {
-        page.paragraph("soft", "Each has what went wrong while it lasted, and the look-ups that failed in the hour after it, \
-             whichever fault was to blame: so two faults can show the same damage.");
+        page.paragraph(
+            "soft",
+            "Each has what went wrong while it lasted, and the look-ups that failed in the hour after it, \
+             whichever fault was to blame: so two faults can show the same damage.",
+        );
     }
     let rows = result.faults.iter().take(ENTRIES_MAX).enumerate().map(|(i, fault)| {
         let figures = [outages(result, fault), fault_figures(result, i)].concat().join(" · ");
@@ -200,7 +208,10 @@ fn metrics_section(page: &mut Html, result: &RunResult) {
     }
     page.heading("Measures");
     let row = |m: &Metric| {
-        [td("", metric_label_in(result, &m.name)), cells(m).map(|cell| td("n", cell)).concat()]
+        [
+            td("", metric_label_in(result, &m.name)),
+            Markup::join(&cells(m).map(|cell| td("n", cell))),
+        ]
     };
     let head = ["measure", "#values", "#min", "#median", "#p90", "#p99", "#max"];
     page.table(&head, result.metrics.iter().map(row));

@@ -67,9 +67,17 @@ metrics! {
 }
 
 pub(super) const CHARTS: [Caption; 3] = [
-    ("list-completeness", "How complete the browse lists are", "of the running servers are listed"),
-    ("list-staleness", "How stale the browse lists are", "of the listed servers are gone"),
-    ("master-browsers", "Who is master browser", "subnet: host"),
+    Caption {
+        id: "list-completeness",
+        title: "How complete the browse lists are",
+        axis: "of the running servers are listed",
+    },
+    Caption {
+        id: "list-staleness",
+        title: "How stale the browse lists are",
+        axis: "of the listed servers are gone",
+    },
+    Caption { id: "master-browsers", title: "Who is master browser", axis: "subnet: host" },
 ];
 
 /// Creates the browser collector, or returns `None` if the plan has no browsers.
@@ -223,7 +231,7 @@ impl BrowserCollector {
     }
 
     fn draw(&self, all: &[&ElectorateState], out: &mut Readings) {
-        let [completeness, staleness, masters] = CHARTS.map(|caption| caption.0);
+        let [completeness, staleness, masters] = CHARTS.map(|caption| caption.id);
         let is_shared =
             all.windows(2).any(|two| two[0].electorate.subnet == two[1].electorate.subnet);
         let name = |is: &Electorate| match is_shared {

@@ -1,7 +1,7 @@
 //! The WINS part of a plan: the servers, their configuration and their static mappings.
 
 use crate::nameserver::WinsInstall;
-use crate::nbt::model::possible_holders::NameAssignment;
+use crate::nbt::model::possible_holders::{Assignee, NameAssignment};
 use crate::wins::{
     OperatorAction, PULL_INTERVAL, Partner, PullPartner, PushPartner, StaticMapping, StaticType,
     WinsConfig, WinsProfile, WinsVersion, parse_lmhosts,
@@ -74,7 +74,7 @@ pub struct ClusteredWins {
     pub settings: WinsPlan,
 }
 
-/// Extends [`WorldPlan`] with the accessors of this protocol.
+/// Looks up the WINS servers of a [`WorldPlan`] and the names that their static mappings create.
 pub trait WinsPlanExt {
     /// Returns the WINS service configured on `host` itself, ignoring any on its cluster.
     fn own_wins(&self, host: HostRef) -> Option<&WinsPlan>;
@@ -159,7 +159,11 @@ impl WinsPlanExt for WorldPlan {
             _ => &mapping.addresses,
         };
         let each = |name| {
-            addresses.iter().map(move |&address| NameAssignment(name, several, Err(address)))
+            addresses.iter().map(move |&address| NameAssignment {
+                name,
+                group: several,
+                holder: Assignee::Address(address),
+            })
         };
         mapping.names(version).flat_map(each).collect()
     }
