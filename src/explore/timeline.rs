@@ -148,7 +148,10 @@ impl Timeline {
     ) {
         let Some(incidents) = &mut self.incidents else { return };
         let Annotation { kind, mut description, mut about } = annotation();
-about.iter_mut().chain([&mut description]).for_each(|it| self.plan.code_page.decode_escapes(it));
+        about
+            .iter_mut()
+            .chain([&mut description])
+            .for_each(|it| self.plan.code_page.decode_escapes(it));
         // Skip duplicates: a protocol may describe a generic host event for its own servers too.
         if !incidents
             .iter()

@@ -17,8 +17,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
 use winstorm_netbios::wins::{
-    LmhostsWarning, NameKind, RecordState, StaticMapping, StoreError, WinsConfig, WinsServer,
-    Core, StoreOptions, WinsStore, lmhosts_warnings, mappings_from_lmhosts, parse_lmhosts,
+    LmhostsWarning, NameKind, RecordState, StaticMapping, StoreError, StoreOptions, WinsConfig,
+    WinsServer, WinsStore, lmhosts_warnings, mappings_from_lmhosts, parse_lmhosts,
 };
 use winstorm_wire::{CodePage, ScopeId};
 

@@ -2,7 +2,6 @@
 //! concerns decodes it once. Only debug builds count decoded packets.
 
 #![cfg(debug_assertions)]
-
 // Only debug builds count decoded packets.
 #![cfg(debug_assertions)]
 

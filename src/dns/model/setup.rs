@@ -128,11 +128,9 @@ fn declare_dns_names(plan: &mut WorldPlan) {
                 .flat_map(|(name, &at)| short_names(plan, name.as_str(), Assignee::Address(at))),
         );
         if plan.nbt_of(first).is_none() {
-            given.extend(
-                (first.0..).zip(hosts).flat_map(|(host, own)| {
-                    short_names(plan, &own.computer, Assignee::Host(HostRef(host)))
-                }),
-            );
+            given.extend((first.0..).zip(hosts).flat_map(|(host, own)| {
+                short_names(plan, &own.computer, Assignee::Host(HostRef(host)))
+            }));
         }
     }
     note_aliases(plan, &given);

@@ -291,6 +291,7 @@ pub(super) fn note_aliases(plan: &mut WorldPlan, given: &[NameAssignment]) {
 
 /// Returns the two NetBIOS names, `<00>` and `<20>`, that the DNS name `label` can substitute for.
 pub(super) fn short_names(plan: &WorldPlan, label: &str, holder: Assignee) -> Vec<NameAssignment> {
-    let names = [Suffix::WORKSTATION, Suffix::SERVER].map(|suffix| NetbiosName::new_in(label, suffix, plan.code_page));
+    let names = [Suffix::WORKSTATION, Suffix::SERVER]
+        .map(|suffix| NetbiosName::new_in(label, suffix, plan.code_page));
     names.into_iter().flatten().map(|name| NameAssignment { name, group: false, holder }).collect()
 }
