@@ -5,7 +5,7 @@
 //! the list, so time and wake-ups per host must stay about constant. Figures are CPU seconds; for
 //! the idle days, the median of the rounds.
 //!
-//! `cargo bench --bench browser` measures. `cargo test --bench browser` runs an hour of a small
+//! `cargo bench -p winstorm-benches --bench browser` measures. `cargo test -p winstorm-benches --bench browser` runs an hour of a small
 //! subnet twice and compares the digests.
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
@@ -13,12 +13,12 @@
 mod clock;
 
 use clock::{median, seconds};
-use std::path::Path;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{Plan, load_file};
 use winstorm_sim::World;
+use winstorm_test_support::root;
 
 const TURNS: usize = 3;
 const IDLE_DAY: &str = "scenarios/browser/idle-day.toml";
@@ -26,7 +26,7 @@ const MONDAY: &str = "scenarios/storms/monday-morning.toml";
 
 fn plan(path: &str, overrides: &[String]) -> Arc<Plan> {
     Arc::new(
-        load_file(&winstorm::plugins(), Path::new(path), overrides)
+        load_file(&winstorm::plugins(), &root().join(path), overrides)
             .unwrap_or_else(|errors| panic!("\n{errors}\n")),
     )
 }

@@ -13,7 +13,7 @@
 //! The contenders alternate within one run. Every figure is the median of the rounds, in CPU
 //! seconds.
 //!
-//! `cargo bench --bench cluster` measures. `cargo test --bench cluster` runs twenty minutes of each
+//! `cargo bench -p winstorm-benches --bench cluster` measures. `cargo test -p winstorm-benches --bench cluster` runs twenty minutes of each
 //! twice and compares the digests.
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
@@ -23,11 +23,11 @@ mod clock;
 use clock::{median, seconds};
 use std::collections::BinaryHeap;
 use std::hint::black_box;
-use std::path::Path;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{Plan, load, load_file, parse_moment};
+use winstorm_test_support::root;
 
 /// Number of rounds per contender.
 const TURNS: usize = 5;
@@ -57,7 +57,7 @@ disk.quorum = { letter = "Q" }
 fn shipped(name: &str) -> Arc<Plan> {
     let path = format!("scenarios/cluster/{name}.toml");
     Arc::new(
-        load_file(&winstorm::plugins(), Path::new(&path), &[])
+        load_file(&winstorm::plugins(), &root().join(&path), &[])
             .unwrap_or_else(|errors| panic!("\n{errors}\n")),
     )
 }

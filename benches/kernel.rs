@@ -8,7 +8,7 @@
 //! The contenders alternate in short rounds over the same simulated spans, so that their hashes can
 //! be compared and system load affects them equally. Figures are medians of CPU time.
 //!
-//! `cargo bench --bench kernel` measures. Without `--bench` (as under `cargo test --benches`), the
+//! `cargo bench -p winstorm-benches --bench kernel` measures. Without `--bench` (as under `cargo test --benches`), the
 //! sizes are small and only the hashes are checked. `--no-criterion` skips criterion's own pass
 //! after each table.
 //!

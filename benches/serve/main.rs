@@ -1,11 +1,11 @@
 //! Measures a WINS server on real sockets: requests per second, latency, and correctness of the
 //! responses.
 //!
-//! - `cargo bench --bench serve` starts `winstorm serve wins` in strict and lazy mode, and measures
+//! - `cargo bench -p winstorm-benches --bench serve` starts `winstorm serve wins` in strict and lazy mode, and measures
 //!   every mix with 64 and 1,000 outstanding requests.
-//! - `cargo bench --bench serve -- --server IP[:PORT] --mix mixed --outstanding 64 --seconds 3`
+//! - `cargo bench -p winstorm-benches --bench serve -- --server IP[:PORT] --mix mixed --outstanding 64 --seconds 3`
 //!   measures any running server and prints one line.
-//! - Without `--bench` (as under `cargo test --bench serve`), a few thousand requests must be
+//! - Without `--bench` (as under `cargo test -p winstorm-benches --bench serve`), a few thousand requests must be
 //!   answered correctly.
 //!
 //! Only compare measurements taken back to back on the same machine.
@@ -145,7 +145,7 @@ impl Server {
         let replication = free.local_addr().expect("an address").port().to_string();
         drop(free);
         let (ip, port) = (at.ip().to_string(), at.port().to_string());
-        let child = Command::new(env!("CARGO_BIN_EXE_winstorm"))
+        let child = Command::new(std::env::current_exe().expect("the path of this program"))
             .args(["serve", "wins", "--listen", &ip, "--name-port", &port, "--commit", commit])
             .args(["--replication-port", &replication, "--quiet", "--store"])
             .arg(store)
@@ -201,6 +201,10 @@ fn measure_our_own(options: &Options) -> bool {
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
+    // `Server::start` runs this program again as the server.
+    if arguments.starts_with(&["serve".into(), "wins".into()]) {
+        return winstorm::cli::main(&winstorm::plugins());
+    }
     let Some(options) = options(&arguments) else { return usage("what is that?") };
     let good = match options.server {
         // Print one line per measurement, for scripts.

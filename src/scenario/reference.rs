@@ -15,7 +15,7 @@ const HEAD: &str = "# Reference\n\n\
     [conditions](#conditions), [probes](#probes), [hosts](#hosts), [routers](#routers), \
     [tables within these](#tables-within-these) and [measures](#measures). How they are put together is in \
     [`scenarios/README.md`](../scenarios/README.md). This page is written by the program; to refresh it: \
-    `WINSTORM_REFRESH_REFERENCE=1 cargo test --test suite keywords::`.\n";
+    `cargo xtask regenerate`.\n";
 
 /// Returns the scenario reference as Markdown.
 pub fn reference(plugins: &Plugins) -> String {

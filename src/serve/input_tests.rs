@@ -359,7 +359,7 @@ fn every_changed_byte_of_a_recording_is_noticed() {
     let path = record(folder.path(), |_, _| {});
     let whole = std::fs::read(&path).expect("the recording");
     let first = whole.len() - Recording::read(&path).expect("readable").bytes_left();
-    for at in (first..whole.len()).step_by(7) {
+    for at in (first..whole.len()).step_by(if cfg!(debug_assertions) { 53 } else { 7 }) {
         let mut changed = whole.clone();
         changed[at] ^= 1;
         std::fs::write(&path, &changed).expect("written");

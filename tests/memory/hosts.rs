@@ -84,6 +84,7 @@ fn cost_of_a_host<const N: usize>(text: fn(usize) -> String, hours: [u64; N]) ->
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_host_at_rest_costs_at_most_2_kb_and_no_more_tomorrow() {
     let _turn = exclusive();
     let [soon, later] = cost_of_a_host(idle, [1, 23]);
@@ -107,6 +108,7 @@ fn a_registered_host_costs_at_most_2_kb_and_its_records() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_host_with_a_lease_costs_at_most_2_kb_and_what_the_server_keeps() {
     let _turn = exclusive();
     // Whatever wiping the server frees belonged to the server. Everything else counts against the

@@ -1,20 +1,18 @@
 //! Memory usage tests. They are a separate binary because they install a counting allocator.
 
-#[path = "../lab/counting.rs"]
 mod counting;
 mod hosts;
-#[path = "../lab/mod.rs"]
-mod lab;
 mod records;
 mod replicas;
-#[path = "../lab/storm.rs"]
 #[allow(dead_code, reason = "the bench uses the rest")]
 mod storm;
-#[path = "../lab/synthetic.rs"]
+#[path = "../suite/synthetic.rs"]
 mod synthetic;
 mod traffic;
 
 use std::sync::{Mutex, MutexGuard};
+
+winstorm_test_support::lab!(winstorm::plugins());
 
 #[global_allocator]
 static ALLOCATOR: counting::Counting = counting::Counting;

@@ -33,6 +33,7 @@ host."desk-{{1..{desks}}}" = {{ on = "lan", boot = "1min..41min", nbt.servers = 
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_replica_costs_less_than_a_record() {
     let _turn = exclusive();
     // Double the number of clients, so that a server's fixed cost cancels out.

@@ -6,7 +6,7 @@ use std::io::{Cursor, Read};
 use winstorm_import::traffic::TrafficDigest;
 
 const HEADER_LEN: usize = 24;
-const ROUNDS: usize = 50;
+const ROUNDS: usize = if winstorm_test_support::FULL_SIZE { 50 } else { 12 };
 
 /// A capture that is generated as it is read, and samples the memory in use before each round.
 struct Rounds {

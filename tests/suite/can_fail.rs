@@ -9,38 +9,42 @@
 //! fast scenarios, and the mechanisms that the command relies on.
 
 use crate::lab;
-use crate::lab::digests::events_of;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 use winstorm_base::SimDuration;
 use winstorm_explore::{EntryDependents, RunOptions, run, threads, without_each_entry};
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::{Plan, SMALL, load, load_file, parse_moment};
+use winstorm_scenario::{Plan, SMALL, load, parse_moment};
+use winstorm_test_support::FULL_SIZE;
+use winstorm_test_support::digests::events_of;
 
 /// Limit for a scenario in the sample, on the events per run multiplied by the number of runs.
 const EVENTS_MAX: u64 = 20_000;
 
 fn loaded(path: &Path, overrides: &[&str]) -> Arc<Plan> {
     let overrides: Vec<String> = overrides.iter().map(|text| text.to_string()).collect();
-    Arc::new(
-        load_file(&winstorm::plugins(), path, &overrides)
-            .unwrap_or_else(|errors| panic!("\n{errors}\n")),
-    )
+    Arc::new(lab::file_plan(path, &overrides))
 }
 
 #[test]
 fn without_any_entry_of_a_quick_scenario_an_expectation_fails() {
     let quick = |path: &PathBuf| {
-        let events = events_of(&path.display().to_string()).expect("it is in tests/digests.txt");
+        let events =
+            events_of(&path.display().to_string(), "end").expect("it is in tests/digests.txt");
         // Every scenario has at least one entry, so needs at least two runs. Skip long ones without
         // loading them.
         let plan = (events * 2 <= EVENTS_MAX).then(|| loaded(path, &[]))?;
         let runs = 1 + plan.entries().len() as u64;
         (events * runs <= EVENTS_MAX).then(|| (path.display().to_string(), plan))
     };
-    let sample: Vec<_> = lab::running_scenarios().iter().filter_map(quick).collect();
-    assert!(sample.len() > 50, "only {} scenarios are quick", sample.len());
+    let sample: Vec<_> =
+        winstorm_test_support::sample(lab::running_scenarios()).iter().filter_map(quick).collect();
+    assert!(
+        sample.len() > if FULL_SIZE { 50 } else { 4 },
+        "only {} scenarios are quick",
+        sample.len()
+    );
     let mut wrong = Vec::new();
     without_each_entry(&sample, threads(), |index, outcome| {
         let (name, plan) = &sample[index];
@@ -53,6 +57,7 @@ fn without_any_entry_of_a_quick_scenario_an_expectation_fails() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn few_entries_are_background() {
     let (mut entries, mut background) = (0, 0);
     for path in lab::running_scenarios() {
@@ -93,34 +98,7 @@ fn a_storm_without_burst_handling_at_one_server_is_seen() {
 
 /// A scenario in which a client looks up a server that loses power. Which expectations are
 /// evaluated depends on the removed entry.
-const SCENARIO: &str = r#"
-title = "a server goes away"
-duration = "1h"
-subnet.office = "10.0.0.0/24"
-host.wins = { on = "office", wins = true }
-host.files = { on = "office", nbt = { servers = ["wins"] } }
-host."desk-{1..20}" = { on = "office", nbt = { servers = ["wins"] } }
-workload.work.lookups = { hosts = "desk-*", names = ["files"], every = "1min", from = "5min", cache = false }
-[small]
-duration = "40min"
-'host."desk-{1..20}".count' = 2
-[[fault]]
-label = "power"
-at = "20min"
-lasts = "5min"
-power_cut = "files"
-[[expect]]
-never = "nobody is told of a machine without power"
-hosts_resolve = { name = "files" }
-from = "20min 30s"
-until = "heal of power"
-lookups_min = 2
-[[expect]]
-goal = "it is found again"
-hosts_resolve = { name = "files" }
-after = "heal"
-within = "5min"
-"#;
+const SCENARIO: &str = include_str!("data/can_fail_scenario.toml");
 
 fn load_scenario(text: &str, overrides: &[&str]) -> Result<Arc<Plan>, String> {
     let overrides: Vec<String> = overrides.iter().map(|text| text.to_string()).collect();

@@ -1,11 +1,10 @@
 //! Checks captures with an independent dissector: tshark must decode every name service and
-//! replication message, find nothing malformed and accept every checksum. Without tshark, these
-//! tests print a notice and check nothing.
+//! replication message, find nothing malformed and accept every checksum.
 
 use crate::wire_golden::samples;
 use std::io::BufWriter;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::wire::replication;
@@ -63,9 +62,9 @@ impl Capture {
     }
 
     /// Closes the file and returns the `fields` that tshark reports for each packet.
-    fn dissect(self, tshark: &Path, fields: &[&str]) -> Vec<Vec<String>> {
+    fn dissect(self, fields: &[&str]) -> Vec<Vec<String>> {
         self.writer.finish().expect("a finished capture");
-        let mut command = Command::new(tshark);
+        let mut command = Command::new("tshark");
         command.arg("-r").arg(&self.path).args(["-n", "-T", "fields", "-E", "separator=|"]);
         for check in ["ip.check_checksum", "udp.check_checksum", "tcp.check_checksum"] {
             command.args(["-o", &format!("{check}:TRUE")]);
@@ -136,17 +135,6 @@ impl Connection {
     }
 }
 
-/// Returns the path of tshark, or `None` if it is not installed.
-fn tshark() -> Option<PathBuf> {
-    let path = PathBuf::from("tshark");
-    let version = Command::new(&path).arg("--version").stderr(Stdio::null()).output();
-    let found = version.is_ok_and(|output| output.status.success());
-    if !found {
-        eprintln!("SKIPPED: tshark is not installed, the capture was not checked");
-    }
-    found.then_some(path)
-}
-
 fn encoded(message: &Message) -> Vec<u8> {
     let mut bytes = Vec::new();
     message.encode(&mut bytes);
@@ -185,8 +173,8 @@ fn assert_sound<'a>(what: &str, line: &'a [String], protocols: &str) -> &'a [Str
 }
 
 #[test]
+#[ignore = "needs tshark"]
 fn tshark_decodes_every_name_service_message() {
-    let Some(tshark) = tshark() else { return };
     let samples = samples::name_service();
     let mut capture = Capture::new();
     for (_, bytes) in &samples {
@@ -199,7 +187,7 @@ fn tshark_decodes_every_name_service_message() {
     }
     let fields =
         with_checks(&["nbns.flags", "nbns.id", "nbns.addr", "eth.dst", "frame.time_epoch"]);
-    let lines = capture.dissect(&tshark, &fields);
+    let lines = capture.dissect(&fields);
     assert_eq!(lines.len(), samples.len());
     for (i, ((file, bytes), line)) in samples.iter().zip(&lines).enumerate() {
         let rest = assert_sound(file, line, "eth:ethertype:ip:udp:nbns");
@@ -228,8 +216,8 @@ fn tshark_decodes_every_name_service_message() {
 }
 
 #[test]
+#[ignore = "needs tshark"]
 fn tshark_decodes_every_replication_message() {
-    let Some(tshark) = tshark() else { return };
     let samples = samples::replication();
     let mut capture = Capture::new();
     let mut connection = Connection::open(&mut capture);
@@ -247,7 +235,7 @@ fn tshark_decodes_every_replication_message() {
         "winsrepl.name_flags",
         "winsrepl.name_version_id",
     ]);
-    let lines = capture.dissect(&tshark, &fields);
+    let lines = capture.dissect(&fields);
     assert_eq!(lines.len(), 3 + 2 * samples.len() + 3);
     for line in &lines[..3] {
         assert_sound("handshake", line, "eth:ethertype:ip:tcp");
@@ -278,8 +266,8 @@ fn tshark_decodes_every_replication_message() {
 }
 
 #[test]
+#[ignore = "needs tshark"]
 fn tshark_puts_a_thousand_records_together_again() {
-    let Some(tshark) = tshark() else { return };
     let records: Vec<ReplicaRecord> = (0..1000)
         .map(|i: u32| {
             let name = format!("DESK-{i}").parse().expect("a good name");
@@ -292,7 +280,7 @@ fn tshark_puts_a_thousand_records_together_again() {
     let mut connection = Connection::open(&mut capture);
     let response = encoded(&Message::records_response(1, records));
     connection.data(&mut capture, false, &response);
-    let lines = capture.dissect(&tshark, &with_checks(&["winsrepl.size", "winsrepl.num_names"]));
+    let lines = capture.dissect(&with_checks(&["winsrepl.size", "winsrepl.num_names"]));
     assert_eq!(lines.len(), 3 + response.len().div_ceil(SEGMENT_LEN_MAX) + 1);
     let last = &lines[lines.len() - 2];
     let rest = assert_sound("the response", last, "eth:ethertype:ip:tcp:winsrepl");

@@ -1,5 +1,5 @@
 //! Checks that tshark decodes every packet in the shipped scenarios' captures down to the last
-//! layer and finds none malformed. Without tshark, the test prints a notice and passes.
+//! layer and finds none malformed.
 //!
 //! Long and large scenarios are truncated to keep the test fast; the remaining part contains their
 //! distinctive traffic.
@@ -58,11 +58,6 @@ const SEVERITY_MAX: u32 = 0x0060_0000;
 /// Findings about lost segments and repeated queries, which are accurate and not defects.
 const ORDER: [&str; 3] =
     ["DNS query retransmission", "This frame is a (suspected)", "Previous segment(s) not captured"];
-
-pub fn tshark_is_installed() -> bool {
-    let version = Command::new("tshark").arg("--version").stderr(Stdio::null()).output();
-    version.is_ok_and(|output| output.status.success())
-}
 
 /// Splits a capture by interface.
 ///
@@ -129,11 +124,8 @@ pub fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
 }
 
 #[test]
+#[ignore = "needs tshark"]
 fn tshark_finds_nothing_wrong_in_the_captures_of_the_scenarios() {
-    if !tshark_is_installed() {
-        eprintln!("SKIPPED: tshark is not installed, no capture was checked");
-        return;
-    }
     let mut complaints = Vec::new();
     let mut all: BTreeMap<String, u64> = BTreeMap::new();
     for (scenario, until) in RUNS {

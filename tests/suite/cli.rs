@@ -6,11 +6,12 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
+use winstorm_test_support::{FULL_SIZE, sample};
 
 const TWO_HOSTS: &str = "scenarios/basics/two-hosts.toml";
 
 /// Returns a command that runs the program in the repository root.
-fn winstorm(arguments: &[&str]) -> Command {
+pub fn winstorm(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
     command.current_dir(env!("CARGO_MANIFEST_DIR")).args(arguments).stdin(Stdio::null());
     command
@@ -57,7 +58,7 @@ fn temporary() -> tempfile::TempDir {
     tempfile::tempdir().expect("a temporary folder")
 }
 
-fn text(path: &Path) -> &str {
+pub fn text(path: &Path) -> &str {
     path.to_str().expect("a path in UTF-8")
 }
 
@@ -92,12 +93,11 @@ fn scenario(change: impl Fn(String) -> String) -> (tempfile::TempDir, PathBuf) {
 /// A scenario that must be rejected.
 const REFUSED: &str = "scenarios/cluster/nt40-refuses-wins.toml";
 
-/// Returns the shipped scenarios that can run.
+/// Returns the shipped scenarios that can run; a sample of the smaller ones in a debug build.
 fn shipped() -> Vec<String> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let all = files_below(&root.join("scenarios"));
-    let tomls = all.into_iter().filter(|name| name.ends_with(".toml"));
-    tomls.map(|name| format!("scenarios/{name}")).filter(|name| name != REFUSED).collect()
+    let all = files_below(Path::new("scenarios")).into_iter().map(|it| format!("scenarios/{it}"));
+    let all = all.filter(|name| name.ends_with(".toml") && name != REFUSED);
+    sample(all.filter(|name| FULL_SIZE || name != crate::lab::MILLION))
 }
 
 // Exit codes.
@@ -534,10 +534,7 @@ fn explain_and_schema_print_what_they_promise() {
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/schema.json");
     let kept: Value =
         serde_json::from_slice(&fs::read(kept).expect("it is shipped")).expect("JSON");
-    assert!(
-        kept == schema,
-        "scenarios/schema.json is old: winstorm schema > scenarios/schema.json"
-    );
+    assert!(kept == schema, "`schema` does not print scenarios/schema.json");
 }
 
 #[cfg(unix)]
@@ -627,6 +624,7 @@ fn names_of_a_scenario_go_through_its_code_page() {
 
 /// Uses `script` to emulate a terminal.
 #[test]
+#[ignore = "needs `script` from util-linux"]
 fn colours_are_only_for_terminals_that_are_to_have_them() {
     let shown = |set: &str| {
         let command = format!(
@@ -639,10 +637,7 @@ fn colours_are_only_for_terminals_that_are_to_have_them() {
             .output();
         output.ok().map(|output| String::from_utf8_lossy(&output.stdout).contains("\u{1b}[1;"))
     };
-    let Some(usual) = shown("") else {
-        eprintln!("SKIPPED: `script` is not installed, nothing was shown on a terminal");
-        return;
-    };
+    let usual = shown("").expect("`script` is installed");
     assert_eq!((usual, shown("NO_COLOR=1"), shown("TERM=dumb")), (true, Some(false), Some(false)));
     assert_eq!(shown("NO_COLOR="), Some(true), "an empty value says nothing");
 }

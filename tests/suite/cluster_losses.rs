@@ -1,13 +1,13 @@
 //! Checks data loss in cluster scenarios: a crash loses more the later changes are saved, and the
 //! designs in `replicate-or-cluster.toml` rank as that file claims.
 
+use crate::lab;
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
+use winstorm_scenario::VaryValue;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::{VaryValue, load_file};
 
 const CRASH: &str = "scenarios/cluster/crash-loses-last-change.toml";
 const DESIGNS: &str = "scenarios/cluster/replicate-or-cluster.toml";
@@ -15,8 +15,7 @@ const DESIGN_NAMES: [&str; 3] = ["pair", "cluster", "both"];
 
 /// Returns the values of a scenario's only `vary` axis.
 fn values(file: &str) -> Vec<VaryValue> {
-    let plan = load_file(&winstorm::plugins(), Path::new(file), &[])
-        .unwrap_or_else(|errors| panic!("{errors}"));
+    let plan = lab::file_plan(file, &[]);
     let [axis] = plan.vary.as_slice() else { panic!("{file} varies one thing") };
     axis.values.clone()
 }
@@ -25,8 +24,7 @@ fn values(file: &str) -> Vec<VaryValue> {
 /// returns the named metrics.
 fn figures<const N: usize>(file: &str, seed: u64, value: &VaryValue, names: [&str; N]) -> [f64; N] {
     let overrides = std::slice::from_ref(&value.pick);
-    let plan = load_file(&winstorm::plugins(), Path::new(file), overrides)
-        .unwrap_or_else(|m| panic!("{m}"));
+    let plan = lab::file_plan(file, overrides);
     let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
     let result = run(file, &Arc::new(plan), options).expect("the plan makes a world");
     for expected in &result.expectations {
@@ -41,6 +39,7 @@ fn figures<const N: usize>(file: &str, seed: u64, value: &VaryValue, names: [&st
 
 // cluster rule: checkpoint/crash
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_crash_takes_the_more_the_later_a_change_is_saved() {
     let lost = values(CRASH).into_iter().map(|delay| {
         // The time of the crash depends on the seed but is the same for each delay.
@@ -80,6 +79,7 @@ fn losses(row: &BTreeMap<String, String>) -> Losses {
 /// seeds; the first seed alone ranks the designs the same way.
 // cluster rule: Q174956/replicate
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn the_cluster_forgets_nothing_the_pair_is_away_less_and_both_together_are_best() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let out = folder.path().to_str().expect("a path in UTF-8");

@@ -2,47 +2,16 @@
 //! node gave up and why, what operators and checkpoints did, and when groups and resources differ
 //! from the scenario's setup.
 
+use crate::lab;
 use std::path::Path;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
+use winstorm_scenario::load;
 use winstorm_scenario::metrics::{EventOrigin, ExpectationResult, RunResult, Verdict};
-use winstorm_scenario::{load, load_file};
 
 /// A scenario with two NT 4.0 nodes and one service, whose key `Software\Inventory` has `Limit` =
 /// 1.
-pub const BASE: &str = r#"
-title = "two nodes and a service"
-duration = "40min"
-subnet.office = "10.1.0.0/24"
-subnet.heart = "10.9.0.0/24"
-[host."node-{1..2}"]
-on = "office"
-also_on = { heart = "10.9.0.1" }
-profile = "nt40"
-boot = "00:00"
-registry = '''
-REGEDIT4
-
-[HKEY_LOCAL_MACHINE\Software\Inventory]
-"Limit"=dword:00000001
-'''
-[host."node-{1..2}".service]
-Inventory = { starts_in = "2s" }
-Other = { starts_in = "2s" }
-[cluster.mars]
-nodes = ["node-1", "node-2"]
-networks = { office = "all", heart = "internal" }
-quorum = "quorum"
-address = "10.1.0.40"
-disk.quorum = { letter = "Q" }
-[cluster.mars.group.stock]
-preferred = ["node-1"]
-resource.inventory = { type = "generic-service", service = "Inventory", checkpoints = ['Software\Inventory'] }
-resource.other = { type = "generic-service", service = "Other" }
-[[step]]
-at = "00:05"
-move_group = { group = "stock", to = "node-1" }
-"#;
+pub const BASE: &str = include_str!("data/cluster_reports_base.toml");
 
 const KEY: &str = r"key = 'Software\Inventory'";
 
@@ -130,8 +99,7 @@ fn expectation<'a>(result: &'a RunResult, name: &str, verdict: Verdict) -> &'a E
 #[test]
 fn a_loss_is_always_reported_with_key_value_node_and_times() {
     let file = Path::new("scenarios/cluster/offline-edit-lost.toml");
-    let plan =
-        load_file(&winstorm::plugins(), file, &[]).unwrap_or_else(|errors| panic!("{errors}"));
+    let plan = lab::file_plan(file, &[]);
     let result = run("offline", &Arc::new(plan), RunOptions::default()).expect("it holds together");
     assert_eq!(lost(&result), 1.0, "{}", timeline(&result));
     let limits = "[[expect]]\nalways = \"nothing is lost\"\nlost_changes = { at_most = 0 }\n\
@@ -312,8 +280,7 @@ fn a_condition_on_the_owner_is_not_broken_between_two_owners() {
 #[test]
 fn the_four_moments_of_a_checkpoint_are_in_the_timeline() {
     let file = Path::new("scenarios/cluster/checkpoint-four-conditions.toml");
-    let plan =
-        load_file(&winstorm::plugins(), file, &[]).unwrap_or_else(|errors| panic!("{errors}"));
+    let plan = lab::file_plan(file, &[]);
     let result = run("four", &Arc::new(plan), RunOptions::default()).expect("it holds together");
     let story = timeline(&result);
     let mut rest = story.as_str();

@@ -3,7 +3,6 @@
 //! Seeds of the main scenario must give the same results in every build, when repeated, and with or
 //! without instrumentation. If they ever diverge, the first differing event must be identified.
 
-use crate::lab::digests::{compare, on_two_threads};
 use crate::lab::{ONE_SERVER, plan};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -17,6 +16,7 @@ use winstorm_sim::kernel;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, Frame};
 use winstorm_sim::trace::{Observer, RunTrace};
+use winstorm_test_support::digests::{compare, on_two_threads};
 
 const MAIN_JOB: &str = "scenarios/wins/primary-failover.toml";
 
@@ -50,7 +50,8 @@ fn assert_same(first: &RunResult, second: &RunResult, what: &str) {
 }
 
 #[test]
-fn seeds_of_the_main_job_run_as_on_every_build() {
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
+fn generated_digests_of_the_main_job_are_reproduced() {
     let plan = main_job();
     let seeds: Vec<u64> = (1..=4).collect();
     let runs = on_two_threads(&seeds, |&seed| once(&plan, seed, at_stop()));
@@ -65,6 +66,7 @@ fn seeds_of_the_main_job_run_as_on_every_build() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_seed_runs_the_same_on_two_threads_at_once() {
     let plan = main_job();
     let runs = on_two_threads(&[7, 7], |&seed| once(&plan, seed, at_stop()));

@@ -124,34 +124,7 @@ fn power_cut_sends_clients_to_their_second_server() {
 
 /// A registration on a slow disk. The lazy commit starts half a second later and takes five
 /// seconds. By then the registrant is gone, so the name is not registered again.
-const UNFINISHED_COMMIT: &str = r#"
-title = "a commit under way"
-duration = "40min"
-subnet.office = "10.1.0.0/24"
-[host.wins]
-on = "office"
-disk = { sync = "5s" }
-wins = true
-[host.brief]
-on = "office"
-boot = "20min"
-boot_takes = "1s"
-nbt = { servers = ["wins"] }
-[[fault]]
-label = "end of brief"
-at = "20min 1s 400ms"
-crash = "brief"
-[[expect]]
-goal = "the name is known before"
-server_knows = { server = "wins", name = "BRIEF#00" }
-after = "20min"
-within = "2s"
-[[expect]]
-goal = "the name is known afterwards"
-server_knows = { server = "wins", name = "BRIEF#00" }
-after = "heal of f"
-within = "2min"
-"#;
+const UNFINISHED_COMMIT: &str = include_str!("data/fault_effects_unfinished_commit.toml");
 
 #[test]
 fn crash_and_power_cut_lose_what_is_not_yet_on_the_disk_and_a_reboot_waits_for_it() {

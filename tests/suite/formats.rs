@@ -191,15 +191,14 @@ fn ldif_of_records_and_partners() {
 }
 
 #[test]
+#[ignore = "needs Samba's ldb-tools"]
 fn a_database_that_samba_wrote_is_its_ldif_without_what_was_deleted() {
     let folder = tempfile::tempdir().unwrap();
     let gone = "\ndn: name=GONE,type=0x20\nobjectClass: winsRecord\naddress: 10.7.3.9\n";
     std::fs::write(folder.path().join("in"), text_of("wins.ldif") + gone).unwrap();
     for (tool, argument) in [("ldbadd", "in"), ("ldbdel", "name=GONE,type=0x20")] {
-        match Command::new(tool).args(["-H", "ldb", argument]).current_dir(&folder).output() {
-            Ok(output) => assert!(output.status.success(), "{output:?}"),
-            Err(_) => return eprintln!("skipped: {tool} of ldb-tools is not installed"),
-        }
+        let output = Command::new(tool).args(["-H", "ldb", argument]).current_dir(&folder).output();
+        assert!(output.as_ref().is_ok_and(|it| it.status.success()), "{tool}: {output:?}");
     }
     let bytes = std::fs::read(folder.path().join("ldb")).unwrap();
     let export = read("file", &bytes).unwrap();

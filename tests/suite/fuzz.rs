@@ -23,10 +23,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Once;
 use std::time::{Duration, Instant};
 use winstorm_base::{RngFactory, RngStream};
+use winstorm_test_support::FULL_SIZE;
 
-/// Number of inputs per target when no time is given; about a second each in a debug build.
-const BRIEF: u32 = 4_000;
-const BRIEF_SCRIPTS: u32 = 150;
+/// Number of inputs per target when no time is given.
+const BRIEF: u32 = if FULL_SIZE { 4_000 } else { 500 };
+const BRIEF_SCRIPTS: u32 = if FULL_SIZE { 150 } else { 20 };
 /// Maximum corpus size. Further inputs replace old ones at random.
 const CORPUS_MAX: usize = 4_000;
 /// Maximum number of attempts to shrink a failing input.
@@ -182,7 +183,7 @@ fn report(target: &Target, input: Vec<u8>) -> String {
     fs::write(&path, hex.join(" ") + "\n").expect("the failure is written");
     format!(
         "{}: {}\n  {} bytes, made smaller from {whole}; run it again with\n  \
-         WINSTORM_FUZZ_INPUT={} cargo test --test suite fuzz::once_more",
+         WINSTORM_FUZZ_INPUT={} cargo test --test suite replay_on_request -- --ignored",
         target.name,
         why.err().unwrap_or_else(|| "it fails only sometimes".into()),
         small.len(),
@@ -239,10 +240,9 @@ fn what_once_failed_does_not_fail_again() {
 }
 
 #[test]
-fn once_more() {
-    if let Ok(path) = std::env::var("WINSTORM_FUZZ_INPUT") {
-        run_file(Path::new(&path));
-    }
+#[ignore = "replays the file that WINSTORM_FUZZ_INPUT names"]
+fn replay_on_request() {
+    run_file(Path::new(&std::env::var("WINSTORM_FUZZ_INPUT").expect("WINSTORM_FUZZ_INPUT is set")));
 }
 
 /// Checks that the fuzzer finds and shrinks two bugs injected into a list decoder.

@@ -1,10 +1,9 @@
 //! Tests the catalog of injected bugs, `tests/planted.toml`: it lists every switch, each bug is
 //! caught by its invariant, and `why` identifies most bugs without knowing about them.
 //!
-//! `docs/planted.md` is generated from the catalog by `WINSTORM_REFRESH_RULES=1 cargo test --test
-//! suite injected_bugs::`. Seeds and timings are in `results/planted`.
+//! `docs/planted.md` is generated from the catalog by `cargo xtask regenerate`. Seeds and timings are in `results/planted`.
 
-use crate::lab::digests::on_two_threads;
+use crate::lab;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,6 +14,8 @@ use std::sync::Arc;
 use winstorm_explore::{Diagnosis, RunOptions, run};
 use winstorm_scenario::metrics::{RunResult, Verdict, mentions};
 use winstorm_scenario::{Plan, load_file, schema};
+use winstorm_test_support::digests::on_two_threads;
+use winstorm_test_support::generated;
 
 const PROTOCOLS: [&str; 5] = ["WINS", "NetBT", "DHCP", "browsers", "clusters"];
 const PAGE: &str = "docs/planted.md";
@@ -78,8 +79,7 @@ fn there_are_twenty_in_all_protocols_and_each_swarm_serves_five() {
     let all = catalogue();
     for (name, it) in &all {
         let served = all.values().filter(|other| other.scenario == it.scenario).count();
-        let plan = load_file(&winstorm::plugins(), Path::new(&it.scenario), &[])
-            .expect("the scenario is sound");
+        let plan = lab::file_plan(&it.scenario, &[]);
         assert!(served >= 5 && plan.swarm.is_some(), "{} serves {served}", it.scenario);
         assert!((1..=1000).contains(&it.seed) && (1..=3).contains(&it.step.len()), "{name}");
     }
@@ -108,6 +108,7 @@ fn the_same_seeds_pass_without_injected_bugs() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn why_names_three_quarters_in_its_three_lines() {
     let all = Vec::from_iter(catalogue());
     let missed = on_two_threads(&all, |(name, it)| {
@@ -150,7 +151,7 @@ fn checkers_diagnosis_and_server_do_not_refer_to_them() {
 }
 
 #[test]
-fn the_page_is_current() {
+fn generated_page_is_current() {
     let (all, old) = (catalogue(), fs::read_to_string(PAGE).expect("the page is there"));
     let mut new = format!("{}{MARK}", old.split_once(MARK).expect("it has its mark").0);
     for plugin in PROTOCOLS {
@@ -165,15 +166,13 @@ fn the_page_is_current() {
             );
         }
     }
-    match std::env::var_os("WINSTORM_REFRESH_RULES") {
-        Some(_) => fs::write(PAGE, new).expect("the page can be written"),
-        None => assert!(old == new, "{PAGE} is out of date: see the top of this file"),
-    }
+    generated::check(PAGE, new);
 }
 
 /// A violated invariant fails a scenario even if the scenario does not ask for it, so authors need
 /// not know the invariants.
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_violation_fails_a_scenario_that_does_not_ask_for_it() {
     let it = &catalogue()["late-rearm"];
     assert!(!fs::read_to_string(&it.scenario).expect("it is there").contains("violation"));

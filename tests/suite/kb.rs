@@ -5,21 +5,20 @@
 //! affected side and its `harm` to the other side; each must make expectations fail, and not the
 //! same ones.
 //!
-//! The index `scenarios/kb/README.md` is generated from the files: `WINSTORM_REFRESH_KB=1 cargo
-//! test --test suite kb::`.
+//! The index `scenarios/kb/README.md` is generated from the files: `cargo xtask regenerate`.
 
-use crate::lab::digests::on_two_threads;
-use crate::scenarios::is_left_out;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{KbPlan, load_file};
+use winstorm_test_support::digests::on_two_threads;
+use winstorm_test_support::generated;
+use winstorm_test_support::sample;
 
 const FOLDER: &str = "scenarios/kb";
 const INDEX: &str = "scenarios/kb/README.md";
-const REFRESH: &str = "WINSTORM_REFRESH_KB";
 /// Maximum number of events per run, so that every file runs quickly.
 const EVENTS_MAX: u64 = 400_000;
 
@@ -33,7 +32,7 @@ expectations prove the symptom on the one side and its absence on the other. The
 file tells the story.
 
 The table is written from the `[kb]` tables of the files:
-`WINSTORM_REFRESH_KB=1 cargo test --test suite kb::`. The same test applies each file's `cure` to the affected
+`cargo xtask regenerate`. The same test applies each file's `cure` to the affected
 side and its `harm` to the other, and demands that expectations fail.
 
 | article | affected | symptom | cured by | file |
@@ -111,15 +110,14 @@ fn examine(path: &Path) -> Vec<String> {
 
 #[test]
 fn every_file_shows_its_symptom_and_its_cure() {
-    let mut files = files();
-    files.retain(|path| !is_left_out(path));
+    let files = files();
     assert!(files.len() > 90, "only {} files in {FOLDER}", files.len());
-    let wrong = on_two_threads(&files, |path| examine(path)).concat();
+    let wrong = on_two_threads(&sample(files), |path| examine(path)).concat();
     assert!(wrong.is_empty(), "\n{}\n", wrong.join("\n"));
 }
 
 #[test]
-fn the_index_is_current() {
+fn generated_index_is_current() {
     let mut text = HEADER.to_string();
     for path in files() {
         let kb = kb_of(&path).unwrap_or_else(|wrong| panic!("{wrong}"));
@@ -132,13 +130,5 @@ fn the_index_is_current() {
         }
         text += &format!("| {} |\n", cells.map(String::as_str).join(" | "));
     }
-    if std::env::var_os(REFRESH).is_some() {
-        std::fs::write(INDEX, text).expect("the index can be written");
-        return;
-    }
-    let known = std::fs::read_to_string(INDEX).unwrap_or_default();
-    assert!(
-        known == text,
-        "{INDEX} is out of date; refresh it: {REFRESH}=1 cargo test --test suite kb::"
-    );
+    generated::check(INDEX, text);
 }

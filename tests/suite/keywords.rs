@@ -3,14 +3,17 @@
 
 use crate::lab::running_scenarios;
 use winstorm_scenario::{KeywordSelector, reference};
+use winstorm_test_support::generated;
 
 const PAGE: &str = "docs/reference.md";
-const REFRESH: &str = "WINSTORM_REFRESH_REFERENCE";
 
 /// The tests that run scenarios and check the results. Tests of error messages do not count.
 const RUN: &[&str] = &[
-    include_str!("browsers.rs"),
+    include_str!("../../src/browser/tests/integration/browsers.rs"),
     include_str!("cluster_reports.rs"),
+    include_str!("data/cluster_reports_base.toml"),
+    include_str!("data/fault_effects_unfinished_commit.toml"),
+    include_str!("data/unfinished_intervals_apart.toml"),
     include_str!("each_of.rs"),
     include_str!("expectations.rs"),
     include_str!("fault_effects.rs"),
@@ -46,13 +49,8 @@ fn every_keyword_is_run_by_a_scenario_or_a_test() {
 }
 
 #[test]
-fn the_reference_is_current() {
-    let text = reference(&winstorm::plugins());
-    if std::env::var_os(REFRESH).is_some() {
-        std::fs::write(PAGE, &text).expect("the page can be written");
-    }
-    let known = std::fs::read_to_string(PAGE).unwrap_or_default();
-    assert!(known == text, "{PAGE} is old: {REFRESH}=1 cargo test --test suite keywords::");
+fn generated_reference_is_current() {
+    generated::check(PAGE, reference(&winstorm::plugins()));
 }
 
 #[test]

@@ -8,6 +8,7 @@ use winstorm_scenario::language::{AliasTarget, SCENARIO, all_tables, resolve_ali
 use winstorm_scenario::metrics::catalogue::describe_event;
 use winstorm_scenario::{explain, load_file, schema};
 use winstorm_sim::LogEntry;
+use winstorm_test_support::generated;
 
 #[test]
 fn every_alias_resolves_to_an_existing_key() {
@@ -134,13 +135,8 @@ fn no_two_tables_share_a_name() {
 }
 
 #[test]
-fn the_committed_schema_is_current() {
-    let committed = include_str!("../../scenarios/schema.json");
-    assert!(
-        committed == schema(&plugins()),
-        "scenarios/schema.json is out of date; refresh it with\n\
-         winstorm schema > scenarios/schema.json"
-    );
+fn generated_schema_is_current() {
+    generated::check("scenarios/schema.json", schema(&plugins()));
 }
 
 #[test]

@@ -1,40 +1,25 @@
-//! To add a test module: write `tests/suite/NAME.rs`, add `mod NAME;` below, run `cargo test --test suite
-//! NAME::`.
+//! Tests of the command line and of the product as a whole. The tests of a single protocol are in
+//! that protocol's crate, under `tests/integration`.
 //!
-//! All integration tests are modules of this one program, because every program links the whole library
-//! again. They run side by side in one process: none may change the current directory or the environment, and
-//! each has ports, loopback addresses and folders of its own. Only what counts allocations is elsewhere, in
-//! `tests/memory`. Shared fixtures: `lab` (whole runs from a scenario's text), `loopback_support` (the
-//! program as a server, and clients), `cluster_support`, `net_support`.
+//! These tests are modules of one program, because every program links the libraries again. They
+//! run concurrently in one process: none may change the current directory or the environment, and
+//! each has its own ports, loopback addresses and directories. Tests that count allocations are in
+//! `tests/memory`. Shared fixtures are in `tests/support`, `loopback_support` and `net_support`.
 
 mod anonymous;
 mod audit;
 mod audit_files;
-mod browser_reality;
-mod browsers;
 mod can_fail;
 mod captures;
 mod captures_of_scenarios;
 mod cascading_errors;
-mod checkpoint_cuts;
 mod cli;
-mod client;
 mod client_commands;
-mod cluster;
-mod cluster_errors;
-mod cluster_events;
 mod cluster_losses;
 mod cluster_reports;
-mod cluster_scenarios;
-mod cluster_support;
-mod clustered_wins;
-mod datagrams;
 mod determinism;
-mod dhcp;
 mod diagnosis;
-mod dns;
 mod each_of;
-mod empty_subnets;
 mod expectations;
 mod fault_effects;
 mod figures;
@@ -48,8 +33,6 @@ mod injected_bugs;
 mod invariants;
 mod kb;
 mod keywords;
-#[path = "../lab/mod.rs"]
-mod lab;
 mod language;
 mod loopback;
 mod loopback_support;
@@ -58,29 +41,22 @@ mod net_support;
 mod net_topology;
 mod nothing_ignored;
 mod packet_costs;
-mod power_cut;
-mod power_cut_served;
 mod printed_commands;
 mod readme;
 mod real_traffic;
 mod registries;
 mod regressions;
-mod replication;
 mod report;
 mod run_reporting;
 mod scale;
 mod scenario_errors;
 mod scenario_files;
 mod scenarios;
-mod several_adapters;
 mod share;
 mod shrink;
-mod store_files;
-mod stores;
 mod stories;
 mod swarms;
 mod sweep;
-#[path = "../lab/synthetic.rs"]
 mod synthetic;
 mod tables;
 mod takeover;
@@ -88,8 +64,9 @@ mod tidy;
 mod traces;
 mod unfinished_intervals;
 mod verdicts;
-mod wins_model;
 mod wins_rules;
 mod wire_golden;
 mod wire_properties;
 mod workloads_and_steps;
+
+winstorm_test_support::lab!(winstorm::plugins());

@@ -7,25 +7,25 @@
 //! - A block below `<!-- swept: NAME; SECTION; METRICS -->` is a section of the output of the
 //!   sweep into `out/NAME`. `results/sweeps.sh` saves that output, because the sweep takes minutes.
 //!
-//! `WINSTORM_REFRESH_README=1 cargo test readme` regenerates all blocks and the chart of the first
+//! `cargo xtask regenerate` regenerates all blocks and the chart of the first
 //! run.
 
+use crate::lab;
 use std::path::Path;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
 use winstorm_report::{Style, SummaryExtras, charts, text};
+use winstorm_scenario::load_sweep;
 use winstorm_scenario::metrics::RunResult;
-use winstorm_scenario::{load_file, load_sweep};
+use winstorm_test_support::generated;
 
 const README: &str = "README.md";
-const REFRESH: &str = "WINSTORM_REFRESH_README";
 /// The prefixes with which lines in a command block may begin.
 const COMMANDS: [&str; 4] = ["cargo ", "winstorm ", "sudo ", "    "];
 
 /// Returns the program's output for a scenario: the verdict and the given sections.
 fn printed(file: &str, sections: &[&str]) -> String {
-    let plan = load_file(&winstorm::plugins(), Path::new(file), &[])
-        .unwrap_or_else(|errors| panic!("{errors}"));
+    let plan = lab::file_plan(file, &[]);
     let result = run(file, &Arc::new(plan), RunOptions::default()).expect("a world");
     check_images(Path::new(file).file_stem().expect("a name").to_str().expect("text"), &result);
     let all = text(&result, &SummaryExtras::default(), Style::PLAIN);
@@ -42,14 +42,9 @@ fn check_images(scenario: &str, result: &RunResult) {
     let readme = std::fs::read_to_string(README).expect("the front page");
     for chart in charts(result) {
         let path = format!("results/{scenario}/{}.png", chart.name());
-        if !readme.contains(&format!("({path})")) {
-            continue;
+        if readme.contains(&format!("({path})")) {
+            generated::check(&path, chart.png());
         }
-        if std::env::var_os(REFRESH).is_some() {
-            std::fs::write(&path, chart.png()).expect("it takes the chart");
-        }
-        let same = std::fs::read(&path).is_ok_and(|kept| kept == chart.png());
-        assert!(same, "{path} is out of date: {REFRESH}=1 cargo test readme");
     }
 }
 
@@ -149,7 +144,8 @@ fn commands_of_the_readme_are_understood() {
 }
 
 #[test]
-fn readme_shows_what_its_commands_print() {
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
+fn generated_readme_shows_what_its_commands_print() {
     let known = std::fs::read_to_string(README).expect("the front page");
     let (mut out, mut marker) = (String::new(), None);
     let mut lines = known.lines();
@@ -172,11 +168,5 @@ fn readme_shows_what_its_commands_print() {
             out.push_str("```\n");
         }
     }
-    if std::env::var_os(REFRESH).is_some() {
-        return std::fs::write(README, out).expect("README.md takes it");
-    }
-    assert!(
-        out == known,
-        "{README} is out of date: {REFRESH}=1 cargo test readme. It is to say\n{out}"
-    );
+    generated::check(README, out);
 }

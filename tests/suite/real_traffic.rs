@@ -2,17 +2,15 @@
 //! 42 must round-trip, and tshark must find the same packets with the same values.
 //!
 //! The captures belong to third parties and are not in this repository. Set
-//! `WINSTORM_CAPTURES=FOLDER` to a directory of `.pcap` and `.pcapng` files; without it, the tests
-//! that need them print a notice and pass.
+//! `WINSTORM_CAPTURES=FOLDER` to a directory of `.pcap` and `.pcapng` files and run the ignored
+//! tests whose names contain `needs_captures`.
 
 mod habits;
 mod meaning;
 mod ours;
 
-use crate::captures_of_scenarios::tshark_is_installed;
 use meaning::{Dissection, Read};
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use winstorm_browser::wire::datagram;
@@ -28,18 +26,9 @@ const FILTER: &str = "(udp.port == 137 || udp.port == 138 || tcp.port == 42) && 
 /// The number of occurrences of each note, by port.
 type NoteCounts = BTreeMap<(u16, String), usize>;
 
-/// Prints a skip notice directly to standard error, because the harness hides the output of passing
-/// tests.
-fn print_skipped(what: &str) {
-    let _ = std::io::stderr().write_all(format!("SKIPPED: {what}\n").as_bytes());
-}
-
-/// Returns the capture files, or none if no directory is configured.
+/// Returns the capture files.
 fn captures() -> Vec<PathBuf> {
-    let Some(folder) = std::env::var_os(FOLDER) else {
-        print_skipped(&format!("no real traffic was read: {FOLDER} names no folder of captures"));
-        return Vec::new();
-    };
+    let folder = std::env::var_os(FOLDER).unwrap_or_else(|| panic!("{FOLDER} is not set"));
     let files = crate::tidy::files(&[&folder.to_string_lossy()], &[".pcap", ".pcapng"]);
     assert!(!files.is_empty(), "{} holds no capture", folder.display());
     files
@@ -101,10 +90,6 @@ fn read_messages(frames: &mut FrameReader, meaning: &mut Dissection) -> Read {
 
 /// Returns the differences between tshark's packets and values and `ours`.
 fn differences(path: &Path, mut ours: BTreeMap<u64, Dissection>) -> Vec<String> {
-    if !tshark_is_installed() {
-        print_skipped("tshark is not installed, no second opinion was heard");
-        return Vec::new();
-    }
     let fields: BTreeSet<&str> = ours.values().flat_map(|one| one.fields.keys().copied()).collect();
     let mut command = Command::new("tshark");
     command.arg("-r").arg(path).args(["-n", "-Y", FILTER, "-T", "json", "-e", "frame.number"]);
@@ -144,7 +129,8 @@ fn normalize(value: &str) -> String {
 }
 
 #[test]
-fn every_packet_decodes_to_its_meaning_and_encodes_to_the_same_bytes() {
+#[ignore = "needs the captures in WINSTORM_CAPTURES, and tshark"]
+fn every_packet_decodes_and_encodes_to_the_same_bytes_needs_captures() {
     let files = captures();
     let mut warnings = NoteCounts::new();
     let wrong: Vec<String> = files.iter().flat_map(|file| check(file, &mut warnings)).collect();
@@ -162,6 +148,7 @@ fn every_packet_decodes_to_its_meaning_and_encodes_to_the_same_bytes() {
 }
 
 #[test]
+#[ignore = "needs tshark"]
 fn tshark_reads_the_golden_frames_as_we_do_and_a_damaged_one_is_found() {
     let mut payloads = crate::wire_golden::browser::packets();
     payloads.push(payloads[0][..100].to_vec());

@@ -239,6 +239,7 @@ import_reg = { on = 'wins', file = 'later.reg' }
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_node_takes_keys_of_the_cluster_into_its_database() {
     let text = "REGEDIT4\n[HKLM\\Cluster]\n\"ClusterName\"=\"OTHER\"\n[HKLM\\Cluster\\App]\n\"b\"=hex(0):01,02\n\
                 [HKLM\\Cluster\\Nodes\\7]\n\"NodeName\"=\"X\"\n";

@@ -1,12 +1,13 @@
 //! Checks that the files in `scenarios/regressions` pass, and that with an injected bug they fail
 //! as their comments state.
 
+use crate::lab;
 use crate::lab::REGRESSIONS;
 use std::path::Path;
 use std::sync::Arc;
 use winstorm_explore::{Fingerprint, RunOptions, run};
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::{Plan, load, load_file};
+use winstorm_scenario::{Plan, load};
 
 /// Returns the fingerprint of the first failure, or `None` if the run passes.
 pub fn failure_of(plan: &Arc<Plan>, seed: u64) -> Option<String> {
@@ -35,9 +36,7 @@ fn each_fails_only_with_its_injected_bug() {
     };
     for path in paths {
         let (name, text) = (path.display(), std::fs::read_to_string(&path).expect("a text"));
-        let plan = Arc::new(
-            load_file(&winstorm::plugins(), &path, &[]).unwrap_or_else(|all| panic!("{all}")),
-        );
+        let plan = Arc::new(lab::file_plan(&path, &[]));
         let sound = Some(without_injected_bugs(&text)).filter(|weeded| *weeded != text);
         let sound = sound.map(|text| {
             Arc::new(

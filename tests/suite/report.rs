@@ -270,14 +270,11 @@ fn a_file_in_the_place_of_the_folder_is_an_error_and_stays_as_it_was() {
 
 #[cfg(unix)]
 #[test]
-fn a_read_only_folder_is_an_error_and_gets_no_file() {
+#[ignore = "needs a user other than root"]
+fn a_read_only_folder_is_an_error_and_gets_no_file_on_request() {
     use std::os::unix::fs::PermissionsExt;
     let dir = tempfile::tempdir().expect("a folder");
     std::fs::set_permissions(dir.path(), PermissionsExt::from_mode(0o555)).expect("set");
-    if std::fs::write(dir.path().join("probe"), "").is_ok() {
-        eprintln!("skipped: this user may write into read-only folders");
-        return;
-    }
     let error =
         winstorm_report::write_all(dir.path(), &sample::failover(), None).expect_err("read-only");
     assert_eq!(error.path, dir.path());
@@ -310,11 +307,9 @@ impl Drop for SmallFileSystem {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn a_full_file_system_keeps_the_old_files_and_gets_no_half_ones() {
-    let Some(small) = SmallFileSystem::mount() else {
-        eprintln!("skipped: this user may not mount a small file system");
-        return;
-    };
+#[ignore = "needs the right to mount a file system"]
+fn a_full_file_system_keeps_the_old_files_and_gets_no_half_ones_needs_root() {
+    let small = SmallFileSystem::mount().expect("this user may mount a file system");
     let out = small.0.path();
     let folder = Folder::open(out).expect("there is room for a small file");
     folder

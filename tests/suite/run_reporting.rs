@@ -7,7 +7,6 @@ use std::path::Path;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, TraceLine};
 use winstorm_report::{Style, SummaryExtras};
-use winstorm_scenario::load_file;
 use winstorm_scenario::metrics::{EventOrigin, RunResult};
 
 /// Returns every output format of a result, with its name.
@@ -76,29 +75,7 @@ fn a_fault_reports_the_packets_it_stopped_and_warns_if_there_are_none() {
 
 /// A scenario with three sites in a star. The clients at two branches reach the servers at the head
 /// office over one link each.
-const STAR: &str = r#"
-title = "a line to each branch"
-duration = "3h"
-subnet.head = "10.1.0.0/24"
-subnet.east = "10.2.0.0/24"
-subnet.west = "10.3.0.0/24"
-router.gate = { on = "head" }
-router.gate-e = { on = "east" }
-router.gate-w = { on = "west" }
-link.to-east = { joins = ["gate", "gate-e"], delay = "1ms" }
-link.to-west = { joins = ["gate", "gate-w"], delay = "1ms" }
-host.wins = { on = "head", wins = true }
-host.files = { on = "head", nbt = { servers = ["wins"] } }
-host.east-1 = { on = "east", nbt = { servers = ["wins"] } }
-host."west-{1..3}" = { on = "west", nbt = { servers = ["wins"] } }
-[workload.day.lookups]
-hosts = ["east-1", "west-*"]
-names = ["files"]
-every = "1min"
-law = "fixed"
-from = "10min"
-cache = false
-"#;
+const STAR: &str = include_str!("data/run_reporting_star.toml");
 
 /// Returns the number of packets that each fault dropped. A fault is its start minute, its duration
 /// in minutes, and its definition.
@@ -196,9 +173,7 @@ scavenge = { server = "wins" }
 #[test]
 fn a_trace_says_what_the_timeline_says_and_changes_nothing() {
     let path = Path::new("scenarios/basics/roaming.toml");
-    let plan = Arc::new(
-        load_file(&winstorm::plugins(), path, &[]).unwrap_or_else(|errors| panic!("{errors}")),
-    );
+    let plan = Arc::new(lab::file_plan(path, &[]));
     let mut said = Vec::new();
     let mut keep =
         |line: &TraceLine<'_>| said.extend(line.incidents.iter().map(|m| m.description.clone()));

@@ -2,17 +2,15 @@
 //! reported.
 
 use crate::lab;
-use std::path::Path;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
 use winstorm_report::{Style, SummaryExtras};
+use winstorm_scenario::SMALL;
 use winstorm_scenario::metrics::{RunResult, Verdict};
-use winstorm_scenario::{SMALL, load_file};
 
 fn result(file: &str, overrides: &[&str], is_alone: bool) -> RunResult {
     let overrides = Vec::from_iter(overrides.iter().map(|it| it.to_string()));
-    let plan = load_file(&winstorm::plugins(), Path::new(file), &overrides)
-        .unwrap_or_else(|why| panic!("{why}"));
+    let plan = lab::file_plan(file, &overrides);
     run(file, &Arc::new(plan), RunOptions { has_spare_core: is_alone, ..RunOptions::default() })
         .expect("a world")
 }
@@ -25,12 +23,12 @@ fn summary(result: &RunResult) -> String {
 fn a_second_thread_changes_no_digest_verdict_metric_or_line() {
     // Cover collectors that are never queried, that a condition queries constantly, and that write
     // to the timeline.
-    for (file, overrides) in [
-        (lab::MILLION, &[SMALL][..]),
+    for (file, overrides) in winstorm_test_support::sample([
+        ("scenarios/cluster/failover.toml", &[][..]),
+        (lab::MILLION, &[SMALL]),
         ("scenarios/storms/power-return.toml", &[SMALL]),
         ("scenarios/storms/monday-morning.toml", &[SMALL]),
-        ("scenarios/cluster/failover.toml", &[]),
-    ] {
+    ]) {
         let [one, two] = [false, true].map(|is_alone| result(file, overrides, is_alone));
         assert_eq!(one.verdict(), Verdict::Pass, "{}", summary(&one));
         // Compare the `Debug` text, in which gaps in charts compare equal.
@@ -39,6 +37,7 @@ fn a_second_thread_changes_no_digest_verdict_metric_or_line() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn the_summary_says_that_servers_are_overloaded() {
     let warnings = |design| {
         // Scale the queue down by the same factor as the storm.

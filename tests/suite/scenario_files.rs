@@ -1,6 +1,7 @@
 //! Checks that every shipped scenario loads without errors, has a description, and has an
 //! expectation.
 
+use crate::lab;
 use crate::lab::{REFUSED, shipped_scenarios};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -19,8 +20,7 @@ fn every_shipped_scenario_loads() {
         if path == Path::new(REFUSED) {
             continue;
         }
-        let plan = load_file(&winstorm::plugins(), &path, &[])
-            .unwrap_or_else(|errors| panic!("\n{errors}\n"));
+        let plan = lab::file_plan(&path, &[]);
         assert!(!plan.opening_comment.is_empty(), "{} tells no story", path.display());
         assert!(!plan.expects.is_empty(), "{} expects nothing", path.display());
     }

@@ -1,22 +1,23 @@
 //! Checks that every shipped scenario runs to completion, passes all expectations, and reproduces
 //! `tests/digests.txt` in every build.
 //!
-//! Fast scenarios are also run twice and compared, as all are in `.ci/run`. An unoptimized build
-//! runs only the small size of scenarios that define one, and skips long scenarios.
+//! Fast scenarios are also run twice and compared, as all are in CI. An unoptimized build
+//! runs only the short scenarios and the short small sizes.
 //!
 //! Two threads share the scenarios. All failures are listed at the end with their reasons.
 
 use crate::lab;
-use crate::lab::digests::{Outcome, Run, compare, events_of, on_two_threads, refreshes};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, SMALL, load_file};
+use winstorm_test_support::digests::{Outcome, Run, compare, events_of, on_two_threads};
+use winstorm_test_support::{FULL_SIZE, generated};
 
 /// Scenarios with more events than this are run twice only in optimized builds.
-const EVENTS_TWICE_MAX: u64 = 2_000;
+const EVENTS_TWICE_MAX: u64 = 500;
 
 /// The value in the time column of `tests/digests.txt` for a complete run.
 const END: &str = "end";
@@ -24,19 +25,19 @@ const END: &str = "end";
 /// The value in the time column for a complete run at a scenario's small size.
 const SMALL_END: &str = "small";
 
-/// Scenarios with more events than this run only in optimized builds such as that of `.ci/run`,
+/// Scenarios with more events than this run only in optimized builds such as that of CI,
 /// which are ten times faster.
-const EVENTS_MAX: u64 = 50_000;
+const EVENTS_MAX: u64 = 5_000;
 
-/// Returns `true` if this build skips the scenario and leaves it to optimized builds.
-pub fn is_left_out(path: &Path) -> bool {
-    !in_full_size() && events_of(&path.display().to_string()).is_some_and(|n| n > EVENTS_MAX)
+/// Returns `true` if this build leaves a run of the scenario to optimized builds.
+fn is_left_out(name: &str, size: &str) -> bool {
+    !in_full_size() && events_of(name, size).is_some_and(|events| events > EVENTS_MAX)
 }
 
 /// Returns `true` if scenarios run at full size even if they define a small one: in optimized
-/// builds, and when refreshing the digests.
+/// builds, and when regenerating the digests.
 fn in_full_size() -> bool {
-    !cfg!(debug_assertions) || refreshes()
+    FULL_SIZE || generated::is_regenerating()
 }
 
 fn once(name: &str, plan: &Arc<Plan>) -> RunResult {
@@ -48,9 +49,9 @@ fn once(name: &str, plan: &Arc<Plan>) -> RunResult {
 fn sizes(path: &Path) -> Vec<(PathBuf, &'static str)> {
     // A load failure is reported later, when the scenario is run.
     let has_small = load_file(&winstorm::plugins(), path, &[]).is_ok_and(|plan| plan.has_small);
-    let whole = (in_full_size() || !has_small && !is_left_out(path)).then_some(END);
-    let small = has_small.then_some(SMALL_END);
-    whole.into_iter().chain(small).map(|size| (path.to_owned(), size)).collect()
+    let sizes = [END].into_iter().chain(has_small.then_some(SMALL_END));
+    let sizes = sizes.filter(|size| !is_left_out(&path.display().to_string(), size));
+    sizes.map(|size| (path.to_owned(), size)).collect()
 }
 
 /// Runs a scenario. Returns its problems, the outcome of the run, and the metrics that it recorded.
@@ -72,7 +73,7 @@ fn examine(
     if result.expectations.is_empty() {
         wrong.push(format!("{name} expects nothing"));
     }
-    if result.events <= EVENTS_TWICE_MAX || !cfg!(debug_assertions) {
+    if result.events <= EVENTS_TWICE_MAX || FULL_SIZE {
         let again = once(&name, &plan);
         if again.digest != result.digest || again.host_digests != result.host_digests {
             let digests = [result.digest, again.digest];
@@ -96,7 +97,7 @@ fn examine(
 }
 
 #[test]
-fn every_shipped_scenario_holds_and_is_reproducible() {
+fn generated_digests_of_all_scenarios_are_reproduced_and_expectations_hold() {
     let files = lab::running_scenarios();
     assert!(files.len() >= 9, "only {} scenarios found", files.len());
     let runs: Vec<_> = files.iter().flat_map(|path| sizes(path)).collect();
@@ -112,11 +113,8 @@ fn every_shipped_scenario_holds_and_is_reproducible() {
             plugins.catalogue().metrics().filter(|definition| !recorded.contains(definition.name));
         wrong.extend(listed.map(|definition| format!("no scenario records {}", definition.name)));
     }
-    // The file also has lines for full-size runs that this build skips.
-    let is_run = |name: &str| runs.iter().any(|run| run.1 == END && run.0 == Path::new(name));
-    let is_left = |name: &str| !is_run(name) && files.iter().any(|path| path == Path::new(name));
     wrong.extend(compare(&outcomes, |(name, until, _)| {
-        until == SMALL_END || until == END && !is_left(name)
+        [END, SMALL_END].contains(&until.as_str()) && !is_left_out(name, until)
     }));
     assert!(wrong.is_empty(), "\n{}\n", wrong.join("\n"));
 }

@@ -129,6 +129,7 @@ fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn four_processes_that_are_killed_at_random_give_the_bytes_of_one() {
     let place = SweepFixture::new();
     let mut processes = Vec::from_iter((0..4).map(|_| place.start("1..1000")));
@@ -180,6 +181,7 @@ fn processes_divide_the_work_and_one_of_them_merges() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn seeds_can_be_added_on_either_side_and_none_is_run_twice() {
     let place = SweepFixture::new();
     // Time series are kept for the first hundred seeds, and that set changes here.
@@ -198,6 +200,7 @@ fn seeds_can_be_added_on_either_side_and_none_is_run_twice() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn every_setting_has_its_blocks_and_the_file_may_have_another_name() {
     let place = SweepFixture::with_two_settings();
     let threads = [&place.arguments("1..4")[..], &["--jobs", "3"]].concat();
@@ -467,49 +470,43 @@ fn sigterm_keeps_even_the_runs_of_the_block_under_way() {
     assert!(stdout(&place.chart(1)).contains("of 1,000,000 runs are missing"));
 }
 
-/// Runs `script` as root in new namespaces, with the sweep command as `"$@"`. Returns `None` if
-/// namespaces are unavailable.
+/// Runs `script` as root in new namespaces, with the sweep command as `"$@"`.
 #[cfg(target_os = "linux")]
-fn in_namespaces(place: &SweepFixture, seeds: &str, script: &str) -> Option<Child> {
-    let unshare = || {
-        let mut command = Command::new("unshare");
-        command.args(["--map-root-user", "--mount", "--pid", "--fork"]).current_dir(&place.root);
-        command
-    };
-    if !unshare().arg("true").output().is_ok_and(|output| output.status.success()) {
-        eprintln!("skipped: no namespaces here");
-        return None;
-    }
+fn in_namespaces(place: &SweepFixture, seeds: &str, script: &str) -> Child {
+    let mut unshare = Command::new("unshare");
+    unshare.args(["--map-root-user", "--mount", "--pid", "--fork"]).current_dir(&place.root);
     let shell = ["sh", "-c", script, "sh", env!("CARGO_BIN_EXE_winstorm")];
-    Some(start(unshare().args(shell).args(place.arguments(seeds))))
+    start(unshare.args(shell).args(place.arguments(seeds)))
 }
 
 #[cfg(target_os = "linux")]
 #[test]
-fn processes_that_all_have_the_id_1_do_not_get_in_each_others_way() {
+#[ignore = "needs `unshare` and the right to create namespaces"]
+fn processes_that_all_have_the_id_1_do_not_get_in_each_others_way_needs_root() {
     let place = SweepFixture::new();
     let first = || in_namespaces(&place, "1..100", r#"test $$ = 1 && exec "$@""#);
-    let Some(processes) = (0..3).map(|_| first()).collect::<Option<Vec<_>>>() else { return };
+    let processes = [first(), first(), first()];
     processes.into_iter().for_each(|process| drop(ends_with(0, process)));
     place.assert_is_whole("1..100");
 }
 
 #[cfg(target_os = "linux")]
 #[test]
-fn a_folder_that_is_read_only_or_full_is_a_fault_and_keeps_what_it_has() {
+#[ignore = "needs `unshare` and the right to create namespaces"]
+fn a_folder_that_is_read_only_or_full_is_a_fault_and_keeps_what_it_has_needs_root() {
     let place = SweepFixture::new();
     fs::create_dir(&place.shared).expect("made");
     let read_only = r#"mount --bind shared shared && mount -o remount,bind,ro shared && "$@""#;
-    let Some(process) = in_namespaces(&place, "1..200", read_only) else { return };
+    let process = in_namespaces(&place, "1..200", read_only);
     assert!(stderr(&ends_with(4, process)).contains("Read-only file system"));
     let full = r#"mount -t tmpfs -o size=64k none shared && { "$@"; code=$?; cp -r shared kept; exit $code; }"#;
-    let output = ends_with(4, in_namespaces(&place, "1..200", full).expect("as before"));
+    let output = ends_with(4, in_namespaces(&place, "1..200", full));
     assert!(stderr(&output).contains("No space left"), "{output:?}");
     fs::rename(place.root.path().join("kept"), &place.shared)
         .expect("moved to where there is room");
     let kept = place.done().len();
     assert!(kept > 0 && place.named(".part").is_empty());
-    let output = ends_with(4, in_namespaces(&place, "1..200", read_only).expect("as before"));
+    let output = ends_with(4, in_namespaces(&place, "1..200", read_only));
     assert!(stderr(&output).contains("Read-only file system"), "{output:?}");
     assert_eq!(made(&place.share(0, "1..200")), 200 - kept);
     place.assert_is_whole("1..200");

@@ -1,13 +1,14 @@
 //! End-to-end tests of `winstorm shrink`. The result must be small and must fail in the same way,
 //! for the same reason, with any seed. Anything that cannot be shrunk must be reported.
 
+use crate::lab;
 use crate::regressions::failure_of;
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use winstorm_explore::{RunOptions, ShrinkOptions, TriedChange, run, shrink};
-use winstorm_scenario::{Plan, load_file};
+use winstorm_scenario::Plan;
 
 /// A scenario in which clients find a file server by broadcast, along with unrelated clutter.
 const OFFICE: &str = r#"
@@ -56,10 +57,7 @@ impl ShrinkFixture {
     }
 
     fn plan(&self, file: &str) -> Arc<Plan> {
-        Arc::new(
-            load_file(&winstorm::plugins(), &self.path(file), &[])
-                .unwrap_or_else(|all| panic!("{all}")),
-        )
+        Arc::new(lab::file_plan(&self.path(file), &[]))
     }
 
     /// Runs the command, asserts its exit code and returns its output.
@@ -91,6 +89,7 @@ impl ShrinkFixture {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn the_result_is_small_round_and_deterministic_with_any_thread_count() {
     let shop = ShrinkFixture::with(&format!("{OFFICE}{FAULTS}"));
     let (said, text, plan) = shop.shrunk("--seed 3 --log tried.txt --jobs 1");
@@ -192,6 +191,7 @@ fn when_the_budget_ends_the_best_so_far_brings_its_seed_and_claims_no_other() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn an_injected_bug_from_a_swarm_needs_two_hosts() {
     let text = std::fs::read_to_string("scenarios/swarms/addresses.toml").expect("it is shipped");
     let catalogue: toml::Table = include_str!("../planted.toml").parse().expect("it is TOML");
@@ -218,6 +218,7 @@ expect = [{ always = "found", hosts_resolve = { hosts = "desk", name = "files" }
 "#;
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn one_server_stands_in_for_two_but_none_would_be_trivial() {
     let shop = ShrinkFixture::with(&format!(
         "{TWO_SERVERS}fault = [{{ at = '43min', crash = 'wins-a' }}]"
@@ -260,6 +261,7 @@ fn another_failure_does_not_count() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn another_finding_of_the_same_expectation_does_not_count() {
     let service = include_str!("../../scenarios/cluster/cluster-aware-service.toml");
     let fault = "label = 'zz'\nbetween = '40s..90s'\npower_cut = 'one of *'";

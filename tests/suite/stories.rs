@@ -3,12 +3,12 @@
 //! a sweep.
 //!
 //! The commands take hundreds of runs, so only release builds check them.
-//! `WINSTORM_REFRESH_STORIES=1 cargo test --release --test suite stories::` regenerates the blocks.
+//! `cargo xtask regenerate` regenerates the blocks.
 
 use crate::tidy::files;
 use std::process::Command;
+use winstorm_test_support::generated;
 
-const REFRESH: &str = "WINSTORM_REFRESH_STORIES";
 const OPENING: &str = "```\n$ winstorm ";
 
 fn printed(command: &str) -> String {
@@ -27,8 +27,8 @@ fn printed(command: &str) -> String {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "for release builds: .ci/run has it")]
-fn stories_show_what_their_commands_print() {
+#[cfg_attr(debug_assertions, ignore = "hundreds of runs; needs --release")]
+fn generated_stories_show_what_their_commands_print() {
     let stories = files(&["docs/stories"], &[".md"]);
     assert_eq!(stories.len(), 3);
     for path in stories {
@@ -45,12 +45,6 @@ fn stories_show_what_their_commands_print() {
                 .iter()
                 .all(|verb| right.contains(&format!("{OPENING}{verb}")))
         );
-        match std::env::var_os(REFRESH) {
-            Some(_) => std::fs::write(&path, right).expect("it takes it"),
-            None => assert!(
-                right == known,
-                "{path:?} is out of date ({REFRESH}=1); it is to say\n{right}"
-            ),
-        }
+        generated::check(&path, right);
     }
 }

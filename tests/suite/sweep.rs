@@ -1,6 +1,7 @@
 //! End-to-end tests of sweeps: identical bytes for any threads and parts, reproducible failures,
 //! correct tables and charts, and precise error messages.
 
+pub use crate::cli::{expect_code, stderr, stdout, text, winstorm};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
@@ -36,32 +37,6 @@ two.remove = "fault.outage"
 two."host.desk.nbt.node_type" = "H"
 two."host.wins2" = { on = "office", wins = true }
 "#;
-
-pub fn winstorm(arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
-    command.current_dir(env!("CARGO_MANIFEST_DIR")).args(arguments).stdin(Stdio::null());
-    command
-}
-
-pub fn expect_code(code: i32, arguments: &[&str]) -> Output {
-    let output = winstorm(arguments).output().expect("the program starts");
-    let said = stderr(&output);
-    assert_eq!(output.status.code(), Some(code), "{arguments:?}\n{}{said}", stdout(&output));
-    assert!(!said.contains("panicked"), "{arguments:?}\n{said}");
-    output
-}
-
-pub fn stdout(output: &Output) -> String {
-    String::from_utf8(output.stdout.clone()).expect("text")
-}
-
-pub fn stderr(output: &Output) -> String {
-    String::from_utf8(output.stderr.clone()).expect("text")
-}
-
-pub fn text(path: &Path) -> &str {
-    path.to_str().expect("a path in UTF-8")
-}
 
 /// Creates a temporary directory that contains the scenario.
 pub fn folder() -> (tempfile::TempDir, PathBuf) {
@@ -109,6 +84,7 @@ fn column(csv: &str, name: &str) -> Vec<String> {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn threads_and_parts_make_no_difference_to_any_byte() {
     let (folder, path) = folder();
     let out = |name: &str| folder.path().join(name);
@@ -526,6 +502,7 @@ fn killed(path: &Path, out: &Path, signal: &str, rows: &str) -> Output {
 
 #[cfg(unix)]
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn the_same_command_goes_on_where_a_killed_sweep_was() {
     let (folder, path) = folder();
     let out = |name: &str| folder.path().join(name);

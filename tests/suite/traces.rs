@@ -5,20 +5,16 @@ use crate::cli::expect_code;
 use crate::lab;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_explore::{ExcerptRecorder, RunOptions, TraceLine, describe_packet};
-use winstorm_scenario::{Plan, load_file};
+use winstorm_scenario::Plan;
 use winstorm_sim::net::PacketEvent;
 
 const OUTAGE: &str = "[[fault]]\nat = \"15min\"\nlasts = \"3min\"\npower_cut = \"wins-a\"\n";
 
 fn shipped(name: &str) -> Arc<Plan> {
-    Arc::new(
-        load_file(&winstorm::plugins(), Path::new(&format!("scenarios/{name}.toml")), &[])
-            .expect("a plan"),
-    )
+    Arc::new(lab::file_plan(&format!("scenarios/{name}.toml"), &[]))
 }
 
 fn minutes(n: u64) -> SimTime {
@@ -187,6 +183,7 @@ fn lanes_show_host_state_failover_and_owners_by_name() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn excerpts_are_bounded_and_have_the_faults_and_all_that_is_asked_for() {
     let plan = lab::plan(&(lab::SITES.replace("every = \"1min\"", "every = \"250ms\"") + OUTAGE));
     let rows = |asked| {

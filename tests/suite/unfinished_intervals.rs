@@ -8,23 +8,7 @@ use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// A scenario with two sites that share no router, in which `remote` can find the file server only
 /// through WINS.
-const APART: &str = r#"
-title = "two sites"
-duration = "2h"
-subnet.office = "10.0.0.0/24"
-subnet.far = "10.1.0.0/24"
-link.wan = { joins = ["office", "far"] }
-host.wins = { on = "office", wins = true }
-host.files = { on = "office", nbt = { servers = ["wins"] } }
-host.spare = { on = "office" }
-host.remote = { on = "far", nbt = { servers = ["wins"], node_type = "P" } }
-[workload.w.lookups]
-hosts = "remote"
-names = ["files"]
-every = "1min"
-from = "2min"
-cache = false
-"#;
+const APART: &str = include_str!("data/unfinished_intervals_apart.toml");
 
 fn fault(label: &str, at: &str, what: &str) -> String {
     format!("[[fault]]\nlabel = \"{label}\"\nat = \"{at}\"\n{what}\n")

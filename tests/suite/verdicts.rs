@@ -11,21 +11,7 @@ use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// A scenario with a WINS server, a file server, and a client that looks up the file server every
 /// minute.
-const OFFICE: &str = r#"
-title = "an office"
-duration = "2h"
-subnet.a = "10.1.0.0/24"
-host.wins = { on = "a", wins = true }
-host.files = { on = "a", nbt = { servers = ["wins"] } }
-host.desk = { on = "a", nbt = { servers = ["wins"] } }
-[workload.w.lookups]
-hosts = "desk"
-names = ["files"]
-every = "1min"
-law = "fixed"
-from = "2min"
-cache = false
-"#;
+const OFFICE: &str = include_str!("data/verdicts_office.toml");
 
 fn office(more: &str) -> RunResult {
     run(&format!("{OFFICE}{more}"))

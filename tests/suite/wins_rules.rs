@@ -4,7 +4,7 @@
 //! The WINS rules are in `tests/wins_rules.txt`. A test names the rules that it covers in a comment
 //! directly above it, `// rule: id, id` or `// rule: prefix/*`; a scenario file uses `# rule: id`.
 //! A pattern is for tests that cover every rule with that prefix. The result is written to
-//! `docs/wins-rules.md` by `WINSTORM_REFRESH_RULES=1 cargo test --test suite wins_rules::`.
+//! `docs/wins-rules.md` by `cargo xtask regenerate`.
 //!
 //! Clusters use `tests/cluster_rules.txt`, `cluster rule: id` and `docs/cluster-rules.md`, and
 //! browsers follow the same scheme.
@@ -12,8 +12,8 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-
-const REFRESH: &str = "WINSTORM_REFRESH_RULES";
+use winstorm_test_support::generated;
+use winstorm_test_support::root;
 
 /// The rule catalog of one protocol.
 struct RuleCatalog {
@@ -76,10 +76,6 @@ struct Mark {
     line: usize,
     pattern: String,
     test: Option<String>,
-}
-
-fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
 fn read(path: &Path) -> String {
@@ -145,6 +141,12 @@ fn test_below(lines: &[&str], from: usize) -> Option<String> {
     None
 }
 
+/// Returns the name of the `[case.NAME]` table that begins at line `from`, after any comments.
+fn case_below<'a>(lines: &[&'a str], from: usize) -> Option<&'a str> {
+    let line = lines[from..].iter().find(|line| !line.starts_with('#'))?;
+    line.strip_prefix("[case.")?.strip_suffix(']')
+}
+
 /// Returns every rule comment in a file.
 fn marks(book: &RuleCatalog, path: &Path) -> Vec<Mark> {
     let text = read(path);
@@ -157,7 +159,7 @@ fn marks(book: &RuleCatalog, path: &Path) -> Vec<Mark> {
     for (index, line) in lines.iter().enumerate() {
         let Some(list) = line.trim().strip_prefix(&prefix) else { continue };
         let test = match scenario {
-            true => Some(String::new()),
+            true => Some(case_below(&lines, index + 1).unwrap_or_default().to_string()),
             false => test_below(&lines, index + 1),
         };
         for pattern in list.split(',').map(|id| id.trim().to_string()) {
@@ -192,7 +194,7 @@ fn listing(
 ) -> String {
     let mut text = format!(
         "# What shows which rule of {}\n\n\
-         Written by the test `wins_rules` from `{}` and the comments above the tests.\n\
+         Written by `cargo xtask regenerate` from `{}` and the comments above the tests.\n\
          `tests/NAME::` stands for `tests/suite/NAME.rs`; other tests are below `src/`.\n{}\n",
         book.protocol, book.rules, book.legend
     );
@@ -267,25 +269,11 @@ fn check_rules(book: &RuleCatalog) {
 }
 
 #[test]
-fn the_listing_is_current() {
-    CATALOGS.iter().for_each(check_listing);
-}
-
-fn check_listing(book: &RuleCatalog) {
-    let (rules, not_shown, marks) = found(book);
-    let current = listing(book, &rules, &not_shown, &marks);
-    let path = root().join(book.listing);
-    if std::env::var_os(REFRESH).is_some() {
-        fs::create_dir_all(path.parent().expect("a folder")).expect("the folder can be made");
-        fs::write(&path, &current).expect("the listing can be written");
+fn generated_listings_are_current() {
+    for book in &CATALOGS {
+        let (rules, not_shown, marks) = found(book);
+        generated::check(book.listing, listing(book, &rules, &not_shown, &marks));
     }
-    let kept = fs::read_to_string(&path).unwrap_or_default();
-    let differs = kept.lines().zip(current.lines()).find(|(old, new)| old != new);
-    assert!(
-        kept == current,
-        "{} is out of date ({differs:?}); refresh it with {REFRESH}=1 cargo test --test suite wins_rules::",
-        book.listing
-    );
 }
 
 #[test]

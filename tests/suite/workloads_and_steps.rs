@@ -95,6 +95,7 @@ law = "{law}"
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn boot_storms_follow_their_law() {
     let early = |law: &str, until: f64| {
         let boots = storm(law);
@@ -161,6 +162,7 @@ fn lookups_ask_the_server_or_the_cache() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn churn_switches_hosts_off_and_on() {
     let churn = |clean: &str| {
         format!(

@@ -226,6 +226,8 @@ fn a_change() -> impl Strategy<Value = DbChange> {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(256)))]
+
     #[test]
     fn changes_are_applied_all_or_not_at_all(
         updates in prop::collection::vec(prop::collection::vec(a_change(), 1..6), 1..12),

@@ -192,7 +192,7 @@ fn bytes_with_the_right_checksum_must_keep_the_rules_too() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 2_000, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(2_000)))]
 
     /// Any bytes that pass all checks are exactly what saving the resulting tree produces.
     #[test]

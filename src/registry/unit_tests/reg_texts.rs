@@ -322,7 +322,7 @@ fn an_import_signals_watches() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 1_000, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(1_000)))]
 
     #[test]
     fn any_text_is_taken_without_a_panic(

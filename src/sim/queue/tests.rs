@@ -147,7 +147,7 @@ fn a_cancelled_timer_in_the_run_does_not_hide_later_entries() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(300)))]
 
     #[test]
     fn any_interleaving_gives_the_order_of_the_reference(

@@ -1,8 +1,8 @@
 //! Reads captures of simulated runs in the same way as captures of real networks.
 
 use super::habits::{ELECTION, Habits, PERIODS, REGISTRATION, RELEASE};
-use super::{NoteCounts, captures, check, habits, packets_of, print_skipped};
-use crate::captures_of_scenarios::{by_interface, dissect, tshark_is_installed};
+use super::{NoteCounts, captures, check, habits, packets_of};
+use crate::captures_of_scenarios::{by_interface, dissect};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use winstorm_browser::wire::browse::FrameKind;
@@ -27,10 +27,8 @@ fn our_habits() -> Habits {
 }
 
 #[test]
+#[ignore = "needs tshark"]
 fn tshark_decodes_every_kind_of_frame_and_the_sessions_of_a_run() {
-    if !tshark_is_installed() {
-        return print_skipped("tshark is not installed, no frame of a run was read");
-    }
     let (folder, mut warnings) =
         (tempfile::tempdir().expect("a temporary folder"), NoteCounts::new());
     let capture = capture_of("every-frame", &[], folder.path());
@@ -53,8 +51,18 @@ fn tshark_decodes_every_kind_of_frame_and_the_sessions_of_a_run() {
 
 #[test]
 fn profiles_send_what_real_systems_send() {
+    compare_habits(&[]);
+}
+
+#[test]
+#[ignore = "needs the captures in WINSTORM_CAPTURES"]
+fn real_systems_send_what_is_recorded_here_needs_captures() {
+    compare_habits(&captures());
+}
+
+fn compare_habits(captures: &[std::path::PathBuf]) {
     let (ours, mut real) = (our_habits(), Habits::new());
-    captures().iter().for_each(|file| habits::count(&packets_of(file), &mut real));
+    captures.iter().for_each(|file| habits::count(&packets_of(file), &mut real));
     println!(
         "\n| system | habit | captured, and how often | simulated |\n| --- | --- | --- | --- |"
     );

@@ -115,6 +115,8 @@ fn entry() -> impl Strategy<Value = SequencedRecord> {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(256)))]
+
     #[test]
     fn a_log_reads_back_and_a_torn_end_is_cut_off(
         records in proptest::collection::vec(entry(), 1..8),

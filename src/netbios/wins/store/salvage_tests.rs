@@ -140,6 +140,7 @@ fn check_recovery(
 
 #[test]
 fn every_page_damaged_in_every_way() {
+    let (step, least) = if cfg!(debug_assertions) { (5, 1) } else { (1, 10) };
     let mut noticed = BTreeMap::new();
     for close in [true, false] {
         let used = populated_store(close);
@@ -150,10 +151,10 @@ fn every_page_damaged_in_every_way() {
         for (_, mut changes) in JournalContents::read(&used.pair.journal).unwrap().salvage(0).0 {
             journaled.append(&mut changes);
         }
-        for page in 0..image.len() / PAGE {
+        for page in (0..image.len() / PAGE).step_by(step) {
             let blank = image[page * PAGE..(page + 1) * PAGE].iter().all(|&byte| byte == 0);
             let ways = [Damage::Flip, Damage::Zero, Damage::Random, Damage::Truncate];
-            // Debug builds are too slow for all kinds of damage, so they apply one kind per page.
+            // Debug builds are slow, so they apply one kind of damage to every fifth page.
             let mine = if cfg!(debug_assertions) { &ways[page % 4..=page % 4] } else { &ways[..] };
             for damage in mine.iter().copied().filter(|way| !blank || *way == Damage::Truncate) {
                 // Blank pages at the end are all alike.
@@ -178,7 +179,7 @@ fn every_page_damaged_in_every_way() {
             }
         }
     }
-    assert!(noticed.len() == 4 && noticed.values().all(|&count| count > 10), "{noticed:?}");
+    assert!(noticed.len() == 4 && noticed.values().all(|&count| count > least), "{noticed:?}");
 }
 
 #[test]

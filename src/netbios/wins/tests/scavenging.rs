@@ -171,6 +171,7 @@ fn a_pass_works_in_chunks_and_lets_requests_in_between() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_pass_waits_for_versions_and_loses_nothing() {
     let mut bench = Bench::new(nt40());
     for n in 0..3 {

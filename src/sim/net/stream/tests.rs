@@ -352,7 +352,7 @@ fn resets_are_not_answered_and_strangers_are_refused() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 64, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(64)))]
 
     /// Unless the pipe is cut, data arrives complete and in order in both directions.
     #[test]

@@ -1,0 +1,149 @@
+//! Compares simulated browsers with real ones: measurements of nmbd 4.17, and Microsoft's
+//! documentation of NT.
+//!
+//! Optimized builds run 100 seeds and keep `results/browsers/reality.md` up to date. Other builds
+//! run a few seeds, for the rows that do not depend on randomness.
+
+mod laboratory;
+mod nmbd;
+mod nt;
+
+use winstorm_test_support::{FULL_SIZE, generated};
+
+const PAGE: &str = "results/browsers/reality.md";
+const SEEDS: u64 = if FULL_SIZE { 100 } else { 3 };
+
+/// A real-world value, which also determines how simulated values are compared with it.
+#[derive(Copy, Clone)]
+enum Reference {
+    /// Minimum, median and maximum in seconds, and the resolution of the underlying timer.
+    Seconds([f64; 3], f64),
+    /// A range, in seconds or as a count, that must contain the median.
+    Between(f64, f64),
+    /// A worst case in seconds. The simulated maximum may exceed it by at most one timer step, and
+    /// must come within one announcement period of it.
+    Worst(f64),
+    /// The number of runs out of 100 in which a condition must hold, and a description of how often
+    /// it held in reality.
+    Share(u64, &'static str),
+}
+
+/// Timer resolution of elections, in seconds.
+const ELECTION: f64 = 2.0;
+/// Timer resolution of nmbd's idle loop, in seconds.
+const IDLE: f64 = 10.0;
+
+/// The rows of the table in insertion order, each with one value per seed.
+#[derive(Default)]
+struct Figures(Vec<(String, Reference, Vec<f64>)>);
+
+impl Figures {
+    fn note(&mut self, what: &str, real: Reference, value: f64) {
+        match self.0.iter_mut().find(|row| row.0 == what) {
+            Some(row) => row.2.push(value),
+            None => self.0.push((what.into(), real, vec![value])),
+        }
+    }
+
+    /// Records a condition that must hold in every run.
+    fn always(&mut self, what: &str, is_so: bool) {
+        self.note(what, Reference::Share(100, "always"), is_so.into());
+    }
+
+    /// Records a value for which only one real measurement is known.
+    fn about(&mut self, what: &str, real: f64, step: f64, value: f64) {
+        self.note(what, Reference::Seconds([real; 3], step), value);
+    }
+}
+
+fn spread([least, median, most]: [f64; 3]) -> String {
+    if most - least < 0.05 {
+        format!("{median:.1}")
+    } else {
+        format!("{least:.1} / {median:.1} / {most:.1}")
+    }
+}
+
+/// Returns the cells that follow a row's name, and whether the row passes.
+fn evaluate(real: Reference, values: &mut [f64]) -> (String, bool) {
+    values.sort_by(f64::total_cmp);
+    let ours @ [_, median, most] =
+        [0, values.len() / 2, values.len() - 1].map(|place| values[place]);
+    let inside =
+        |low, high| ("median inside".to_string(), !FULL_SIZE || (low..=high).contains(&median));
+    let (real, (rule, holds)) = match real {
+        Reference::Seconds(real @ [low, _, high], _) if high - low >= 5.0 => {
+            (spread(real), inside(low, high))
+        }
+        Reference::Seconds(real, step) => {
+            (spread(real), (format!("median within {step}"), (median - real[1]).abs() <= step))
+        }
+        Reference::Between(low, high) if low == high => {
+            (low.to_string(), ("median equal".into(), median == low))
+        }
+        Reference::Between(low, high) => (format!("{low} to {high}"), inside(low, high)),
+        Reference::Worst(worst) => (
+            format!("{worst} at worst"),
+            (
+                "the worst within 720".into(),
+                most <= worst + IDLE && (!FULL_SIZE || most >= worst - 720.0),
+            ),
+        ),
+        Reference::Share(least, real) => {
+            let so = values.iter().sum::<f64>() as u64 * 100 / values.len() as u64;
+            return (
+                if least == 0 {
+                    format!("{real} | {so} % | only shown")
+                } else {
+                    format!("{real} | {so} % | {least} % or more")
+                },
+                so >= least || !FULL_SIZE && least < 100,
+            );
+        }
+    };
+    (format!("{real} | {} | {rule}", spread(ours)), holds)
+}
+
+fn table(laboratories: &[fn(u64, &mut Figures)]) -> String {
+    let mut figures = Figures::default();
+    laboratories
+        .iter()
+        .for_each(|laboratory| (1..=SEEDS).for_each(|seed| laboratory(seed, &mut figures)));
+    let mut text =
+        "| figure | real | simulated | rule | holds |\n|---|---|---|---|---|\n".to_string();
+    for (what, real, mut values) in figures.0 {
+        let (cells, holds) = evaluate(real, &mut values);
+        let verdict = match real {
+            Reference::Share(0, _) => "",
+            _ if holds => "yes",
+            _ => "**NO**",
+        };
+        text += &format!("| {what} | {cells} | {} |\n", verdict);
+    }
+    text
+}
+
+// browser rule: timing/*
+#[test]
+fn generated_comparison_with_real_browsers_holds() {
+    let page = format!(
+        "# Simulated browsers beside real ones\n\n\
+         Written by `cargo xtask regenerate`, from \
+         whole simulated runs\n\
+         with {SEEDS} seeds each. Times are seconds; three are least, median and most. The \
+         model was made knowing these\n\
+         figures: they show that its mechanisms add up to them, and are no test on unseen data.\n\n\
+         ## Samba\n\n\
+         Real: nmbd 4.17.12 of Debian 12 in network namespaces, 241 starts in December 2026. C1 \
+         to C9 are the nine\n\
+         questions that were put to it.\n\n{}\n\
+         ## Windows\n\n\
+         Real: the Resource Kits, MS-BRWS 3.3.6, Q188001 and Q134985; for XP, captures.\n\n{}",
+        table(nmbd::LABORATORIES),
+        table(nt::LABORATORIES)
+    );
+    assert!(!page.contains("**NO**"), "\n{page}");
+    if FULL_SIZE {
+        generated::check(PAGE, page);
+    }
+}

@@ -1,0 +1,423 @@
+//! Tests browsers in complete runs: hosts that move, pause and get leases; the browser's keywords,
+//! metrics and invariant; its cost; and the diagnostics for invalid scenarios.
+
+use crate::lab;
+use crate::lab::{count, figure, holds};
+use std::sync::Arc;
+use winstorm_explore::RunOptions;
+use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::{Plan, explain, load, load_file};
+use winstorm_sim::World;
+
+/// A scenario with a server that becomes master of the north subnet, and a client on the same
+/// subnet. Tests modify it with overrides.
+const OFFICE: &str = r#"
+title = "an office"
+duration = "1h"
+subnet = { north = "10.1.0.0/24", south = "10.2.0.0/24" }
+router.gate.on = ["north", "south"]
+domain.corp = "CORP"
+host.files = { on = "north", nbt = { domain = "corp", role = "server" }, browser = {} }
+host.desk = { on = "north", boot = "2min", nbt.domain = "corp", browser = {} }
+"#;
+const FAR: &str = r#"host.far={ on = "south", boot = "1min", nbt.domain = "corp", browser = {} }"#;
+const RULE: &str = "one master browser a subnet";
+
+fn texts(sets: &[&str]) -> Vec<String> {
+    sets.iter().map(ToString::to_string).collect()
+}
+
+fn office(more: &str, sets: &[&str]) -> Result<Plan, String> {
+    let plan =
+        load(&lab::plugins(), "office.toml", &format!("{OFFICE}{more}"), &texts(sets), &|_| {
+            Err("no file".into())
+        });
+    plan.map_err(|bugs| bugs.to_string())
+}
+
+fn run(more: &str, sets: &[&str]) -> RunResult {
+    let plan = Arc::new(office(more, sets).unwrap_or_else(|bugs| panic!("{bugs}")));
+    winstorm_explore::run("office", &plan, RunOptions::default()).expect("a world")
+}
+
+/// Returns `true` if `condition` holds throughout the last minute.
+fn in_the_end(condition: &str, sets: &[&str]) -> bool {
+    holds(&run(&format!("[[expect]]\nalways = \"it\"\nfrom = \"59min\"\n{condition}"), sets), "it")
+}
+
+fn lists(browser: &str, server: &str, sets: &[&str]) -> bool {
+    in_the_end(&format!("in_browse_list = {{ hosts = {server:?}, at = {browser:?} }}"), sets)
+}
+
+fn is(host: &str, role: &str, sets: &[&str]) -> bool {
+    in_the_end(&format!("browser_role = {{ hosts = {host:?}, role = {role:?} }}"), sets)
+}
+
+fn timeline_has(result: &RunResult, who: &str, what: &str) -> bool {
+    result.notable.iter().any(|moment| moment.who == who && moment.what.contains(what))
+}
+
+/// Runs a shipped scenario. Returns the result and the number of times a broadcast woke a host.
+fn shipped(name: &str, sets: &[&str]) -> (RunResult, u64) {
+    let plan = load_file(
+        &lab::plugins(),
+        &winstorm_test_support::root().join(format!("scenarios/browser/{name}.toml")),
+        &texts(sets),
+    );
+    let (plan, mut wake_ups) = (Arc::new(plan.unwrap_or_else(|bugs| panic!("{bugs}"))), 0);
+    let mut look = |world: &World| wake_ups = world.wake_ups();
+    let options = RunOptions { at_end: Some(&mut look), ..RunOptions::default() };
+    (winstorm_explore::run(name, &plan, options).expect("a world"), wake_ups)
+}
+
+/// Returns an override that adds `line` to a service's parameters in the client's registry.
+fn registry(service: &str, line: &str) -> String {
+    let key = format!(r"HKEY_LOCAL_MACHINE\System\CurrentControlSet\Services\{service}\Parameters");
+    format!("host.desk.registry={:?}", format!("REGEDIT4\n\n[{key}]\n{line}\n"))
+}
+
+#[test]
+fn a_host_takes_part_only_where_the_scenario_says_so() {
+    let ask = r#"step.ask={ at = "10min", browse.host = "files" }"#;
+    assert!(timeline_has(&run("", &[ask]), "operator", "files sees 2 servers"));
+    assert!(timeline_has(
+        &run("", &[ask, "host.desk.browser=false"]),
+        "operator",
+        "files sees 1 server"
+    ));
+    let nobody = run("", &["host.desk.browser=false", "host.files.browser=false"]);
+    assert!(nobody.metrics.iter().all(|measure| !measure.name.starts_with("browse")));
+}
+
+#[test]
+fn a_host_that_moves_is_listed_where_it_is_now() {
+    let roam = r#"step.move={ at = "5min", roam = { host = "desk", to = "south" } }"#;
+    let asleep = r#"fault.lid={ at = "4min", lasts = "2min", pause = "desk" }"#;
+    let server = r#"host.dhcp={ on = "north", also_on = "south", dhcp_server.scopes = [
+        { subnet = "north", range = "10.1.0.50..10.1.0.59" }, { subnet = "south", range = "10.2.0.50..10.2.0.59" }] }"#;
+    let leased = [server, "host.desk.dhcp=true", "host.desk.profile=w2k"];
+    for more in [&[][..], &[asleep], &leased] {
+        let (stays, moves) = ([&[FAR], more].concat(), [&[FAR, roam], more].concat());
+        assert!(lists("files", "desk", &stays) && !lists("far", "desk", &stays), "{more:?}");
+        assert!(!lists("files", "desk", &moves) && lists("far", "desk", &moves), "{more:?}");
+        assert!(is("desk", "backup", &moves), "it hears its new master: {more:?}");
+    }
+}
+
+#[test]
+fn each_adapter_has_a_browser_and_a_list_of_its_own() {
+    let both =
+        [FAR, "host.files.also_on=south", r#"step.ask={ at = "10min", browse.host = "far" }"#];
+    assert!(!is("far", "master", &both) && in_the_end("master_browsers = {}", &both));
+    assert!(in_the_end(r#"browse_succeeds = { hosts = "far", shows = ["far", "files"] }"#, &both));
+    assert!(in_the_end(r#"browse_fails = { hosts = "far", shows = "desk" }"#, &both));
+}
+
+#[test]
+fn forwarded_broadcasts_join_subnets_and_scopes_part_one() {
+    let forwarded = [FAR, "router.gate.forward_broadcasts=true"];
+    assert!(is("far", "master", &[FAR]) && !is("far", "master", &forwarded));
+    assert!(lists("files", "far", &forwarded));
+    let scoped = ["host.desk.nbt.scope=LAB"];
+    assert!(is("browsers", "master", &scoped) && !lists("files", "desk", &scoped));
+    assert_eq!(run("", &scoped).verdict(), Verdict::Pass, "they are no rivals");
+}
+
+#[test]
+fn role_keywords_resolve_to_the_current_holder_when_a_fault_strikes() {
+    for (who, hit) in [
+        ("master-browser", "files, far"),
+        ("master-browser of south", "far"),
+        ("master-browser of corp on north", "files"),
+        ("backup-browsers of corp", "desk"),
+        ("domain-master", "nobody"),
+    ] {
+        let fault = format!(r#"fault.it={{ at = "50min", crash = "{who}" }}"#);
+        assert_eq!(run("", &[FAR, &fault]).faults[0].hit, hit, "{who}");
+    }
+}
+
+#[test]
+fn administrators_stop_start_and_reset_browsers() {
+    let stop = r#"step.stop={ at = "10min", stop_browser = "master-browser" }"#;
+    let start = r#"step.start={ at = "20min", start_browser = "files" }"#;
+    let elect = r#"step.elect={ at = "30min", force_election = "desk" }"#;
+    assert!(is("files", "non-browser", &[stop]) && lists("desk", "files", &[stop]));
+    assert!(is("desk", "master", &[stop, start]) && is("files", "master", &[stop, start, elect]));
+    assert!(timeline_has(
+        &run("", &[start]),
+        "operator",
+        "nothing comes of it: files runs it already"
+    ));
+    let result = run("", &[stop, start, elect]);
+    for cause in ["no-master", "master-leaves", "forced"] {
+        assert_eq!(figure(&result, &format!("browser.elections.{cause}")), 1.0, "{cause}");
+    }
+    assert_eq!(figure(&result, "browser.elections"), 3.0);
+    let reset = r#"step.reset={ at = "58min", reset_browser = { from = "desk", to = "files" } }"#;
+    assert!(!is("files", "master", &[reset]));
+    assert!(is("files", "master", &[reset, "host.files.browser.refuse_reset=true"]));
+}
+
+#[test]
+fn the_registry_counts_from_the_next_start_and_gives_way_to_keys() {
+    let hidden = registry("LanmanServer", r#""Hidden"=dword:00000001"#);
+    assert!(!lists("files", "desk", &[&hidden]));
+    assert!(lists("files", "desk", &[&hidden, "host.desk.browser.hidden=false"]));
+    assert!(explain(&office("", &[&hidden]).unwrap()).contains("os level 16, hidden"));
+    let never = registry("Browser", r#""MaintainServerList"="No""#);
+    let edit = r#"step.edit={ at = "5min", set_registry = { on = "desk", value = "MaintainServerList", data = "Yes", key = 'System\CurrentControlSet\Services\Browser\Parameters' } }"#;
+    let start = r#"step.start={ at = "50min", start_browser = "desk" }"#;
+    assert!(
+        is("desk", "non-browser", &[&never, edit]) && is("desk", "backup", &[&never, edit, start])
+    );
+}
+
+#[test]
+fn the_time_without_a_master_is_measured_drawn_and_reported() {
+    let result = run("", &[r#"fault.it={ at = "5min", lasts = "3min", pause = "files" }"#]);
+    assert_eq!(figure(&result, "browser.subnet.north.time_without_master"), 180.0);
+    assert_eq!(count(&result, "browser.time_without_master"), 2, "the start, and the pause");
+    let line = result.series.iter().find(|series| series.line == "north: files").expect("a lane");
+    assert_eq!(line.points[1..], [(300.0, 0.0), (480.0, 1.0)]);
+    assert!(timeline_has(
+        &result,
+        "files",
+        "forces an election of CORP on north: it finds no master"
+    ));
+    assert!(timeline_has(&result, "files", "is master browser of CORP on north"));
+    // The frame has 243 bytes on Ethernet; subtract the Ethernet, IP and UDP headers.
+    let [frames, bytes] = ["frames", "bytes"].map(|it| format!("browser.{it}.host-announcement"));
+    assert_eq!(figure(&result, &bytes) / figure(&result, &frames), 201.0);
+}
+
+#[test]
+fn lists_are_as_stale_and_as_incomplete_as_a_count_by_hand_says() {
+    let near = |result: &RunResult, name, wanted: f64| {
+        assert!(
+            (figure(result, name) / wanted - 1.0).abs() < 0.03,
+            "{name}: {}",
+            figure(result, name)
+        );
+    };
+    // The client promised its next announcement in four minutes, so one of two entries is stale for
+    // twelve of sixty minutes.
+    let dead = run("", &[r#"fault.it={ at = "2min 35s", crash = "desk" }"#]);
+    near(&dead, "browser.stale_time", 720.0);
+    near(&dead, "browser.list_staleness", 10.0);
+    near(&dead, "browser.list_completeness", 100.0);
+    // Without WINS, the south subnet never finds the PDC and lists only one of three servers.
+    let apart = run("", &[FAR, "host.files.nbt.role=pdc"]);
+    assert_eq!(
+        apart.notable.iter().filter(|it| it.what.contains("finds no domain master")).count(),
+        1
+    );
+    near(&apart, "browser.subnet.south.list_completeness", 100.0 / 3.0);
+    near(&run("", &[FAR]), "browser.subnet.south.list_completeness", 100.0);
+}
+
+#[test]
+fn two_masters_violate_the_invariant_only_if_they_persist_after_meeting() {
+    let cut = |lasts| {
+        format!(r#"fault.cut={{ at = "1min", lasts = "{lasts}", partition = ["files", "desk"] }}"#)
+    };
+    let (healed, state) = (cut("20min"), cut("59min"));
+    let stubborn = ["files", "desk"]
+        .map(|host| format!("host.{host}.browser.planted=['ignores-other-masters']"));
+    for sets in [&[&*healed][..], &[&state, &stubborn[0], &stubborn[1]]] {
+        let result = run("", sets);
+        assert!(figure(&result, "browser.time_with_several_masters") > 1000.0);
+        assert_eq!((result.verdict(), figure(&result, "browser.breaches")), (Verdict::Pass, 0.0));
+    }
+    let sets = [&*healed, &stubborn[0], &stubborn[1]];
+    let broken = run("", &sets);
+    assert!(!holds(&broken, RULE) && figure(&broken, "browser.breaches") == 1.0);
+    assert!(
+        broken.expectations[0].detail.contains("files and desk are both master of CORP on north")
+    );
+    for harmless in
+        ["block = { to = 'files', ports = [42] }", "loss = { on = 'north', odds = '1%' }"]
+    {
+        let fault = format!("fault.beside={{ at = '1s', {harmless} }}");
+        assert!(!holds(&run("", &[sets[0], sets[1], sets[2], &fault]), RULE), "{harmless}");
+    }
+    let staged = run("[[expect]]\nreach = \"two\"\nmaster_browsers = { count = 2 }", &sets);
+    assert_eq!((staged.verdict(), figure(&staged, "browser.breaches")), (Verdict::Pass, 1.0));
+}
+
+#[test]
+fn each_sentence_of_q140064_fails_without_its_behaviour() {
+    let no_holder = "host.branch-server.browser.maintain_server_list=no";
+    for (name, without, fails) in [
+        (
+            "1e-elections",
+            "router.gate.forward_broadcasts=true",
+            "the PDC has no vote in the branch",
+        ),
+        (
+            "1e-elections",
+            "host.server.browser.preferred_master=false",
+            "the better browser of the branch is elected",
+        ),
+        ("1d-master", no_holder, "the branch desk reaches its own master"),
+        ("1d-master", "router.gate.forward_broadcasts=true", "each subnet has its master"),
+        (
+            "1b-domain-master",
+            "host.server.browser.knows_domain_master=false",
+            "the domain master has the list of the branch",
+        ),
+        (
+            "1b-domain-master",
+            "host.visitor.browser={ knows_domain_master = false }",
+            "the visitor sees the domain",
+        ),
+        ("domain-list", "host.corp-pdc.nbt.servers=[]", "the old domain lists the new one"),
+    ] {
+        let name = format!("q140064-{name}");
+        assert!(holds(&shipped(&name, &[]).0, fails), "{name}");
+        assert!(!holds(&shipped(&name, &[without]).0, fails), "{name} with {without}");
+    }
+    let (forwarded, _) =
+        shipped("../datagrams/normal-group", &["router.gate.forward_broadcasts=true"]);
+    assert!(!holds(&forwarded, "members behind the router receive nothing"));
+}
+
+#[test]
+fn an_idle_day_of_a_thousand_hosts_costs_its_packets_and_not_its_hours() {
+    let rare = r#"host."desk-{1..1000}".browser={ announce = "6h", first_periods = [] }"#;
+    let day = |hours: &str| {
+        let (result, _) = shipped("idle-day", &[rare, "host.server.browser.backups_max=0", hours]);
+        (result.events as f64, figure(&result, "net.packets"))
+    };
+    let (morning, whole) = (day("duration=1h"), day("duration=24h"));
+    let (events, packets) = (whole.0 - morning.0, whole.1 - morning.1);
+    // Each packet costs one deadline event and one arrival event.
+    assert!(
+        (3000.0..5000.0).contains(&packets) && events < 2.1 * packets,
+        "{events} for {packets}"
+    );
+}
+
+#[test]
+fn received_traffic_grows_with_the_number_of_hosts() {
+    let at_once = [r#"host."desk-{1..1000}".boot=0s..1s"#, "host.server.boot=off"];
+    let dies = [r#"fault.it={ at = "20min", crash = "master-browser" }"#];
+    let samba =
+        [r#"host."desk-{1..1000}".profile=samba"#, r#"host."desk-{1..1000}".boot=120s..122s"#];
+    for story in [&[][..], &at_once, &dies, &samba] {
+        let [few, many] = [50, 200].map(|hosts| {
+            let size = format!(r#"host."desk-{{1..1000}}".count={hosts}"#);
+            shipped("idle-day", &[&[&size, "duration=1h"], story].concat()).1
+        });
+        assert!(few > 250 && many < few * 5, "{story:?}: {few} wake-ups, then {many}");
+    }
+}
+
+#[test]
+fn samba_is_domain_master_without_being_a_controller() {
+    let wins = r#"host.wins={ on = "north", boot_takes = "1s", wins = true }"#;
+    let clients = ["files", "far"].map(|host| format!(r#"host.{host}.nbt.servers=["wins"]"#));
+    let plain = [FAR, wins, &clients[0], &clients[1], "host.files.profile=samba"];
+    let master = [&plain[..], &["host.files.browser.domain_master=true"]].concat();
+    assert!(!lists("far", "desk", &plain) && in_the_end("browse_lists_complete = true", &master));
+    let modern = run("", &[&master[..], &["host.files.browser.smb1=false"]].concat());
+    assert!(
+        timeline_has(&modern, "far", "cannot fetch the list of FILES")
+            && timeline_has(&modern, "far", "SMB1")
+    );
+}
+
+#[test]
+fn finding_no_master_of_another_domain_forces_an_election_there() {
+    let ask = r#"step.ask={ at = "10min", browse = { host = "desk", domain = "lab" } }"#;
+    let result = run("domain.lab = \"LAB\"", &[ask]);
+    assert!(timeline_has(&result, "desk", "forces an election of LAB on north"));
+    assert!(
+        timeline_has(&result, "operator", "error 6118") && figure(&result, "browse.success") == 0.0
+    );
+}
+
+#[test]
+fn random_faults_never_leave_two_masters_or_an_incomplete_list() {
+    for seed in 2..6 {
+        let (result, _) = shipped("swarm", &[&format!("seed={seed}")]);
+        assert_eq!(result.verdict(), Verdict::Pass, "seed {seed}: {:?}", result.expectations);
+    }
+}
+
+#[test]
+fn invalid_settings_are_rejected() {
+    let (samba, master) = ("host.desk.profile=samba", "host.desk.browser.domain_master=true");
+    for (sets, description) in [
+        (
+            &["host.files.nbt.role=pdc", "host.desk.nbt.role=pdc"][..],
+            "`files` and `desk` are both the PDC of CORP",
+        ),
+        (&["host.files.nbt.role=pdc", samba, master], "both the domain master browser of CORP"),
+        (&[samba, master, "host.desk.nbt={}"], "a domain master browser without a domain"),
+        (&[&format!("host.desk.browser.comment={}", "x".repeat(256))], "too long"),
+        (&[master], "under Windows only the PDC"),
+        (&["host.desk.nbt.local_master=true"], "`local_master` beside `browser`"),
+        (&["host.desk.nbt=false"], "has no NetBIOS over TCP/IP"),
+        (
+            &["host.desk.browser=false", r#"step.a={ at = "5min", browse.host = "desk" }"#],
+            "takes no part",
+        ),
+        (&[r#"fault.a={ at = "5min", crash = "master-browser of nrth" }"#], "did you mean `north`"),
+    ] {
+        let told = office("", sets).err().unwrap_or_default();
+        assert!(
+            told.contains(description) && told.matches("error:").count() == 1,
+            "{sets:?}: {told}"
+        );
+    }
+}
+
+#[test]
+fn ineffective_settings_cause_warnings() {
+    let (plain, short) =
+        ("host.desk.browser=false", registry("Browser", r#""BackupPeriodicity"=dword:0000003c"#));
+    assert_eq!(office("", &[]).unwrap().notes, []);
+    for (sets, description) in [
+        (&["host.desk.browser.master_check=1min"][..], "only Samba has it"),
+        (&["host.desk.profile=samba", "host.desk.browser.backup_delay=1s"], "timers of its own"),
+        (
+            &[r#"host.desk.browser={ maintain_server_list = "no", os_level = 64 }"#],
+            "never a browser",
+        ),
+        (&[plain, "host.desk.nbt.local_master=true"], "holds the 1D name that `files` needs"),
+        (&[plain, "host.files.nbt.role=pdc", "host.desk.nbt.role=pdc"], "both the PDC"),
+        (&[&short], "60 is not from 300"),
+        (&[&short, plain], "takes no part in browsing"),
+        (&[&registry("Browser", r#""IsDomainMasterBrowser"="True""#)], "is not modelled"),
+    ] {
+        let notes = office("", sets).unwrap_or_else(|bugs| panic!("{bugs}")).notes;
+        assert!(
+            matches!(&notes[..], [one] if one.rendered.contains(description)),
+            "{sets:?}: {notes:?}"
+        );
+    }
+}
+
+#[test]
+fn any_number_of_equal_nmbd_that_start_together_find_a_master() {
+    for (hosts, within) in [(4, "3h"), (20, "1min")] {
+        let result = crate::lab::run(&format!(
+            "title = 'equals'\nduration = '4h'\nsubnet.a = '10.1.0.0/24'\n\
+             host.'h{{1..{hosts}}}' = {{ on = 'a', profile = 'samba', browser = true }}\n\
+             [[expect]]\nalways = 'one'\nmaster_browsers.count = 1\nfrom = '{within}'"
+        ));
+        assert!(holds(&result, "one"), "{hosts}");
+    }
+}
+
+#[test]
+fn an_error_neither_hides_another_nor_causes_a_false_one() {
+    let fault = "[[fault]]\nat = '1min'\npower_cut = 'master-browser of nort'";
+    let said = office(fault, &["host.desk.browser.colour=1"]).map(drop).expect_err("two mistakes");
+    assert!(said.contains("`colour`") && said.contains("`nort`"), "{said}");
+    let people = "workload.people.browsing = { hosts = 'desk', every = '15 mn' }
+        [[expect]]\nalways = 'it'\nbrowse_succeeds = { hosts = 'desk' }";
+    let said = office(people, &[]).map(drop).expect_err("one mistake");
+    assert!(said.contains("`15 mn`") && !said.contains("ever asks"), "{said}");
+}

@@ -1,0 +1,110 @@
+//! Cuts the power before, during and after two consecutive saves of a registry checkpoint, so that
+//! another node takes over.
+//!
+//! The new owner must restore either the old or the new state, with no violation reported. NT 4.0
+//! writes in place without validation, so it may also restore a mixture, which must be reported.
+
+use crate::lab::{holds, run_seed};
+use std::collections::BTreeMap;
+
+/// A scenario in which the key's values A and Z, which are sectors apart, both hold 1, then 2,
+/// then 3. A save begins half a second after the change and takes about 10 ms, or 20 ms if a new
+/// file replaces the old one.
+const SCENARIO: &str = include_str!("data/checkpoint_cuts_scenario.toml");
+
+/// The power cuts to test: milliseconds after the change to 2, the preceding state, and a
+/// multiplier for the number of seeds.
+///
+/// The seed determines what is torn, and most cuts tear nothing. The change to 3 follows two
+/// seconds after the change to 2.
+const CUTS: [(u32, u32, u64); 8] = [
+    (490, 1, 1),
+    (506, 1, 10),
+    (515, 1, 4),
+    (540, 1, 1),
+    (2490, 2, 1),
+    (2506, 2, 10),
+    (2515, 2, 4),
+    (2540, 2, 1),
+];
+
+/// Returns the scenario with a power cut `at` milliseconds after 00:06.
+fn scenario_text(host: &str, cluster: &str, at: u32) -> String {
+    let at = format!("{}s {}ms", at / 1000, at % 1000);
+    let mut text = SCENARIO.replace("HOST", host).replace("CLUSTER", cluster).replace("AT", &at);
+    for (when, number) in [("5min", 1), ("6min", 2), ("6min 2s", 3)] {
+        let filler = "x".repeat(600);
+        text += &format!(
+            r#"
+[[step]]
+at = "{when}"
+import_reg = {{ on = "owner-of stock", file = '''
+Windows Registry Editor Version 5.00
+
+[HKEY_LOCAL_MACHINE\Software\Stock]
+"A"=dword:{number}
+"Filler"="{filler}"
+"Z"=dword:{number}
+''' }}
+"#
+        );
+        for value in ["A", "Z"] {
+            text += &format!(
+                r#"
+[[expect]]
+goal = "{value} is {number}"
+after = "7min 30s"
+within = "1s"
+[expect.registry_value]
+on = "owner-of stock"
+key = 'Software\Stock'
+value = "{value}"
+data = {number}
+"#
+            );
+        }
+    }
+    text
+}
+
+/// Runs every cut and counts the outcomes. A key consists of the two restored values, relative to
+/// the preceding state, and whether a violation was reported.
+fn sweep(host: &str, cluster: &str, times: u64) -> BTreeMap<(u32, u32, bool), u32> {
+    let mut seen = BTreeMap::new();
+    for (at, before, seeds) in CUTS {
+        let text = scenario_text(host, cluster, at);
+        for seed in 1..=seeds * times {
+            let when = format!("{cluster}, {at} ms, seed {seed}");
+            let result = run_seed(&text, seed);
+            assert!(holds(&result, "the other node takes over"), "{when}");
+            assert!(holds(&result, "nothing is broken that NT 4.0 does not break"), "{when}");
+            let number = |value: &str| {
+                let found = (1..=3).find(|n| holds(&result, &format!("{value} is {n}")));
+                found.unwrap_or_else(|| panic!("{value} is no number: {when}"))
+            };
+            let broken = !holds(&result, "nothing is broken");
+            let what = (number("A") - before, number("Z") - before, broken);
+            *seen.entry(what).or_default() += 1;
+        }
+    }
+    seen
+}
+
+#[test]
+fn a_power_cut_at_any_save_restores_the_old_state_or_the_new() {
+    for (host, cluster) in [("w2k", "w2k-sp4"), ("w2k3", "w2k3-sp0")] {
+        let seen = sweep(host, cluster, 1);
+        let kinds: Vec<_> = seen.keys().copied().collect();
+        assert_eq!(kinds, [(0, 0, false), (1, 1, false)], "{cluster}: {seen:?}");
+        assert!(seen.values().all(|times| *times >= 5), "{cluster}: {seen:?}");
+    }
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
+fn a_power_cut_on_nt40_restores_a_mixture_and_the_violation_is_explained() {
+    // A mixture is rare, so use three times as many seeds.
+    let seen = sweep("nt40", "nt40-sp6", 3);
+    let kinds: Vec<_> = seen.keys().copied().collect();
+    assert_eq!(kinds, [(0, 0, false), (0, 1, true), (1, 0, true), (1, 1, false)], "{seen:?}");
+}

@@ -1,0 +1,188 @@
+//! Checks that a clustered WINS server behaves like any other as a partner and as a client's
+//! server, and is measured and evaluated the same way. Failover itself is covered by
+//! `scenarios/cluster/wins-on-a-cluster.toml`.
+
+use crate::lab;
+use std::net::Ipv4Addr;
+use winstorm_cluster::model::plan::ClusterPlanExt;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::wins::model::plan::{WinsPlan, WinsPlanExt};
+use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::{Plan, load};
+
+/// A scenario with a clustered server, a standalone server whose partner is `PARTNER`, and two
+/// clients across a router, one of which uses `SERVER`.
+const BASE: &str = include_str!("data/clustered_wins_base.toml");
+
+const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 1, 0, 50);
+
+fn read(text: &str) -> Result<Plan, String> {
+    let no_files = |_: &str| Err("there are no files here".to_string());
+    load(&lab::plugins(), "case.toml", text, &[], &no_files).map_err(|errors| errors.to_string())
+}
+
+fn scenario_text(server: &str, added: &str) -> String {
+    asking(server, server, added)
+}
+
+fn asking(server: &str, partner: &str, added: &str) -> String {
+    BASE.replace("SERVER", server).replace("PARTNER", partner) + added
+}
+
+#[track_caller]
+fn passes(result: &RunResult) {
+    for e in &result.expectations {
+        assert_eq!(e.verdict, Verdict::Pass, "{}: {}", e.name, e.detail);
+    }
+}
+
+fn metric(result: &RunResult, name: &str) -> Option<f64> {
+    result.metrics.iter().find(|m| m.name == name).map(|m| m.max)
+}
+
+#[test]
+fn it_is_named_by_address_network_name_group_and_resource() {
+    for name in
+        ["10.1.0.50", "NAMES", "names", "naming", "service", "naming/service", "mars/naming"]
+    {
+        let plan = read(&scenario_text(name, "")).unwrap_or_else(|m| panic!("{name}: {m}"));
+        let far = plan.host("far").expect("it is in the file");
+        let partner = plan.wins_of(far).expect("it runs WINS").pull_from[0].host;
+        assert_eq!(plan.server_address(partner), ADDRESS, "{name}");
+        assert_eq!(plan.server_name(partner), "names", "{name}");
+        let desk = plan.nbt_of(plan.host("desk").expect("it is in the file"));
+        assert_eq!(desk.expect("it has NetBT").server_addresses, [ADDRESS], "{name}");
+    }
+    let errors = read(&scenario_text("naminq", "")).expect_err("nobody is called that");
+    assert!(errors.contains("unknown host `naminq`"), "{errors}");
+}
+
+#[test]
+fn it_is_no_partner_of_itself_and_its_nodes_run_no_other() {
+    let own =
+        scenario_text("names", "").replace("server = {}", "server = { partners = [\"naming\"] }");
+    let errors = read(&own).expect_err("a server is its own partner");
+    assert!(errors.contains("`names` cannot be its own partner"), "{errors}");
+    let second = scenario_text("names", "").replace("nbt = { servers = [\"far\"] }", "wins = true");
+    let errors = read(&second).expect_err("a machine runs one WINS server");
+    assert!(errors.contains("node `node-1` runs a WINS server of its own"), "{errors}");
+}
+
+/// Partners are stored under a checkpointed registry key, so a change on one node takes effect on
+/// the other.
+#[test]
+fn partners_that_an_administrator_sets_survive_a_failover() {
+    let added = r#"
+[[step]]
+at = "00:15"
+set_partners = { server = "naming", pull_from = [{ host = "far", interval = "2min" }] }
+[[step]]
+at = "00:28"
+register = { host = "far", name = "LATE#20" }
+[[fault]]
+label = "power cut"
+at = "00:20"
+lasts = "20min"
+power_cut = "owner-of naming"
+[[expect]]
+goal = "the other node pulls from the new partner"
+server_knows = { server = "naming", name = "LATE#20", owner = "far" }
+after = "00:28"
+within = "5min"
+[[expect]]
+goal = "the old partner goes on pulling, from the same owner"
+server_knows = { server = "far", name = "other", owner = "NAMES" }
+after = "00:25"
+within = "5min"
+"#;
+    let seen = lab::run(&scenario_text("10.1.0.50", added));
+    passes(&seen);
+    assert!(metric(&seen, "server.names.pulls").is_some_and(|pulls| pulls > 0.0));
+}
+
+/// A lookup of a network name is evaluated like any other. While the resource is online, an answer
+/// is correct and no answer is a failure; while it is offline, the name is correctly absent.
+#[test]
+fn lookups_of_network_names_are_evaluated() {
+    let added = r#"
+[workload.asking.lookups]
+hosts = "desk"
+names = ["NAMES"]
+every = "10s"
+law = "fixed"
+cache = false
+from = "00:10"
+[[step]]
+at = "00:20"
+offline_group = "naming"
+"#;
+    let whole = lab::run(&asking("far", "names", added));
+    assert!(metric(&whole, "lookup.success").is_some_and(|share| share == 100.0));
+    assert_eq!(metric(&whole, "loss.unresolved_time"), Some(0.0));
+    // A client that queries only its own subnet fails for as long as the name exists.
+    let asked = "nbt = { servers = [\"far\"] }\n[host.other]";
+    let deaf =
+        asking("far", "names", added).replace(asked, "nbt = { node_type = \"B\" }\n[host.other]");
+    let failing = lab::run(&deaf);
+    assert_eq!(metric(&failing, "lookup.success"), Some(0.0));
+    let unresolved = metric(&failing, "loss.unresolved_time").expect("look-ups were made");
+    assert!((590.0..1810.0).contains(&unresolved), "{unresolved} s");
+}
+
+// cluster rule: service/through-the-cluster
+#[test]
+fn its_service_is_started_and_stopped_by_its_cluster() {
+    let step = "[[step]]\nat = \"10min\"\nstop_wins = \"NAMES\"\n";
+    let said = read(&scenario_text("10.1.0.50", step)).map(|_| ()).expect_err("refused");
+    assert!(said.contains("the WINS server `names` is a resource of a cluster"), "{said}");
+    assert!(said.contains("offline_resource"), "{said}");
+    let step = "[[step]]\nat = \"10min\"\nstop_wins = \"far\"\n";
+    assert!(read(&scenario_text("10.1.0.50", step)).is_ok());
+}
+
+/// Each node has its own registry. The settings of the node on which the server was set up move
+/// with the server; that node is the group's preferred owner, or else the first node.
+#[test]
+fn it_follows_the_registry_of_the_node_that_runs_it() {
+    let node = |number: u32, seconds: u32| {
+        format!(
+            r#"[host.node-{number}]
+on = "room"
+also_on = "heart"
+profile = "w2k"
+boot = "00:00:{number}0"
+registry = """
+REGEDIT4
+[HKEY_LOCAL_MACHINE\\System\\CurrentControlSet\\Services\\Wins\\Parameters]
+"RefreshInterval"=dword:{seconds:08x}
+"""
+"#
+        )
+    };
+    let (start, end) = (BASE.find("[host.\"node").unwrap(), BASE.find("[host.far]").unwrap());
+    let added = r#"
+[cluster.mars.group.naming]
+preferred = ["node-2"]
+[[step]]
+at = "00:10"
+move_group = { group = "naming", to = "node-2" }
+[[fault]]
+label = "power cut"
+at = "00:20"
+power_cut = "node-2"
+[[expect]]
+always = "the server has what its first node had"
+registry_value = { on = "owner-of naming", key = 'System\CurrentControlSet\Services\Wins\Parameters', value = "RefreshInterval", data = 14400 }
+from = "00:08"
+"#;
+    let text = [&BASE[..start], &node(1, 7200), &node(2, 14400), &BASE[end..]].concat();
+    let text = text.replace("SERVER", "names").replace("PARTNER", "names") + added;
+    let plan = read(&text).expect("a sound scenario");
+    let renewal = |wins: &WinsPlan| wins.profile.renewal_interval.secs();
+    let renewals: Vec<u64> = plan.clusters()[0].wins_at_nodes.iter().map(renewal).collect();
+    assert_eq!(renewals, [7200, 14400]);
+    assert_eq!(plan.wins_of(plan.clusters()[0].hosts[0]).map(renewal), Some(14400));
+    passes(&lab::run(&text));
+    let first = text.replace("preferred = [\"node-2\"]", "").replace("data = 14400", "data = 7200");
+    passes(&lab::run(&first));
+}

@@ -1,0 +1,20 @@
+//! Integration tests of the cluster service.
+
+mod checkpoint_cuts;
+mod cluster;
+mod cluster_errors;
+mod cluster_events;
+mod cluster_scenarios;
+mod cluster_support;
+mod clustered_wins;
+mod stores;
+
+winstorm_test_support::lab!(Plugins::new(&[
+    &winstorm_netbios::wins::model::WINS,
+    &winstorm_netbios::nbt::model::NBT,
+    &winstorm_netbios::nameserver::model::scenario::NAMES,
+    &winstorm_scenario::actions::COMMON,
+    &winstorm_scenario::actions::REGISTRIES,
+    &winstorm_cluster::model::CLUSTER,
+    &winstorm_cluster::model::REPAIRS,
+]));

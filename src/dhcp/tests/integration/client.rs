@@ -1,0 +1,222 @@
+//! Tests the NetBT client in scenarios: registry settings, scopes at servers, and invalid settings.
+
+use crate::lab;
+use crate::lab::{figure, holds, plan, run};
+use winstorm_scenario::load_file;
+
+const SITE: &str = r#"
+title = "a file server behind a router"
+duration = "20min"
+subnet.office = "10.1.0.0/24"
+subnet.hall = "10.2.0.0/24"
+router.gate = { on = ["office", "hall"] }
+host.wins = { on = "hall", wins = true, nbt = { local_master = true } }
+host.files = { on = "hall", address = "10.2.0.20", nbt = { servers = ["wins"] } }
+"#;
+
+const FOUND: &str = r#"
+host.dhcp.on = "office"
+host.dhcp.dhcp_server.scopes = [{ subnet = "office", range = "10.1.0.100..10.1.0.150", wins = ["wins"] }]
+workload.day.lookups = { hosts = "desk", names = ["files"], every = "1min", from = "10min" }
+[[expect]]
+always = "found"
+hosts_resolve = { hosts = "desk", name = "files" }
+"#;
+
+const KEY: &str = r"System\CurrentControlSet\Services\NetBT\Parameters";
+
+#[test]
+fn values_of_the_registry_count_from_a_file_and_after_an_edit() {
+    // Each case is the host, the registry value and its data, further setup, and whether the file
+    // server is then found.
+    for (host, value, data, rest, found) in [
+        ("desk", "ScopeId", "\"X\"", "host.desk.nbt.servers = ['wins']", false),
+        (
+            "desk",
+            "ScopeId",
+            "\"*\"",
+            "host.desk.dhcp = true\nhost.dhcp.dhcp_server.netbios_scope = 'X'",
+            true,
+        ),
+        (
+            "desk",
+            "NodeType",
+            "1",
+            "host.desk.dhcp = true\nhost.dhcp.dhcp_server.node_type = 'H'",
+            false,
+        ),
+        ("desk", "EnableLMHOSTS", "0", "host.desk.nbt.lmhosts = ['10.2.0.20 FILES']", false),
+        ("dhcp", "EnableProxy", "1", "host.dhcp.nbt.servers = ['wins']", true),
+    ] {
+        let finds = |more: &str| {
+            holds(&run(&format!("{SITE}host.desk.on = 'office'\n{rest}\n{more}{FOUND}")), "found")
+        };
+        let kind = if data.starts_with('"') { "" } else { "dword:" };
+        let file = format!("REGEDIT4\n[HKEY_LOCAL_MACHINE\\{KEY}]\n\"{value}\"={kind}{data}\n");
+        let edit = format!("{{ on = '{host}', key = '{KEY}', value = '{value}', data = {data} }}");
+        let reboot = format!("fault = [{{ at = '4min', lasts = '1min', reboot = '{host}' }}]");
+        let empty = format!("host.{host}.registry = \"REGEDIT4\\n\"");
+        assert_eq!(finds(""), !found, "without {value}");
+        assert_eq!(finds(&format!("host.{host}.registry = {file:?}")), found, "{value}");
+        assert_eq!(
+            finds(&format!("step = [{{ at = '3min', set_registry = {edit} }}]\n{reboot}\n{empty}")),
+            found,
+            "{value}"
+        );
+    }
+}
+
+#[test]
+fn a_server_typed_into_windows_95_goes_before_option_46() {
+    for (profile, found) in [("w95", true), ("nt40", false)] {
+        let desk = format!(
+            "{{ on = 'office', profile = '{profile}', dhcp = true, nbt.servers = ['wins'] }}"
+        );
+        let text =
+            format!("{SITE}host.desk = {desk}\nhost.dhcp.dhcp_server.node_type = 'B'{FOUND}");
+        assert_eq!(holds(&run(&text), "found"), found, "{profile}");
+    }
+}
+
+#[test]
+fn a_server_does_not_defend_its_names_against_other_scopes_nor_its_1d_against_other_subnets() {
+    let text = r#"
+host.twin = { on = "hall", boot = "2min", names = ["WINS#20"], nbt = { servers = ["wins"], scope = "X" } }
+host.master = { on = "office", boot = "2min", nbt = { servers = ["wins"], local_master = true } }
+expect = [{ always = "all", from = "5min", registered = {} }]
+"#;
+    assert!(holds(&run(&format!("{SITE}{text}")), "all"));
+}
+
+#[test]
+fn a_record_with_a_scope_keeps_databases_apart() {
+    let text = r#"
+title = "a record that is not pulled yet"
+duration = "50min"
+subnet.hall = "10.2.0.0/24"
+host.a = { on = "hall", wins = { partners = ["b"] } }
+host.b = { on = "hall", wins = { partners = ["a"] } }
+fault = [{ at = "39min", partition = ["a", "b"] }]
+step = [
+    { at = "40min", put_record = { server = "a", name = "N#20", scope = "X", addresses = ["10.2.0.99"] } },
+    { at = "45min", delete_record = { server = "a", name = "N#20", scope = "X" } },
+]
+expect = [
+    { never = "with it", from = "41min", until = "44min", databases_agree = true },
+    { always = "without it", from = "46min", databases_agree = true },
+]
+"#;
+    let result = run(text);
+    assert!(
+        result.expectations.iter().all(|one| holds(&result, &one.name)),
+        "{:?}",
+        result.expectations
+    );
+}
+
+#[test]
+fn errors_are_reported() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let write = |name, text: &str| std::fs::write(folder.path().join(name), text).expect("written");
+    write("one", "#INCLUDE C:\\ETC\\TWO");
+    write("two", "10.2.0.20 FILES\n#INCLUDE one");
+    for (keys, description) in [
+        ("nbt.lmhosts = 'one'", "the includes loop: `one` includes `two` includes `one`"),
+        ("nbt.lmhosts = 'one'", "two:2"),
+        (r"nbt.lmhosts = ['#INCLUDE etc\three']", "there is no `etc/three` or `three`"),
+        ("nbt.scope = 'a..b'", "is no scope"),
+        ("profile = 'xp', wins = true", "Windows XP has no WINS server"),
+        ("profile = 'w11', wins = true", "Windows 11 has no WINS server"),
+    ] {
+        write("case.toml", &format!("{SITE}host.desk = {{ on = 'office', {keys} }}"));
+        let said = load_file(&lab::plugins(), &folder.path().join("case.toml"), &[])
+            .err()
+            .map(|all| all.to_string());
+        assert!(said.as_ref().is_some_and(|said| said.contains(description)), "{keys}: {said:?}");
+    }
+}
+
+#[test]
+fn ineffective_settings_cause_warnings() {
+    for (keys, description) in [
+        ("lmhosts = ['10.2.0.20 FILES #pre']", "`#pre` begins a comment: the keyword is `#PRE`"),
+        (
+            r#"lmhosts = ['10.2.0.20 "CORP  \0x1b"']"#,
+            r"`\0x1b` is no suffix here: pad the name to 15 characters",
+        ),
+        ("swaps_for_each_name = true", "`swaps_for_each_name` has no effect: it is no M-node"),
+        ("typed_servers_make_h = true", "`typed_servers_make_h` has no effect: it takes no lease"),
+        ("proxy = true", "`proxy` has no effect: it has no WINS server"),
+        ("preloads_max = 3", "`preloads_max` has no effect: it has no `lmhosts`"),
+    ] {
+        let plan = plan(&format!("{SITE}host.desk = {{ on = 'office', nbt = {{ {keys} }} }}"));
+        assert!(plan.notes.iter().any(|note| note.message == description), "{keys}");
+    }
+}
+
+#[test]
+fn lookup_evaluation_considers_scopes_and_lmhosts() {
+    let hosts = "
+host.x = { on = 'office', names = ['DATA#20'], nbt = { scope = 'X', local_master = true } }
+host.y = { on = 'office', address = '10.1.0.77', names = ['DATA#20'], nbt.local_master = true }
+step = [{ at = '1min', shut_down = 'x' }, { at = '5min', lookup = { host = 'desk', name = 'ASKED' } }]";
+    for (keys, name, failed_and_wrong) in [
+        ("scope = 'X'", "DATA#20", [0.0, 0.0]),
+        ("scope = 'TYPO'", "DATA#20", [1.0, 0.0]),
+        ("scope = 'TYPO', lmhosts = ['10.1.0.77 DATA']", "DATA#20", [0.0, 1.0]),
+        ("scope = 'X', lmhosts = ['10.2.0.20 FILES']", "files", [0.0, 1.0]),
+        ("lmhosts = ['10.2.0.99 UNIX']", "UNIX#00", [0.0, 0.0]),
+    ] {
+        let text = format!("{SITE}host.desk = {{ on = 'office', nbt = {{ {keys} }} }}{hosts}")
+            .replace("ASKED", name);
+        assert!(plan(&text).notes.is_empty(), "{keys}");
+        let result = run(&text);
+        assert_eq!(
+            ["lookup.failed", "lookup.wrong"].map(|what| figure(&result, what)),
+            failed_and_wrong,
+            "{keys}"
+        );
+    }
+}
+
+#[test]
+fn an_unreachable_primary_stays_primary_after_a_promotion() {
+    let text = "
+domain.corp = 'CORP'
+host.pdc = { on = 'office', nbt = { domain = 'corp', role = 'pdc' } }
+host.bdc = { on = 'hall', nbt = { domain = 'corp', role = 'bdc' } }
+step = [{ at = '5min', promote = 'bdc' }]
+expect = [{ always = 'one', from = '15min', one_holder = 'CORP#1B' }]";
+    for (fault, is_told) in [
+        ("pause = 'files'", true),
+        ("pause = 'pdc'", false),
+        ("partition = ['office', 'hall']", false),
+    ] {
+        let fault = format!("fault = [{{ at = '4min', lasts = '3min', {fault} }}]");
+        assert_eq!(holds(&run(&format!("{SITE}{fault}{text}")), "one"), is_told, "{fault}");
+    }
+}
+
+#[test]
+fn a_name_that_is_wanted_twice_is_claimed_once() {
+    let names = |services| {
+        let text = format!("{SITE}host.desk = {{ on = 'office', nbt.services = {services} }}");
+        figure(&run(&text), "client.names_registered")
+    };
+    assert_eq!(names("['iis', 'iis']"), names("['iis']"));
+}
+
+#[test]
+fn more_domains_than_wins_can_list_are_noted() {
+    let domain = |n| {
+        format!(
+            "domain.d{n} = 'D{n}'\nhost.p{n} = {{ on = 'hall', nbt.domain = 'd{n}', nbt.role = 'pdc' }}\n"
+        )
+    };
+    for (count, notes) in [(82, 0), (83, 1)] {
+        assert_eq!(
+            plan(&format!("{SITE}{}", String::from_iter((0..count).map(domain)))).notes.len(),
+            notes
+        );
+    }
+}

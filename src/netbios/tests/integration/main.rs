@@ -1,0 +1,16 @@
+//! Integration tests of NetBIOS and WINS.
+
+mod empty_subnets;
+mod power_cut;
+mod power_cut_served;
+mod replication;
+mod several_adapters;
+mod wins_model;
+
+winstorm_test_support::lab!(Plugins::new(&[
+    &winstorm_netbios::wins::model::WINS,
+    &winstorm_netbios::nbt::model::NBT,
+    &winstorm_netbios::nameserver::model::scenario::NAMES,
+    &winstorm_scenario::actions::COMMON,
+    &winstorm_scenario::actions::REGISTRIES,
+]));

@@ -1,0 +1,578 @@
+//! Cuts the power at every write and sync during a served database's day: registrations, releases,
+//! refreshes, a static import, replication in both directions, scavenging through to deletion,
+//! checkpoints and a backup.
+//!
+//! After each cut, the database must open, no acknowledged change may be missing, no version ID may
+//! be reused, the server must converge with a partner that replicated before the cut, and the
+//! backup must be absent or complete. A record may be in any state that it had since its last
+//! acknowledged one.
+//!
+//! The power is cut again while the database is reopened. [`short_journal`] covers a short journal
+//! that is reused many times, and a full disk.
+//!
+//! The same checks must detect two injected bugs: a response sent before its commit, and a version
+//! reservation that is treated as durable but never written.
+
+mod checks;
+mod short_journal;
+
+use checks::{check_power_cut, check_recovery};
+use winstorm_test_support::FULL_SIZE;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, SimDuration, SimTime, WallTime};
+use winstorm_netbios::wins::{
+    CommitMode, LoadedStore, NameRecord, OperatorAction, Partner, PullPartner, PushPartner,
+    RecordState, StoreCheckpoint, StoreError, StoreOp, StoreOptions, StreamId, VersionId,
+    WinsConfig, WinsInput, WinsOutput, WinsProfile, WinsServer, WinsStore,
+};
+use winstorm_sim::disk::{Disk, DiskFile, DiskLoss, DiskParams};
+use winstorm_wire::name_service::compose::Claim;
+use winstorm_wire::name_service::{NamePacket, NbFlags, NodeType, Opcode, Rcode, compose};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+
+const SUBJECT: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
+const PARTNER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
+const STATICS: &[u8] = b"10.3.0.1 FIXED-1\n10.3.0.2 FIXED-2\n10.3.0.3 FIXED-3 #DOM:LAB\n";
+
+/// The bug injected into the server under test.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum InjectedBug {
+    Nothing,
+    /// Responses do not wait for their commit.
+    AnswerFirst,
+    /// Version reservations are reported as durable but never written.
+    ReserveForgotten,
+}
+
+/// The configuration of a run.
+#[derive(Copy, Clone, Debug)]
+struct Setup {
+    commit: CommitMode,
+    /// The options of a journaled store, as in a served database, or `None` for a single simulated
+    /// file.
+    journal: Option<StoreOptions>,
+    injected_bug: InjectedBug,
+    /// The number of commits after which the disk is full.
+    full_after: Option<usize>,
+}
+
+impl Setup {
+    fn served(commit: CommitMode) -> Setup {
+        let options = StoreOptions {
+            address: Some(SUBJECT),
+            cache_bytes: 1 << 16,
+            ..StoreOptions::default()
+        };
+        Setup {
+            commit,
+            journal: Some(options),
+            injected_bug: InjectedBug::Nothing,
+            full_after: None,
+        }
+    }
+}
+
+/// The states that a name has had on the server, oldest first, and which of them have been
+/// acknowledged.
+#[derive(Clone, Debug, Default)]
+struct History {
+    states: Vec<Option<NameRecord>>,
+    /// The index of the oldest state that is acceptable after a power cut.
+    promised: usize,
+}
+
+/// A positive response waiting for its commit: the name, and the index of its state at the time of
+/// the response.
+type HeldResponse = (NetbiosName, usize);
+
+struct World {
+    setup: Setup,
+    disk: Disk,
+    store: WinsStore,
+    /// The server under test and its partner, which never fails.
+    servers: [WinsServer; 2],
+    now: SimTime,
+    partner_tickets: u64,
+    /// Stream data and closures in flight, each with its destination server.
+    in_flight: VecDeque<(usize, Delivery)>,
+    ends: BTreeMap<(usize, StreamId), (usize, StreamId)>,
+    accepted: u32,
+    histories: BTreeMap<NetbiosName, History>,
+    held: Vec<HeldResponse>,
+    /// The highest version assigned so far.
+    highest_version: VersionId,
+    backups: usize,
+    commits: usize,
+    /// A checkpoint that runs concurrently with the next commit.
+    running_checkpoint: Option<StoreCheckpoint>,
+}
+
+enum Delivery {
+    Opened(StreamId, Ipv4Addr),
+    Connected(StreamId),
+    Data(StreamId, Vec<u8>),
+    Closed(StreamId),
+}
+
+fn config(address: Ipv4Addr, commit: CommitMode) -> WinsConfig {
+    let other = if address == SUBJECT { PARTNER } else { SUBJECT };
+    let pull =
+        PullPartner { interval: None, first_at: None, at_start: false, members_first: false };
+    let push = PushPartner {
+        update_count: None,
+        at_start: false,
+        on_address_change: false,
+        only_dynamic: false,
+    };
+    let usual = Partner::both_ways(other, SimDuration::from_hours(1));
+    let partner = Partner { pull: Some(pull), push: Some(push), ..usual };
+    let profile = WinsProfile {
+        commit,
+        // Scavenge only when the script requests it.
+        scavenge_every: Some(SimDuration::from_days(400)),
+        verification_interval: SimDuration::from_days(300),
+        ..WinsProfile::default()
+    };
+    WinsConfig { address, profile, partners: vec![partner] }
+}
+
+fn open(disk: &Disk, setup: Setup) -> Result<WinsStore, StoreError> {
+    let Some(options) = setup.journal else { return WinsStore::open(disk.open("wins.db")) };
+    WinsStore::open_journaled(disk.open("wins.db"), disk.open("wins.db.journal"), &options)
+}
+
+fn name(text: &str) -> NetbiosName {
+    NetbiosName::new(text, Suffix::SERVER).unwrap()
+}
+
+impl World {
+    fn new(setup: Setup, disk: &Disk) -> Option<World> {
+        let partner = WinsServer::new(config(PARTNER, setup.commit), rng(PARTNER));
+        let mut world = World {
+            setup,
+            disk: disk.clone(),
+            store: open(disk, setup).ok()?,
+            servers: [WinsServer::new(config(SUBJECT, setup.commit), rng(SUBJECT)), partner],
+            now: SimTime::ZERO + SimDuration::from_secs(1),
+            partner_tickets: 0,
+            in_flight: VecDeque::new(),
+            ends: BTreeMap::new(),
+            accepted: 0,
+            histories: BTreeMap::new(),
+            held: Vec::new(),
+            highest_version: VersionId::ZERO,
+            backups: 0,
+            commits: 0,
+            running_checkpoint: None,
+        };
+        world.input(1, WinsInput::Start);
+        world.start_subject()?;
+        Some(world)
+    }
+
+    /// Loads the store into the server under test and starts it.
+    fn start_subject(&mut self) -> Option<()> {
+        let loaded = self.store.load().ok()?;
+        self.submit();
+        self.servers[0] = WinsServer::new(config(SUBJECT, self.setup.commit), rng(SUBJECT));
+        self.servers[0].load(loaded);
+        self.input(0, WinsInput::Start);
+        self.commit()
+    }
+
+    fn submit(&mut self) {
+        self.now = self.disk.submit(self.now).unwrap_or(self.now);
+    }
+
+    fn clock(&self) -> Now {
+        Now { time: self.now, wall: WallTime(self.now.0) }
+    }
+
+    fn input(&mut self, server: usize, input: WinsInput<'_>) {
+        let mut out = Outbox::default();
+        let now = self.clock();
+        self.servers[server].handle(input, now, &mut out);
+        self.outputs(server, out);
+    }
+
+    fn deadlines(&mut self) {
+        let now = self.clock();
+        for server in 0..2 {
+            let mut out = Outbox::default();
+            self.servers[server].on_deadline(now, &mut out);
+            self.outputs(server, out);
+        }
+    }
+
+    fn outputs(&mut self, server: usize, out: Outbox<WinsOutput>) {
+        if server == 0 {
+            self.remember();
+        }
+        let mut stored = 0;
+        for item in &out.items {
+            match *item {
+                WinsOutput::Store(op) if server == 0 => {
+                    let reserve = matches!(op, StoreOp::ReserveVersions { .. });
+                    if !(reserve && self.setup.injected_bug == InjectedBug::ReserveForgotten) {
+                        self.store.apply(&op, &out);
+                    }
+                    stored += 1;
+                }
+                WinsOutput::Store(_) => stored += 1,
+                WinsOutput::Send { bytes, after_commit, .. } if server == 0 => {
+                    self.answer(out.bytes(bytes), after_commit);
+                }
+                WinsOutput::Send { .. }
+                | WinsOutput::Multicast { .. }
+                | WinsOutput::Undo(_)
+                | WinsOutput::Backup(_)
+                | WinsOutput::Failed
+                | WinsOutput::Observe(_) => {}
+                WinsOutput::Connect { stream, .. } => {
+                    self.accepted += 1;
+                    let (peer, end) = (1 - server, StreamId(self.accepted));
+                    self.ends.insert((server, stream), (peer, end));
+                    self.ends.insert((peer, end), (server, stream));
+                    let from = if server == 0 { SUBJECT } else { PARTNER };
+                    self.in_flight.push_back((peer, Delivery::Opened(end, from)));
+                    self.in_flight.push_back((server, Delivery::Connected(stream)));
+                }
+                WinsOutput::StreamSend { stream, bytes } => {
+                    if let Some(&(peer, end)) = self.ends.get(&(server, stream)) {
+                        let bytes = out.bytes(bytes).to_vec();
+                        self.in_flight.push_back((peer, Delivery::Data(end, bytes)));
+                    }
+                }
+                WinsOutput::StreamClose { stream } => {
+                    if let Some((peer, end)) = self.ends.remove(&(server, stream)) {
+                        self.ends.remove(&(peer, end));
+                        self.in_flight.push_back((peer, Delivery::Closed(end)));
+                    }
+                }
+            }
+        }
+        if server == 1 && stored > 0 {
+            self.partner_tickets += stored;
+            let ticket = self.partner_tickets;
+            self.input(1, WinsInput::Durable { ticket });
+        }
+        if server == 0 && stored > 0 && self.setup.injected_bug == InjectedBug::ReserveForgotten {
+            self.input(0, WinsInput::Durable { ticket: u64::MAX });
+        }
+    }
+
+    /// Appends each changed record of the server under test to its history.
+    fn remember(&mut self) {
+        self.highest_version = self.highest_version.max(self.servers[0].core().own_maximum());
+        let table = &self.servers[0].core().names;
+        for record in table.iter() {
+            self.histories
+                .entry(record.name)
+                .or_insert_with(|| History { states: vec![None], promised: 0 });
+        }
+        for (name, history) in &mut self.histories {
+            let state = table.get(name, &ScopeId::none()).map(|record| record.into_owned());
+            if history.states.last() != Some(&state) {
+                history.states.push(state);
+            }
+        }
+    }
+
+    fn answer(&mut self, bytes: &[u8], after_commit: bool) {
+        let Ok(packet) = NamePacket::decode(bytes) else { return };
+        if !packet.flags.is_response() || packet.flags.rcode() != Rcode::Ok {
+            return;
+        }
+        if !matches!(
+            packet.flags.opcode(),
+            Opcode::Registration | Opcode::Refresh | Opcode::Release
+        ) {
+            return;
+        }
+        let Some((name, _)) = packet.answer.and_then(|answer| answer.name) else { return };
+        let state = self.histories.get(&name).map_or(0, |history| history.states.len() - 1);
+        let strict = self.setup.commit == CommitMode::Strict;
+        if after_commit && self.setup.injected_bug != InjectedBug::AnswerFirst {
+            self.held.push((name, state));
+        } else if strict {
+            self.promise(name, state);
+        }
+    }
+
+    fn promise(&mut self, name: NetbiosName, state: usize) {
+        let history = self.histories.entry(name).or_default();
+        history.promised = history.promised.max(state);
+    }
+
+    /// Notifies the partner that its connections are broken.
+    fn break_streams(&mut self) {
+        (1..1000).for_each(|n| {
+            self.input(1, WinsInput::StreamClosed { stream: StreamId(n) });
+            self.input(1, WinsInput::StreamClosed { stream: StreamId(StreamId::OUTGOING.0 + n) });
+        });
+        self.in_flight.clear();
+        self.ends.clear();
+    }
+
+    /// Kills and restarts the server process, while the host keeps running.
+    fn kill_and_start(&mut self) -> Option<()> {
+        self.running_checkpoint = None;
+        self.disk.program_stopped();
+        self.store = open(&self.disk, self.setup).ok()?;
+        self.break_streams();
+        self.start_subject()
+    }
+
+    /// Commits the pending changes, after which they must survive in either commit mode.
+    fn commit(&mut self) -> Option<()> {
+        let committed = self.store.commit().ok()?;
+        self.submit();
+        for (name, state) in std::mem::take(&mut self.held) {
+            self.promise(name, state);
+        }
+        for history in self.histories.values_mut() {
+            history.promised = history.states.len() - 1;
+        }
+        self.input(0, WinsInput::Durable { ticket: committed.ticket });
+        self.commits += 1;
+        if self.setup.full_after == Some(self.commits) {
+            self.disk.set_full(true);
+        }
+        // Mirror the behavior of the served database's thread.
+        if let Some(checkpoint) = self.running_checkpoint.take() {
+            checkpoint.run().ok()?;
+            self.store.end_checkpoint(checkpoint);
+            self.submit();
+        }
+        if self.store.checkpoint_due() {
+            self.running_checkpoint = self.store.begin_checkpoint();
+        }
+        Some(())
+    }
+
+    fn checkpoint(&mut self) -> Option<()> {
+        if let Some(checkpoint) = self.store.begin_checkpoint() {
+            checkpoint.run().ok()?;
+            self.store.end_checkpoint(checkpoint);
+            self.submit();
+        }
+        Some(())
+    }
+
+    /// Delivers everything in flight, committing after every `each` deliveries.
+    fn settle(&mut self, each: usize) -> Option<()> {
+        for round in 0.. {
+            let Some((server, what)) = self.in_flight.pop_front() else { break };
+            match what {
+                Delivery::Opened(stream, peer) => {
+                    self.input(server, WinsInput::StreamOpened { stream, peer });
+                }
+                Delivery::Connected(stream) => {
+                    self.input(server, WinsInput::StreamConnected { stream });
+                }
+                Delivery::Data(stream, bytes) => {
+                    self.input(server, WinsInput::StreamData { stream, bytes: &bytes });
+                }
+                Delivery::Closed(stream) => self.input(server, WinsInput::StreamClosed { stream }),
+            }
+            if round % each == 0 {
+                self.commit()?;
+            }
+            assert!(round < 10_000, "replication does not end");
+        }
+        self.commit()
+    }
+
+    fn request(&mut self, server: usize, what: Opcode, text: &str, address: Ipv4Addr) {
+        let name = name(text);
+        let claim = Claim {
+            id: 7,
+            name: &name,
+            scope: &ScopeId::none(),
+            nb_flags: NbFlags::new(false, NodeType::H),
+            address,
+            ttl: 0,
+            broadcast: false,
+        };
+        let mut bytes = Vec::new();
+        match what {
+            Opcode::Release => compose::release(&claim, &mut bytes),
+            Opcode::Refresh => compose::refresh(&claim, &mut bytes),
+            _ => compose::registration(&claim, &mut bytes),
+        };
+        let from = SocketAddrV4::new(address, 137);
+        self.input(server, WinsInput::Datagram { from, bytes: &bytes });
+    }
+
+    fn register(&mut self, server: usize, n: u8) {
+        let text = format!("PC-{server}-{n}");
+        let address = Ipv4Addr::new(10, 2 + server as u8, 0, n + 1);
+        self.request(server, Opcode::Registration, &text, address);
+    }
+
+    fn pull(&mut self, server: usize) {
+        self.input(server, WinsInput::Operator(OperatorAction::PullNow { partner: None }));
+    }
+
+    fn scavenge(&mut self, after: SimDuration) -> Option<()> {
+        self.now += after;
+        self.input(0, WinsInput::Operator(OperatorAction::Scavenge { force: true }));
+        for _ in 0..4 {
+            self.now += SimDuration::from_secs(1);
+            self.deadlines();
+        }
+        self.settle(1)
+    }
+
+    /// Copies the database to a temporary file, then renames the copy.
+    fn back_up(&mut self) -> Option<()> {
+        self.disk.remove_file("backup.part");
+        let part: DiskFile = self.disk.open("backup.part");
+        self.store.begin_backup().ok()?.write(part).ok()?;
+        self.submit();
+        self.disk.rename_file("backup.part", "backup").ok()?;
+        self.submit();
+        self.backups += 1;
+        Some(())
+    }
+
+    /// Runs the day's script. Returns `None` if the disk stopped.
+    fn day(&mut self) -> Option<()> {
+        let text = STATICS.to_vec();
+        self.input(0, WinsInput::Operator(OperatorAction::ImportLmhosts { text }));
+        self.commit()?;
+        for n in 0..9 {
+            self.register(0, n);
+            if n % 3 == 2 {
+                self.commit()?;
+            }
+        }
+        (0..5).for_each(|n| self.register(1, n));
+        self.pull(0);
+        self.settle(2)?;
+        self.checkpoint()?;
+        self.request(0, Opcode::Release, "PC-0-1", Ipv4Addr::new(10, 2, 0, 2));
+        self.request(0, Opcode::Refresh, "PC-0-2", Ipv4Addr::new(10, 2, 0, 3));
+        self.commit()?;
+        self.pull(1);
+        self.settle(3)?;
+        self.back_up()?;
+        if self.setup.journal.is_some() {
+            // Restart twice, so that the second start finds no changes left by the first.
+            self.kill_and_start()?;
+            self.kill_and_start()?;
+        }
+        (9..12).for_each(|n| self.register(0, n));
+        (5..8).for_each(|n| self.register(1, n));
+        self.pull(0);
+        self.settle(1)?;
+        // Change an address, which assigns a new version.
+        self.request(0, Opcode::Release, "PC-0-3", Ipv4Addr::new(10, 2, 0, 4));
+        self.request(0, Opcode::Registration, "PC-0-3", Ipv4Addr::new(10, 2, 9, 9));
+        self.commit()?;
+        for _ in 0..3 {
+            self.scavenge(SimDuration::from_hours(145))?;
+        }
+        self.checkpoint()?;
+        (12..14).for_each(|n| self.register(0, n));
+        self.commit()?;
+        self.back_up()?;
+        self.pull(1);
+        self.settle(1)
+    }
+}
+
+fn rng(address: Ipv4Addr) -> winstorm_base::RngStream {
+    RngFactory::new(1).stream(&format!("host/{address}/wins"))
+}
+
+/// The state needed to continue a run after the power cut.
+struct RunState {
+    histories: BTreeMap<NetbiosName, History>,
+    highest_version: VersionId,
+    backups: usize,
+    now: SimTime,
+    partner: WinsServer,
+    partner_tickets: u64,
+    commits: usize,
+}
+
+/// Runs the day until it ends or the disk stops, then closes the database as far as possible. The
+/// `bool` is `true` if the day was completed.
+fn run(setup: Setup, disk: &Disk) -> Option<(RunState, bool)> {
+    let mut world = World::new(setup, disk)?;
+    let whole = world.day().is_some();
+    let World {
+        histories, highest_version: given_out, backups, now, partner_tickets, commits, ..
+    } = world;
+    let [_, partner] = world.servers;
+    drop(world.running_checkpoint);
+    let closed = world.store.close().is_ok();
+    let left = RunState {
+        histories,
+        highest_version: given_out,
+        backups,
+        now,
+        partner,
+        partner_tickets,
+        commits,
+    };
+    Some((left, whole && closed))
+}
+
+fn operations(setup: Setup) -> u64 {
+    let disk = Disk::new(DiskParams::default());
+    let (left, whole) = run(setup, &disk).expect("the disk never stops");
+    assert!(whole && left.backups == 2 && left.histories.len() > 25, "the day is whole");
+    let states = left.histories.values().flat_map(|history| &history.states).flatten();
+    let tombstones = states.filter(|record| record.state == RecordState::Tombstone).count();
+    let deleted = left.histories.values().filter(|history| history.states.last() == Some(&None));
+    assert!(tombstones > 5 && deleted.count() > 5, "scavenging went down to deletion");
+    let counters = disk.counters();
+    counters.writes + counters.syncs
+}
+
+fn every_cut(setup: Setup, seeds: std::ops::Range<u64>) {
+    let operations = operations(setup);
+    assert!(operations > 150, "{operations}");
+    for stop in 0..=operations {
+        for seed in seeds.clone() {
+            let verdict = check_power_cut(setup, stop, seed);
+            assert_eq!(verdict, Ok(()), "{setup:?}, stopped after {stop}, seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn every_write_and_sync_of_a_strict_day() {
+    every_cut(Setup::served(CommitMode::Strict), 0..if FULL_SIZE { 2 } else { 1 });
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
+fn every_write_and_sync_of_a_lazy_day() {
+    every_cut(Setup::served(CommitMode::Lazy), 3..5);
+}
+
+#[test]
+fn every_write_and_sync_of_a_simulated_servers_day() {
+    let setup = Setup { journal: None, ..Setup::served(CommitMode::Strict) };
+    every_cut(setup, 5..6);
+}
+
+#[test]
+fn injected_bugs_are_found() {
+    for (injected, complaint) in [
+        (InjectedBug::AnswerFirst, "was promised as"),
+        (InjectedBug::ReserveForgotten, "is used again"),
+    ] {
+        let setup = Setup { injected_bug: injected, ..Setup::served(CommitMode::Strict) };
+        let found = (0..operations(setup))
+            .step_by(3)
+            .find_map(|stop| check_power_cut(setup, stop, 1).err());
+        let found = found.unwrap_or_default();
+        assert!(found.contains(complaint), "{injected:?}: {found:?}");
+    }
+}

@@ -1,0 +1,3 @@
+//! Integration tests of the servers on real files.
+
+mod store_files;

@@ -1,0 +1,196 @@
+//! Helpers for tests of complete runs: load small scenarios from text, run them and inspect the
+//! results.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use winstorm_explore::{RunOptions, TraceLine};
+use winstorm_scenario::metrics::definition::MetricDefinition;
+use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::{Plan, Plugins, load};
+
+/// A shipped scenario that must be rejected; `scenario_files.rs` checks the diagnostics.
+pub const REFUSED: &str = "scenarios/cluster/nt40-refuses-wins.toml";
+
+/// The directory of shrunk counterexamples, some of which must fail; `tests/suite/regressions.rs`
+/// runs them.
+pub const REGRESSIONS: &str = "scenarios/regressions";
+
+/// A scenario too large for an unoptimized build even to load. `tests/suite/scale.rs` runs it
+/// scaled down, and CI at full size.
+pub const MILLION: &str = "scenarios/storms/million.toml";
+
+/// Returns the shipped scenarios, sorted, except the regressions and `MILLION`. The current
+/// directory must be the workspace root, as it is for the tests of the root package.
+pub fn shipped_scenarios() -> Vec<PathBuf> {
+    fn walk(folder: &Path, found: &mut Vec<PathBuf>) {
+        for entry in std::fs::read_dir(folder).expect("scenarios/ is there") {
+            let path = entry.expect("an entry").path();
+            if path.is_dir() {
+                walk(&path, found);
+            } else if path.extension().is_some_and(|e| e == "toml") {
+                found.push(path);
+            }
+        }
+    }
+    let mut found = Vec::new();
+    walk(Path::new("scenarios"), &mut found);
+    found.retain(|path| !path.starts_with(REGRESSIONS) && path != Path::new(MILLION));
+    found.sort();
+    found
+}
+
+/// Returns the shipped scenarios that can run, which excludes `REFUSED`.
+pub fn running_scenarios() -> Vec<PathBuf> {
+    let mut found = shipped_scenarios();
+    found.retain(|path| path != Path::new(REFUSED));
+    found
+}
+
+/// A scenario with two sites, each with a router and a WINS server; the servers are partners. Six
+/// clients and a file server use wins-a as primary and wins-b as secondary. The clients look up the
+/// file server every minute, bypassing their caches.
+pub const SITES: &str = include_str!("data/lab_sites.toml");
+
+/// A scenario with one server on one subnet, and a host that soon disappears.
+pub const ONE_SERVER: &str = r#"
+title = "one server"
+duration = "3h"
+subnet.office = "10.1.0.0/24"
+host.wins = { on = "office", wins = { renewal_interval = "2h" } }
+host.desk = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
+host.ghost = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
+"#;
+
+/// The LMHOSTS file available to every test scenario.
+pub const LMHOSTS: &str = "10.1.0.77 PRINTER\n10.1.0.78 SCANNER\n";
+
+/// Returns the plan for a scenario text. Panics if the text has errors.
+pub fn plan(plugins: &Plugins, text: &str) -> Arc<Plan> {
+    let read = |file: &str| match file {
+        "lmhosts" => Ok(LMHOSTS.to_string()),
+        other => Err(format!("no file {other} in the laboratory")),
+    };
+    let plan = load(plugins, "laboratory", text, &[], &read);
+    Arc::new(plan.unwrap_or_else(|errors| panic!("\n{text}\n{errors}\n")))
+}
+
+/// Returns the plan for a scenario file, relative to the workspace root. Panics if it has errors.
+pub fn file_plan(plugins: &Plugins, path: impl AsRef<Path>, overrides: &[String]) -> Plan {
+    let plan = winstorm_scenario::load_file(plugins, &crate::root().join(path), overrides);
+    plan.unwrap_or_else(|errors| panic!("\n{errors}\n"))
+}
+
+/// Runs a scenario text with seed 1.
+pub fn run(plugins: &Plugins, text: &str) -> RunResult {
+    run_seed(plugins, text, 1)
+}
+
+/// Runs a scenario text with the given seed.
+pub fn run_seed(plugins: &Plugins, text: &str, seed: u64) -> RunResult {
+    let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
+    winstorm_explore::run("laboratory", &plan(plugins, text), options).expect("a world")
+}
+
+/// A description of a dispatched event.
+#[derive(Clone, PartialEq, Debug)]
+pub struct ObservedEvent {
+    /// Seconds since the start.
+    pub at: f64,
+    /// The name of the event's target.
+    pub on: String,
+    /// The name of the event's kind.
+    pub kind: &'static str,
+}
+
+/// Runs a scenario text and returns its events of the given kinds.
+pub fn events(plugins: &Plugins, text: &str, seed: u64, kinds: &[&str]) -> Vec<ObservedEvent> {
+    let mut seen = Vec::new();
+    let mut keep = |line: &TraceLine<'_>| {
+        let event = line.dispatched.event;
+        let (kind, _) = winstorm_sim::kind::kind_of(event.payload);
+        if kinds.contains(&kind) {
+            seen.push(ObservedEvent {
+                at: event.time.as_secs_f64(),
+                on: line.target.to_string(),
+                kind,
+            });
+        }
+    };
+    let options =
+        RunOptions { seed: Some(seed), tracers: vec![&mut keep], ..RunOptions::default() };
+    winstorm_explore::run("laboratory", &plan(plugins, text), options).expect("a world");
+    seen
+}
+
+/// Returns the largest value of a metric, which must have been recorded. A counter that appears
+/// only when its event occurs defaults to 0.
+pub fn figure(plugins: &Plugins, result: &RunResult, name: &str) -> f64 {
+    match result.metrics.iter().find(|m| m.name == name) {
+        Some(measure) => measure.max,
+        None if definition(plugins, name).is_counted_when_seen() => 0.0,
+        None => panic!("nothing was measured as `{name}`"),
+    }
+}
+
+/// Returns the number of samples of a metric, or 0 if none was recorded.
+pub fn count(plugins: &Plugins, result: &RunResult, name: &str) -> u64 {
+    let _ = definition(plugins, name);
+    result.metrics.iter().find(|m| m.name == name).map_or(0, |m| m.n)
+}
+
+/// Returns the definition of a metric. Panics if `name` is not a metric.
+fn definition(plugins: &Plugins, name: &str) -> &'static MetricDefinition {
+    plugins.catalogue().find(name).unwrap_or_else(|| panic!("`{name}` is no measure"))
+}
+
+/// Returns the verdict of the named expectation.
+pub fn verdict(result: &RunResult, name: &str) -> Verdict {
+    let found = result.expectations.iter().find(|e| e.name == name);
+    found.unwrap_or_else(|| panic!("no expectation `{name}`")).verdict
+}
+
+/// Returns `true` if the named expectation passed. Panics if it was not evaluated.
+pub fn holds(result: &RunResult, name: &str) -> bool {
+    let expectation = result.expectations.iter().find(|e| e.name == name);
+    let expectation = expectation.unwrap_or_else(|| panic!("no expectation `{name}`"));
+    match expectation.verdict {
+        Verdict::Pass => true,
+        Verdict::Fail => false,
+        Verdict::Inconclusive => panic!("`{name}` was not judged: {}", expectation.detail),
+    }
+}
+
+/// Defines the module `lab`: the items of [`lab`](mod@crate::lab), with the given [`Plugins`] bound
+/// to the functions that take them.
+#[macro_export]
+macro_rules! lab {
+    ($plugins:expr) => {
+        #[allow(dead_code, unused_imports, reason = "each test program uses a part")]
+        mod lab {
+            use std::path::Path;
+            use std::sync::{Arc, LazyLock};
+            use winstorm_scenario::metrics::RunResult;
+            use winstorm_scenario::{Plan, Plugins};
+            pub(crate) use $crate::lab::*;
+
+            pub(crate) fn plugins() -> Plugins {
+                static PLUGINS: LazyLock<Plugins> = LazyLock::new(|| $plugins);
+                PLUGINS.clone()
+            }
+            $crate::lab! { @bind
+                plan(text: &str) -> Arc<Plan>;
+                file_plan(path: impl AsRef<Path>, overrides: &[String]) -> Plan;
+                run(text: &str) -> RunResult;
+                run_seed(text: &str, seed: u64) -> RunResult;
+                events(text: &str, seed: u64, kinds: &[&str]) -> Vec<ObservedEvent>;
+                figure(result: &RunResult, name: &str) -> f64;
+                count(result: &RunResult, name: &str) -> u64;
+            }
+        }
+    };
+    (@bind $($name:ident($($argument:ident: $type:ty),*) -> $output:ty;)*) => {
+        $(pub(crate) fn $name($($argument: $type),*) -> $output {
+            $crate::lab::$name(&plugins(), $($argument),*)
+        })*
+    };
+}
