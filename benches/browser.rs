@@ -5,8 +5,8 @@
 //! the list, so time and wake-ups per host must stay about constant. Figures are CPU seconds; for
 //! the idle days, the median of the rounds.
 //!
-//! `cargo bench -p winstorm-benches --bench browser` measures. `cargo test -p winstorm-benches --bench browser` runs an hour of a small
-//! subnet twice and compares the digests.
+//! `cargo bench -p winstorm-benches --bench browser` measures. `cargo test -p winstorm-benches
+//! --bench browser` runs an hour of a small subnet twice and compares the digests.
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
 

@@ -13,8 +13,8 @@
 //! The contenders alternate within one run. Every figure is the median of the rounds, in CPU
 //! seconds.
 //!
-//! `cargo bench -p winstorm-benches --bench cluster` measures. `cargo test -p winstorm-benches --bench cluster` runs twenty minutes of each
-//! twice and compares the digests.
+//! `cargo bench -p winstorm-benches --bench cluster` measures. `cargo test -p winstorm-benches
+//! --bench cluster` runs twenty minutes of each twice and compares the digests.
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
 

@@ -8,9 +8,9 @@
 //! The contenders alternate in short rounds over the same simulated spans, so that their hashes can
 //! be compared and system load affects them equally. Figures are medians of CPU time.
 //!
-//! `cargo bench -p winstorm-benches --bench kernel` measures. Without `--bench` (as under `cargo test --benches`), the
-//! sizes are small and only the hashes are checked. `--no-criterion` skips criterion's own pass
-//! after each table.
+//! `cargo bench -p winstorm-benches --bench kernel` measures. Without `--bench` (as under `cargo
+//! test --benches`), the sizes are small and only the hashes are checked. `--no-criterion` skips
+//! criterion's own pass after each table.
 //!
 //! With nexosim, one model (a slab) holds all actors, which is its cheapest configuration: a
 //! million models with a million mailboxes would be slower and larger. simulacra cannot cancel

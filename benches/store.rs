@@ -5,8 +5,8 @@
 //! affects both. The baseline is a bare write and sync of the same number of bytes at the end of a
 //! file, which no store can beat. Checkpoints run on a separate thread, as in a server.
 //!
-//! `cargo bench -p winstorm-benches --bench store [-- --folder DIR]` measures. Without `--bench` (as under
-//! `cargo test --benches`), the file is small and only its contents are checked.
+//! `cargo bench -p winstorm-benches --bench store [-- --folder DIR]` measures. Without `--bench`
+//! (as under `cargo test --benches`), the file is small and only its contents are checked.
 
 #![allow(clippy::disallowed_types)] // a benchmark measures real time; no run sees it
 

@@ -12,8 +12,9 @@
 //! The three alternate within one run. Every figure is the median of the rounds, in CPU
 //! nanoseconds; the ratios are more reliable than the absolute values.
 //!
-//! `cargo bench -p winstorm-benches --bench wins` measures 1,000, 100,000 and 1,000,000 records; `-- --records N`
-//! selects one size. `cargo test -p winstorm-benches --bench wins` runs everything at a small size.
+//! `cargo bench -p winstorm-benches --bench wins` measures 1,000, 100,000 and 1,000,000 records;
+//! `-- --records N` selects one size. `cargo test -p winstorm-benches --bench wins` runs everything
+//! at a small size.
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
 

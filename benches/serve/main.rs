@@ -1,12 +1,12 @@
 //! Measures a WINS server on real sockets: requests per second, latency, and correctness of the
 //! responses.
 //!
-//! - `cargo bench -p winstorm-benches --bench serve` starts `winstorm serve wins` in strict and lazy mode, and measures
-//!   every mix with 64 and 1,000 outstanding requests.
-//! - `cargo bench -p winstorm-benches --bench serve -- --server IP[:PORT] --mix mixed --outstanding 64 --seconds 3`
-//!   measures any running server and prints one line.
-//! - Without `--bench` (as under `cargo test -p winstorm-benches --bench serve`), a few thousand requests must be
-//!   answered correctly.
+//! - `cargo bench -p winstorm-benches --bench serve` starts `winstorm serve wins` in strict and
+//!   lazy mode, and measures every mix with 64 and 1,000 outstanding requests.
+//! - `cargo bench -p winstorm-benches --bench serve -- --server IP[:PORT] --mix mixed --outstanding
+//!   64 --seconds 3` measures any running server and prints one line.
+//! - Without `--bench` (as under `cargo test -p winstorm-benches --bench serve`), a few thousand
+//!   requests must be answered correctly.
 //!
 //! Only compare measurements taken back to back on the same machine.
 

@@ -1,7 +1,8 @@
 //! Tests the catalog of injected bugs, `tests/planted.toml`: it lists every switch, each bug is
 //! caught by its invariant, and `why` identifies most bugs without knowing about them.
 //!
-//! `docs/planted.md` is generated from the catalog by `cargo xtask regenerate`. Seeds and timings are in `results/planted`.
+//! `docs/planted.md` is generated from the catalog by `cargo xtask regenerate`. Seeds and timings
+//! are in `results/planted`.
 
 use crate::lab;
 use serde::Deserialize;

@@ -11,7 +11,7 @@ mod nt;
 use winstorm_test_support::{FULL_SIZE, generated};
 
 const PAGE: &str = "results/browsers/reality.md";
-const SEEDS: u64 = if FULL_SIZE { 100 } else { 3 };
+const SEEDS: u64 = if FULL_SIZE { 100 } else { 7 };
 
 /// A real-world value, which also determines how simulated values are compared with it.
 #[derive(Copy, Clone)]

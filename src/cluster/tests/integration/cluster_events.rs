@@ -10,7 +10,7 @@ const UNSEEN: [(u16, &str); 3] = [
     (1000, "fatal errors of a node whose own files are gone: tests of the quorum and of the node"),
     (
         1066,
-        "a volume that the check cannot mend: tests/suite/cluster.rs, a disk that is not mounted",
+        "a volume that the check cannot mend: the module `cluster`, a disk that is not mounted",
     ),
     (1073, "a node that cannot apply an update: tests of the global updates"),
 ];
@@ -34,7 +34,7 @@ fn expected(folder: &Path, found: &mut BTreeSet<u16>) {
 #[test]
 fn every_event_is_shown() {
     let mut found = BTreeSet::new();
-    expected(Path::new("scenarios"), &mut found);
+    expected(&winstorm_test_support::root().join("scenarios"), &mut found);
     let unseen = |id: &u16| UNSEEN.iter().any(|(known, _)| known == id);
     let missing: Vec<u16> =
         ClusterEvent::IDS.into_iter().filter(|id| !found.contains(id) && !unseen(id)).collect();

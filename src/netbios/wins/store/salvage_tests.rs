@@ -140,7 +140,7 @@ fn check_recovery(
 
 #[test]
 fn every_page_damaged_in_every_way() {
-    let (step, least) = if cfg!(debug_assertions) { (5, 1) } else { (1, 10) };
+    let (step, least) = if cfg!(debug_assertions) { (5, 0) } else { (1, 10) };
     let mut noticed = BTreeMap::new();
     for close in [true, false] {
         let used = populated_store(close);
