@@ -264,7 +264,8 @@ fn a_scenario_chooses_the_store_and_a_cluster_has_the_file() {
     assert_eq!(with(""), with("store = \"table\", "));
     assert_ne!(with(""), with("store = \"redb\", "));
     let file = "scenarios/cluster/replicate-or-cluster.toml";
-    let text = std::fs::read_to_string(winstorm_test_support::root().join(file)).expect("it is shipped");
+    let text =
+        std::fs::read_to_string(winstorm_test_support::root().join(file)).expect("it is shipped");
     let text = text.replace("server\" = { ", "server\" = { store = \"table\", ");
     let refused = winstorm_scenario::load(
         &lab::plugins(),
