@@ -1,10 +1,114 @@
 //! winstorm: a deterministic discrete-event simulator for Windows name resolution and failover.
+//!
+//! This crate is the public API. The `winstorm-*` crates behind it promise no stability.
+//!
+//! # Running a scenario from a test
+//!
+//! ```
+//! let text = r#"
+//!     title = "a client registers its names"
+//!     duration = "5min"
+//!     subnet.office = "10.1.0.0/24"
+//!     host.server = { on = "office", wins = true }
+//!     host.desk = { on = "office", boot = "00:01", nbt = { servers = ["server"] } }
+//!     expect = [{ reach = "the desk is registered", registered = { hosts = "desk" } }]
+//! "#;
+//! let scenario = winstorm::Scenario::from_text(&winstorm::plugins(), text, &[]).unwrap();
+//! // The same scenario and seed always produce the same run.
+//! assert_eq!(scenario.assert_passes(1).digest, scenario.run(1).digest);
+//! ```
+//!
+//! # Adding a protocol
+//!
+//! A protocol is a [`plugin::Plugin`]. Pass it to [`cli::main_with`] for a program with all of
+//! winstorm's commands, or to [`Plugins::with`] for tests. See `docs/plugins.md` and
+//! `examples/ntp`.
+//!
+//! ```
+//! use winstorm::plugin::{Plugin, Port};
+//!
+//! static ECHO: Plugin = Plugin { ports: &[Port::Udp(7)], ..Plugin::named("echo") };
+//! static RIVAL: Plugin = Plugin { ports: &[Port::Udp(7)], ..Plugin::named("rival") };
+//!
+//! let error = winstorm::plugins().with(&ECHO).unwrap().with(&RIVAL).unwrap_err();
+//! assert_eq!(error.to_string(), "plugin `echo` and plugin `rival` both claim UDP port 7");
+//! ```
 
 #![warn(missing_docs)]
 
 pub mod cli;
+mod runner;
 
-pub use winstorm_scenario::Plugins;
+pub use runner::Scenario;
+pub use winstorm_scenario::metrics::{ExpectationResult, RunResult, Verdict, Violation};
+pub use winstorm_scenario::{Diagnostics, PluginError, Plugins};
+
+/// Time, random numbers and the interface of sans-IO state machines.
+pub mod machine {
+    pub use winstorm_base::{
+        ByteRange, DurationRange, EnumNames, Machine, Now, Odds, Outbox, RngFactory, RngStream,
+        SimDuration, SimTime, SpareOutbox, WallTime, earliest, enum_names,
+    };
+}
+
+/// Simulated hosts, the services that run on them and the events that they emit.
+pub mod sim {
+    pub use winstorm_base::{CpuWork, Scheduler};
+    pub use winstorm_sim::kernel::Kernel;
+    pub use winstorm_sim::net::{
+        InterfaceId, PacketHeader, StreamError, StreamEvent, SubnetId, TcpStreamId, Transport,
+    };
+    pub use winstorm_sim::{
+        Adapter, Addressees, Host, HostContext, HostEvent, HostEventKind, HostId, HostNotice,
+        HostState, LogEntry, ProtocolEvent, Received, Service, ServicePlacement, StopKind,
+        Subscription, Topic, TopicReader, World,
+    };
+}
+
+/// The keys of the scenario language, the parsed document and errors about it.
+pub mod language {
+    pub use winstorm_scenario::document::{Entry, Item, Span, Table, Toml};
+    pub use winstorm_scenario::grammar::{
+        Choice, ContributedKeys, Key, Kind, Spec, Synonyms, key, required_key, spec,
+    };
+    pub use winstorm_scenario::{Diagnostic, Keyword, KeywordReader, keyword, table_keyword};
+
+    /// Parsers for the values of the corresponding [`Kind`]s, for use with [`Table::parse`].
+    pub mod values {
+        pub use winstorm_scenario::values::{
+            address, bandwidth, cidr, interval, odds, range, signed, size, time,
+        };
+    }
+}
+
+/// The declaration of a plugin, and the services, actions and invariants that it adds to a plan.
+pub mod plugin {
+    pub use winstorm_scenario::metrics::catalogue::InvariantGroup;
+    pub use winstorm_scenario::{
+        ActionContext, BuiltinInvariants, CompletedLookup, Condition, ConditionEvaluation,
+        Describer, DynamicTarget, EntityKind, ExplainSections, Facts, Fault, FaultPlan, HostPlan,
+        HostRef, HostTarget, HostView, IdleService, InstalledPlan, InstalledService,
+        Instrumentation, IntervalCondition, Invariant, InvariantChecker, InvariantContext,
+        InvariantSet, KeywordMatch, Keywords, NextWork, Occurrence, Oracle, OracleSink,
+        PerHostCondition, Plan, PlanBuilder, PlanPart, Plugin, Port, Probe, ProbeSource, ReadPass,
+        RegistryValues, Reporting, Selection, Setup, Step, Tally, Undo, View, WorkPace, Workload,
+        WorldBuilder, WorldPlan,
+    };
+    pub use winstorm_wire::NameError;
+}
+
+/// The definition and collection of metrics, and the descriptions that reports use.
+pub mod metrics {
+    pub use winstorm_scenario::metrics::definition::{
+        Better, MetricDefinition, MetricRequirement, metrics,
+    };
+    pub use winstorm_scenario::metrics::distribution::Distribution;
+    pub use winstorm_scenario::metrics::{
+        Caption, Collector, Counts, Heading, Histogram, IncidentKind, LaneMarker, LaneTone, Metric,
+        PacketDescription, Rank, Readings, Series, StateTableHeader, StateTables,
+    };
+    pub use winstorm_scenario::{Annotation, EventFormatter};
+}
 
 /// Returns the plugins that the `winstorm` program is built with.
 ///
@@ -23,4 +127,5 @@ pub fn plugins() -> Plugins {
         &winstorm_browser::model::BROWSERS,
         &winstorm_dns::model::DNS,
     ])
+    .expect("the built-in plugins do not conflict")
 }

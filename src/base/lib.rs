@@ -1,7 +1,21 @@
-//! Foundations for every other module: time, random numbers, digests, identifiers and the state
+//! Foundations for all other crates: time, random numbers, digests, identifiers and the state
 //! machine interface.
 //!
-//! This module knows nothing about protocols, sockets or the simulator.
+//! This crate knows nothing about protocols, sockets or the simulator. Time is an integer number of
+//! nanoseconds. A random number stream is identified by the seed and its name, so drawing from one
+//! stream never changes another.
+//!
+//! Only the items that the `winstorm` crate re-exports are a stable API.
+//!
+//! # Example
+//!
+//! ```
+//! use winstorm_base::RngFactory;
+//!
+//! let draw = |name| RngFactory::new(7).stream(name).next_u64();
+//! assert_eq!(draw("host/a"), draw("host/a"));
+//! assert_ne!(draw("host/a"), draw("host/b"));
+//! ```
 
 mod bytes;
 mod csv;

@@ -15,6 +15,8 @@
 //!
 //! Not modelled: transports other than TCP/IP, and a browser that fetches another domain's list for
 //! its client.
+//!
+//! This crate is internal to winstorm and promises no stability.
 
 pub mod datagram;
 mod describe;

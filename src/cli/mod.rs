@@ -120,6 +120,16 @@ enum Command {
     Schema,
 }
 
+/// Runs the program with third-party plugins after the built-in ones, and returns its exit code.
+///
+/// If the plugins conflict, prints the conflict and returns exit code 2 without running a command.
+pub fn main_with(more: &[&'static winstorm_scenario::Plugin]) -> ExitCode {
+    match more.iter().try_fold(crate::plugins(), |list, plugin| list.with(plugin)) {
+        Ok(plugins) => main(&plugins),
+        Err(error) => exit::report_invalid_input(format_args!("error: {error}")).into(),
+    }
+}
+
 /// Runs the program and returns its exit code.
 pub fn main(plugins: &Plugins) -> ExitCode {
     let arguments = match Arguments::try_parse() {

@@ -21,6 +21,8 @@
 //! on the design, US6163855 (global updates), US6449734 (duplicate sequence numbers in the log) and
 //! US6279032 (arbitration). The wire format between nodes was never published, so [`crate::wire`]
 //! is winstorm's own.
+//!
+//! This crate is internal to winstorm and promises no stability.
 
 mod checkpoint;
 mod config;

@@ -10,6 +10,8 @@
 //!
 //! Not implemented: authorization in Active Directory, option classes, BOOTP, DNS updates and
 //! DHCPv6.
+//!
+//! This crate is internal to winstorm and promises no stability.
 
 mod client;
 mod client_id;

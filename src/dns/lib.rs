@@ -8,6 +8,10 @@
 //!
 //! [`DnsServer`] supports zones, dynamic update, forwarders, the GlobalNames zone and WINS lookup
 //! records. Both are sans-IO state machines; `docs/dns.md` lists the sources.
+//!
+//! No packet causes a panic. Only `model` depends on the simulator.
+//!
+//! This crate is internal to winstorm and promises no stability.
 
 mod cache;
 mod client;

@@ -13,7 +13,7 @@ use winstorm_sim::{HostEvent, HostEventKind, World};
 
 /// Returns the event formatters for a run of `plan`.
 pub(super) fn formatters(plan: &Arc<Plan>) -> Vec<Box<dyn EventFormatter>> {
-    let own = plan.plugins().iter().filter_map(|plugin| (plugin.instrumentation.formatter)(plan));
+    let own = plan.plugins().iter().filter_map(|plugin| (plugin.reporting.formatter)(plan));
     own.chain([Box::new(HostFormatter(plan.clone())) as _]).collect()
 }
 
@@ -24,7 +24,7 @@ pub fn describe_packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Pa
         let known = plan
             .plugins()
             .iter()
-            .find_map(|plugin| (plugin.instrumentation.packet)(plan, header, payload));
+            .find_map(|plugin| (plugin.reporting.packet)(plan, header, payload));
         known.unwrap_or_else(|| {
             PacketDescription::new("unknown", format!("{} bytes of port {port}", payload.len()))
         })

@@ -62,7 +62,7 @@ impl LaneRecorder {
         );
         let mut marker = LaneUpdate { at, own, things: &mut self.things, has_changed };
         for plugin in plan.plugins().iter() {
-            (plugin.instrumentation.lane)(
+            (plugin.reporting.lane)(
                 &host_event.kind,
                 &HostView { plan, world, me, at },
                 &mut marker,

@@ -3,6 +3,11 @@
 //! A plan is built into a world, with its faults, workloads and operator as actors. The events of
 //! the run are measured and evaluated. A seed is run once, or twice to prove that it is
 //! reproducible. A sweep runs many seeds on any number of threads.
+//!
+//! A result depends only on the plan and the seed, never on the number of threads. This crate depends
+//! on no protocol.
+//!
+//! This crate is internal to winstorm and promises no stability.
 
 mod ablation;
 mod collectors;

@@ -115,24 +115,24 @@ impl RunMetrics {
                 impact::CUT_OFF.count(&[], it.cut_off as f64),
                 impact::SLOWED.count(&[], it.slowed as f64),
             ];
-            out.under(Heading::Names).extend(hosts);
+            out.under(Heading::NAMES).extend(hosts);
         }
         if self.plan.has_lookups() {
-            self.lookups.metrics(out.under(Heading::Names));
+            self.lookups.metrics(out.under(Heading::NAMES));
         }
         self.lookups.charts(&mut out.series, &mut out.histograms);
         if self.lookups.count() > 0 {
             let astray = [LookupResult::Stale, LookupResult::Wrong, LookupResult::Ghost];
             let stale = astray.iter().map(|&answer| self.lookups.total(answer)).sum();
-            out.under(Heading::Names).extend(self.losses.metrics(end, stale));
+            out.under(Heading::NAMES).extend(self.losses.metrics(end, stale));
         }
         self.fault_metrics(end, occurrences, net.sent, collectors, &mut out);
         for (&id, (count, meanings)) in &self.logged {
             let metric = network::EVENTS.count(&[&id.to_string()], *count as f64);
             out.labels.insert(metric.name.clone(), catalogue::describe_event(id.into(), meanings));
-            out.under(Heading::Events).push(metric);
+            out.under(Heading::EVENTS).push(metric);
         }
-        let all = out.under(Heading::Network);
+        let all = out.under(Heading::NETWORK);
         all.push(network::PACKETS.count(&[], net.sent as f64));
         all.push(network::BYTES.count(&[], net.bytes as f64));
         all.push(network::DROPPED.count(&[], net.dropped_total() as f64));
@@ -148,7 +148,7 @@ impl RunMetrics {
         collectors: &[Box<dyn Collector>],
         out: &mut Readings,
     ) {
-        let out = out.under(Heading::Faults);
+        let out = out.under(Heading::FAULTS);
         let labels = labels(&self.plan, occurrences);
         for (index, occurrence) in occurrences.iter().enumerate().take(self.damage.measured()) {
             if occurrence.from > end {

@@ -14,7 +14,7 @@ const QUEUES: StateTableHeader =
 /// Returns the state tables of `hosts` in a world that has run until `at`.
 pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostRef]) -> Vec<StateTable> {
     let mut out = StateTables::default();
-    let of_protocols = plan.plugins().iter().map(|plugin| plugin.instrumentation.state);
+    let of_protocols = plan.plugins().iter().map(|plugin| plugin.reporting.state);
     for tell in
         [common_state as fn(&HostView<'_>, &mut StateTables)].into_iter().chain(of_protocols)
     {

@@ -6,6 +6,8 @@
 //! Guarantees: the scenario loads; once it has settled, its servers hold the records of the
 //! sources, except for those it lists; and anything that no source states is marked as guessed.
 //! Links, firewalls and browsing are not imported.
+//!
+//! This crate is internal to winstorm and promises no stability.
 
 pub mod anonymous;
 pub mod audit;

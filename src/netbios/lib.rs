@@ -1,4 +1,14 @@
-//! The NetBIOS over TCP/IP client, the WINS server, and the host that runs both on port 137.
+//! NetBIOS name resolution (RFC 1001, RFC 1002) and the Windows Internet Name Service (WINS).
+//!
+//! [`nbt`] is the NetBIOS over TCP/IP client, [`wins`] the server with its database and replication,
+//! and [`nameserver`] the host that runs both on port 137. [`wire`] holds the formats of
+//! replication, partner discovery and LMHOSTS files.
+//!
+//! The state machines use no sockets or clocks, so the simulator and `winstorm serve` run the same
+//! code. No packet causes a panic. Only the `model` modules, which the feature of that name enables,
+//! depend on the simulator.
+//!
+//! This crate is internal to winstorm and promises no stability.
 
 pub mod nameserver;
 pub mod nbt;

@@ -10,6 +10,8 @@
 //!
 //! Not modelled: symbolic links (`CurrentControlSet` is an ordinary key), volatile keys, key
 //! classes and timestamps, and access checks on individual reads and writes.
+//!
+//! This crate is internal to winstorm and promises no stability.
 
 mod error;
 mod format;

@@ -127,17 +127,17 @@ mod tests {
     }
 
     metrics! {
-        GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "s", Less, Nothing, "Of one group.";
-        DOWNTIME = each "cluster.CLUSTER?.downtime", "s", Less, Nothing, "Of all groups.";
-        DETECT = each "cluster.CLUSTER?.detect", "s", Less, Nothing, "Time to detect a failure.";
-        BROKEN = "cluster.CLUSTER?.broken.RULE", "1", Less, Nothing, "Violations of one invariant.";
+        GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "s", Less, always, "Of one group.";
+        DOWNTIME = each "cluster.CLUSTER?.downtime", "s", Less, always, "Of all groups.";
+        DETECT = each "cluster.CLUSTER?.detect", "s", Less, always, "Time to detect a failure.";
+        BROKEN = "cluster.CLUSTER?.broken.RULE", "1", Less, always, "Violations of one invariant.";
     }
     static PLUGIN: Plugin = Plugin {
         instrumentation: Instrumentation {
-            metrics: &[(Heading::Failover, METRICS)],
+            metrics: &[(Heading::FAILOVER, METRICS)],
             ..Instrumentation::EMPTY
         },
-        ..Plugin::EMPTY
+        ..Plugin::named("test")
     };
 
     #[test]
@@ -151,7 +151,7 @@ mod tests {
             ("cluster.broken.one-owner", "cluster broken one owner"),
             ("no.such", "no such"),
         ] {
-            assert_eq!(metric_label(Plugins::new(&[&PLUGIN]).catalogue(), name), text);
+            assert_eq!(metric_label(Plugins::new(&[&PLUGIN]).unwrap().catalogue(), name), text);
         }
         assert_eq!([1, 2, 1000].map(|n| pluralize(n, "run")), ["1 run", "2 runs", "1,000 runs"]);
     }

@@ -3,6 +3,8 @@
 //! Everything here is a pure function of [`winstorm_scenario::metrics::RunResult`], so the same
 //! result produces the same bytes. The wall time of a run is passed in, and appears only in the
 //! summary. Only `output` touches files, and it writes each file completely or not at all.
+//!
+//! This crate is internal to winstorm and promises no stability.
 
 mod canvas;
 mod chart;

@@ -140,6 +140,13 @@ pub struct Vocabulary {
 }
 
 impl Vocabulary {
+    /// Iterates over the keys that the plugins add to `table`.
+    pub(crate) fn added_to(&self, table: &Spec) -> impl Iterator<Item = &'static Key> {
+        let kinds = table.choices.iter().map(|choice| choice.keywords).chain([table.services]);
+        let contributed = self.contributed.iter().filter(|keys| keys.to == table.what);
+        kinds.flat_map(|kind| self.keywords_of(kind)).chain(contributed.flat_map(|it| it.keys))
+    }
+
     fn keywords_of(&self, kind: Option<KeywordKind>) -> impl Iterator<Item = &'static Key> {
         let lists = self.keywords.iter().filter(move |(own, _)| Some(*own) == kind);
         lists.flat_map(|(_, keys)| keys.iter().copied())

@@ -21,7 +21,7 @@ use crate::metrics::definition::MetricDefinition;
 use crate::metrics::{
     Caption, Collector, Heading, LaneMarker, PacketDescription, Rank, StateTables,
 };
-use std::net::Ipv4Addr;
+
 use std::sync::Arc;
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{HostEventKind, LogEntry};
@@ -37,8 +37,54 @@ pub struct Keyword<T: 'static> {
     pub read: KeywordReader<T>,
 }
 
-/// Everything that a protocol registers with the simulator.
+/// Everything that a protocol registers with the simulator, in the order of the phases that use it.
 pub struct Plugin {
+    /// The name by which a scenario's `plugins` key and error messages refer to the plugin.
+    pub name: &'static str,
+    /// The ports on which the plugin's services listen. No two plugins may declare the same port.
+    pub ports: &'static [Port],
+    /// The plugin's additions to the scenario language, used while a file is read.
+    pub keywords: Keywords,
+    /// Hooks for any setup that keywords cannot express.
+    pub setup: Option<&'static dyn Setup>,
+    /// Checks of the finished plan, for problems that no single keyword can detect.
+    pub checks: &'static [fn(&mut PlanBuilder<'_>)],
+    /// The oracles, collectors and invariants that observe a run.
+    pub instrumentation: Instrumentation,
+    /// The descriptions that traces and reports use.
+    pub reporting: Reporting,
+}
+
+impl Plugin {
+    /// Creates a plugin that registers nothing, for use with struct update syntax.
+    pub const fn named(name: &'static str) -> Plugin {
+        Plugin {
+            name,
+            ports: &[],
+            keywords: Keywords::EMPTY,
+            setup: None,
+            checks: &[],
+            instrumentation: Instrumentation::EMPTY,
+            reporting: Reporting::EMPTY,
+        }
+    }
+
+    pub(crate) fn metrics(&self) -> impl Iterator<Item = &'static MetricDefinition> {
+        self.instrumentation.metrics.iter().flat_map(|(_, list)| list.iter().copied())
+    }
+}
+
+/// A transport protocol and port number.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Port {
+    /// A UDP port.
+    Udp(u16),
+    /// A TCP port.
+    Tcp(u16),
+}
+
+/// The keywords that a plugin adds to the scenario language.
+pub struct Keywords {
     /// Keywords for faults that can be injected.
     pub faults: &'static [Keyword<Fault>],
     /// Keywords for actions of operators and users.
@@ -53,25 +99,13 @@ pub struct Plugin {
     pub hosts: &'static [Keyword<InstalledService>],
     /// Keys of router entries that install a service.
     pub routers: &'static [Keyword<InstalledService>],
-    /// Returns whether the host of an entry obtains its address at run time, in which case the plan
-    /// assigns none.
-    pub obtains_address: fn(&Table) -> bool,
-    /// Returns the address ranges (first, last) that the host of an entry assigns to others. The
-    /// plan assigns these addresses to no host.
-    pub address_pools: fn(&Table) -> Vec<(Ipv4Addr, Ipv4Addr)>,
     /// The names that other tools use for this plugin's keys.
     pub aliases: Synonyms,
-    /// Hooks for any setup that keywords cannot express.
-    pub setup: Option<&'static dyn Setup>,
-    /// Checks of the finished plan, for problems that no single keyword can detect.
-    pub checks: &'static [fn(&mut PlanBuilder<'_>)],
-    /// The oracles, collectors and formatters that observe a run.
-    pub instrumentation: Instrumentation,
 }
 
-impl Plugin {
-    /// A plugin that registers nothing, for use with struct update syntax.
-    pub const EMPTY: Plugin = Plugin {
+impl Keywords {
+    /// No keywords, for use with struct update syntax.
+    pub const EMPTY: Keywords = Keywords {
         faults: &[],
         steps: &[],
         workloads: &[],
@@ -79,16 +113,11 @@ impl Plugin {
         conditions: &[],
         hosts: &[],
         routers: &[],
-        obtains_address: |_| false,
-        address_pools: |_| Vec::new(),
         aliases: &[],
-        setup: None,
-        checks: &[],
-        instrumentation: Instrumentation::EMPTY,
     };
 }
 
-/// The means by which a plugin observes and reports on a run.
+/// The means by which a plugin measures and checks a run.
 pub struct Instrumentation {
     /// Creates the oracle, or returns `None` if the plan needs none.
     pub oracle: fn(&Arc<Plan>) -> Option<Box<dyn Oracle>>,
@@ -96,16 +125,31 @@ pub struct Instrumentation {
     pub collector: fn(&Arc<Plan>) -> Option<Box<dyn Collector>>,
     /// The definitions of the plugin's metrics, grouped by heading.
     pub metrics: &'static [(Heading, &'static [&'static MetricDefinition])],
+    /// The invariants that the oracle checks in every run.
+    pub builtin_invariants: Option<BuiltinInvariants>,
+    /// The invariants that are checked only if the scenario requests them.
+    pub invariant_sets: &'static [InvariantSet],
+}
+
+impl Instrumentation {
+    /// Instrumentation that observes nothing, for use with struct update syntax.
+    pub const EMPTY: Instrumentation = Instrumentation {
+        oracle: |_| None,
+        collector: |_| None,
+        metrics: &[],
+        builtin_invariants: None,
+        invariant_sets: &[],
+    };
+}
+
+/// The means by which a plugin presents its metrics, events, packets and state to people.
+pub struct Reporting {
     /// The importance of the metrics, by name prefix.
     pub ranks: &'static [(&'static str, Rank)],
     /// The captions of the plugin's charts.
     pub charts: &'static [Caption],
     /// Returns the entries that the plugin's state machines can write to event logs.
     pub events: fn() -> Vec<LogEntry>,
-    /// The invariants that the oracle checks in every run.
-    pub builtin_invariants: Option<BuiltinInvariants>,
-    /// The invariants that are checked only if the scenario requests them.
-    pub invariant_sets: &'static [InvariantSet],
     /// Creates the formatter for the plugin's events, which is used while tracing.
     pub formatter: fn(&Arc<Plan>) -> Option<Box<dyn EventFormatter>>,
     /// Describes a packet, or returns `None` if it belongs to another protocol.
@@ -116,6 +160,19 @@ pub struct Instrumentation {
     pub lane: fn(&HostEventKind<'_>, &HostView<'_>, &mut dyn LaneMarker),
 }
 
+impl Reporting {
+    /// No descriptions, for use with struct update syntax.
+    pub const EMPTY: Reporting = Reporting {
+        ranks: &[],
+        charts: &[],
+        events: Vec::new,
+        formatter: |_| None,
+        packet: |_, _, _| None,
+        state: |_, _| (),
+        lane: |_, _, _| (),
+    };
+}
+
 /// Invariants that are checked in addition to a file's expectations. A violation fails the run.
 #[derive(Copy, Clone)]
 pub struct BuiltinInvariants {
@@ -123,24 +180,6 @@ pub struct BuiltinInvariants {
     pub group: InvariantGroup,
     /// Returns whether a plan contains anything that these invariants apply to.
     pub apply_to: fn(&Plan) -> bool,
-}
-
-impl Instrumentation {
-    /// Instrumentation that observes nothing, for use with struct update syntax.
-    pub const EMPTY: Instrumentation = Instrumentation {
-        oracle: |_| None,
-        collector: |_| None,
-        metrics: &[],
-        ranks: &[],
-        charts: &[],
-        events: Vec::new,
-        builtin_invariants: None,
-        invariant_sets: &[],
-        formatter: |_| None,
-        packet: |_, _, _| None,
-        state: |_, _| (),
-        lane: |_, _, _| (),
-    };
 }
 
 /// The function that lowers a keyword's entry.

@@ -4,6 +4,26 @@
 //! Loading resolves every name to an index, fills in defaults, expands templates and reports all
 //! errors at once. The resulting plan is plain data from which the world is built. An inconsistent
 //! scenario never produces a plan.
+//!
+//! This crate also defines the [`Plugin`] API, and depends on no protocol.
+//!
+//! Only the items that the `winstorm` crate re-exports are a stable API.
+//!
+//! # Example
+//!
+//! ```
+//! use winstorm_scenario::{Plugins, actions::COMMON, load};
+//!
+//! let text = r#"
+//!     title = "three hosts"
+//!     duration = "1h"
+//!     subnet.office = "10.1.0.0/24"
+//!     host."desk-{1..3}".on = "office"
+//! "#;
+//! let plugins = Plugins::new(&[&COMMON]).unwrap();
+//! let plan = load(&plugins, "office.toml", text, &[], &|_| Err("no files".into())).unwrap();
+//! assert_eq!(plan.hosts[2].name, "desk-3");
+//! ```
 
 mod action_context;
 pub mod actions;
@@ -39,9 +59,11 @@ mod pace;
 pub mod parameters;
 mod paths;
 mod plan;
+mod plugin_conflicts;
 mod plugins;
 mod reference;
 mod registry_file;
+mod required_plugins;
 mod schema;
 mod setup;
 mod step;
@@ -68,7 +90,7 @@ pub use explain::{
     value_name,
 };
 pub use facts::{
-    Boots, Edits, Moves, NamesWanted, NeedsFixedAddress, PerformsLookups, PropagationDelay,
+    Boots, Edits, Facts, Moves, NamesWanted, NeedsFixedAddress, PerformsLookups, PropagationDelay,
 };
 pub use failover::{FailoverSet, VirtualServer, VirtualServerRef, VirtualServerState};
 pub use fault::{Fault, FaultPlan, FaultSchedule, off_already};
@@ -82,6 +104,7 @@ pub use lower::{PlanBuilder, bundle_members, netbios_uppercase};
 pub use occurrence::{Occurrence, Undo};
 pub use pace::WorkPace;
 pub use plan::Plan;
+pub use plugin_conflicts::PluginError;
 pub use plugins::Plugins;
 pub use reference::reference;
 pub use registry_file::{
@@ -99,7 +122,8 @@ pub use world_plan::{
 
 pub use action_context::{ActionContext, ActionState, PlanActors, unavailable_reason};
 pub use keyword::{
-    BuiltinInvariants, Instrumentation, Keyword, KeywordSelector, Plugin, keyword, table_keyword,
+    BuiltinInvariants, Instrumentation, Keyword, KeywordReader, KeywordSelector, Keywords, Plugin,
+    Port, Reporting, keyword, table_keyword,
 };
 pub use oracle::{Annotation, CompletedLookup, EventFormatter, Oracle, OracleSink, host_name_at};
 pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};

@@ -9,6 +9,7 @@ use super::language::SCENARIO;
 use super::lower::ReadFile;
 use super::overrides::{apply_override, vary_override};
 use super::plan::Plan;
+use super::required_plugins::check_required_plugins;
 use super::variants::{check_kb, check_small, check_vary};
 use super::vary::{Axis, axes, base, check_options, combinations, combined, pin};
 use crate::plugins::Plugins;
@@ -58,6 +59,7 @@ fn load_checked(
             .unwrap_or_else(|diagnostic| diagnostics.add(diagnostic));
         pin(&mut root, set.split_once('=').map_or("", |(path, _)| path));
     }
+    check_required_plugins(plugins, &root, &mut diagnostics)?;
     check_options(overrides, varied, &mut diagnostics);
     for (n, vary) in varied.iter().enumerate() {
         let n = overrides.len() + n;

@@ -20,19 +20,23 @@ const HEAD: &str = "# Reference\n\n\
 /// Returns the scenario reference as Markdown.
 pub fn reference(plugins: &Plugins) -> String {
     let mut page = ReferencePage { plugins, text: HEAD.to_string(), inner: Vec::new() };
-    page.write_section("Faults: what breaks, each in a `[[fault]]`", &FAULT, |p| p.faults);
+    page.write_section("Faults: what breaks, each in a `[[fault]]`", &FAULT, |p| p.keywords.faults);
     page.write_section("Steps: what operators and users do, each in a `[[step]]`", &STEP, |p| {
-        p.steps
+        p.keywords.steps
     });
     let workloads = "Workloads: what clients do, each in a `[workload.NAME.WORD]`";
-    page.write_section(workloads, &WORKLOAD, |p| p.workloads);
+    page.write_section(workloads, &WORKLOAD, |p| p.keywords.workloads);
     page.write_section("Conditions: what must hold, each in an `[[expect]]`", &EXPECT, |p| {
-        p.conditions
+        p.keywords.conditions
     });
-    page.write_section("Probes: more lines in charts, each in a `[[probe]]`", &PROBE, |p| p.probes);
-    page.write_section("Hosts: what runs on a machine, in its `[host.NAME]`", &HOST, |p| p.hosts);
+    page.write_section("Probes: more lines in charts, each in a `[[probe]]`", &PROBE, |p| {
+        p.keywords.probes
+    });
+    page.write_section("Hosts: what runs on a machine, in its `[host.NAME]`", &HOST, |p| {
+        p.keywords.hosts
+    });
     page.write_section("Routers: what runs on a router, in its `[router.NAME]`", &ROUTER, |p| {
-        p.routers
+        p.keywords.routers
     });
     let mut text = page.with_inner_tables();
     text += "\n## Measures\n\nEvery run has them; `measure` makes conditions of them.\n\n\

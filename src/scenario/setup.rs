@@ -5,7 +5,7 @@
 //! this: it is an [`InstalledService`](super::InstalledService).
 
 use super::document::{Span, Table};
-use super::fault::FaultPlan;
+
 use super::grammar::ContributedKeys;
 use super::lower::PlanBuilder;
 use super::plan::Plan;
@@ -13,7 +13,7 @@ use super::registry_file::RegistryValues;
 use super::target::HostTarget;
 use super::types::{GroupRef, HostRef};
 use super::world_plan::WorldPlan;
-use crate::metrics::definition::MetricRequirement;
+
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_sim::World;
@@ -22,10 +22,20 @@ use winstorm_wire::NameError;
 
 /// Hooks for loading and installing a protocol.
 ///
-/// Each method is called on all plugins in registration order. The methods that read and build are
-/// listed in the order in which they are called.
+/// Every hook is optional, and is called on all plugins in registration order. The hooks are listed
+/// by phase:
+///
+/// | phase | purpose | first hook |
+/// | --- | --- | --- |
+/// | declare | extend the language, before any file is read | [`Setup::keys`] |
+/// | read | turn tables into parts of the plan | [`Setup::configures_individually`] |
+/// | resolve | answer references from faults, steps and expectations | [`Setup::host_selectors`] |
+/// | check | report settings without effect, and describe the plan | [`Setup::is_used_by`] |
+/// | install | build the world, once per run | [`Setup::install`] |
 #[allow(unused_variables)]
 pub trait Setup: Sync {
+    // Phase 1: declare.
+
     /// Returns the keys that this protocol adds to the tables of the scenario language.
     fn keys(&self) -> &'static [ContributedKeys] {
         &[]
@@ -36,6 +46,8 @@ pub trait Setup: Sync {
     fn entity_kind_of(&self, table: &str) -> Option<EntityKind> {
         None
     }
+
+    // Phase 2: read.
 
     /// Returns whether each host of the entry `host` is configured individually, as a host that
     /// names partners is.
@@ -48,13 +60,22 @@ pub trait Setup: Sync {
     fn read_host(&self, builder: &mut PlanBuilder<'_>, host: HostRef, entry: &Table, number: &str) {
     }
 
+    /// Returns whether the hosts of the entry `host` obtain their addresses at run time, in which
+    /// case the plan assigns none.
+    fn obtains_address(&self, host: &Table) -> bool {
+        false
+    }
+
+    /// Returns the address ranges (first, last) that the hosts of the entry `host` assign to
+    /// others. The plan assigns these addresses to no host.
+    fn address_pools(&self, host: &Table) -> Vec<(Ipv4Addr, Ipv4Addr)> {
+        Vec::new()
+    }
+
     /// Reads the part of the file that this protocol handles in `pass`.
     fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {}
 
-    /// Returns whether anything in `plan` may use this protocol.
-    fn is_used_by(&self, plan: &Plan) -> bool {
-        true
-    }
+    // Phase 3: resolve.
 
     /// Returns the host selectors that this protocol defines, as diagnostics list them, such as
     /// `domain NAME`.
@@ -95,6 +116,35 @@ pub trait Setup: Sync {
         None
     }
 
+    /// Returns the possible values of the uppercase placeholder `word` in this protocol's metric
+    /// names. `within` is the value of the preceding placeholder.
+    fn placeholder_values(
+        &self,
+        plan: &WorldPlan,
+        word: &str,
+        within: Option<&str>,
+    ) -> Option<Vec<String>> {
+        None
+    }
+
+    /// Returns the number of this protocol's servers that hold a database of NetBIOS names. The
+    /// metrics of replication and of lost registrations require such servers.
+    fn name_server_count(&self, plan: &WorldPlan) -> usize {
+        0
+    }
+
+    /// Returns whether `host` can run one of the servers that [`Setup::name_server_count`] counts.
+    fn serves_names(&self, plan: &WorldPlan, host: HostRef) -> bool {
+        false
+    }
+
+    // Phase 4: check.
+
+    /// Returns whether anything in `plan` may use this protocol.
+    fn is_used_by(&self, plan: &Plan) -> bool {
+        true
+    }
+
     /// Reports the `hosts` that cannot take part in the workload that names them at `span`.
     fn check_workload_hosts(&self, builder: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) {}
 
@@ -113,30 +163,10 @@ pub trait Setup: Sync {
     ) {
     }
 
-    /// Returns the possible values of the uppercase placeholder `word` in this protocol's metric
-    /// names. `within` is the value of the preceding placeholder.
-    fn placeholder_values(
-        &self,
-        plan: &WorldPlan,
-        word: &str,
-        within: Option<&str>,
-    ) -> Option<Vec<String>> {
-        None
-    }
-
-    /// Returns what the plan lacks to record a metric whose name refers to `faults`, or `None` if
-    /// nothing is missing.
-    fn missing_for_metric(
-        &self,
-        plan: &Plan,
-        needs: MetricRequirement,
-        faults: &[&FaultPlan],
-    ) -> Option<&'static str> {
-        None
-    }
-
     /// Adds this protocol's sections to the output of `explain`.
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {}
+
+    // Phase 5: install.
 
     /// Installs this protocol's services, after the services that obtain an address and before all
     /// others.
@@ -174,21 +204,30 @@ pub enum ReadPass {
 }
 
 /// The kinds of entity in a scenario, ordered so that each depends only on earlier kinds.
+///
+/// The kinds name no protocol. A plugin's own top-level table takes the kind that matches its place
+/// in this order; see [`Setup::entity_kind_of`].
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum EntityKind {
+    /// A broadcast domain.
     Subnet,
+    /// A router between subnets.
     Router,
+    /// A point-to-point link.
     Link,
     /// An entity that hosts belong to.
     HostContainer,
+    /// A host entry.
     Host,
     /// An entity composed of several hosts.
     HostComposite,
     /// A named part of a host or of an entity composed of hosts.
     Part,
+    /// A workload entry.
     Workload,
     /// A fault or step.
     Action,
+    /// An `[[expect]]` entry.
     Expectation,
 }
 

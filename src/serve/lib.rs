@@ -31,6 +31,8 @@
 //! - A strict server sends a response only after its record is durable.
 //! - After SIGTERM, all changes are durable.
 //! - No input stops the event loop.
+//!
+//! This crate is internal to winstorm and promises no stability.
 
 mod browser;
 pub mod client;

@@ -7,7 +7,7 @@ use super::host::{HostId, HostState};
 use super::host_event::{HostEventKind, ProtocolEvent};
 use super::kernel::Kernel;
 use super::ports::{Subscription, Topic};
-use super::service::{HostNotice, Received, ServicePlacement};
+use super::service::{Received, ServicePlacement};
 use super::system::SystemPart;
 use super::world::{PendingNotification, World};
 use crate::net::{InterfaceId, PacketHeader, SubnetId};
@@ -94,8 +94,8 @@ impl HostContext<'_> {
         }
     }
 
-    /// Returns `true` if the host has a service or program called `name` that [`HostNotice::Run`]
-    /// can start.
+    /// Returns `true` if the host has a service or program called `name` that
+    /// [`HostNotice::Run`](super::HostNotice::Run) can start.
     pub fn has_program(&self, name: &str) -> bool {
         let host = &self.world.hosts[self.h];
         host.services().any(|service| service.has_service_name(name))
@@ -152,9 +152,10 @@ impl HostContext<'_> {
     }
 
     /// Queues `notice` for the host's other services, which receive it when the current callback
-    /// returns.
-    pub fn notify(&mut self, notice: HostNotice) {
-        self.world.pending.push_back((self.h, PendingNotification::Notice(self.slot, notice)));
+    /// returns. The notice is a [`HostNotice`](super::HostNotice) or a value of any type that the
+    /// sender and the recipients agree on.
+    pub fn notify(&mut self, notice: impl Any) {
+        self.world.queue_notice(self.h, self.slot, notice);
     }
 
     /// Reports that the service has completed the graceful stop requested by

@@ -1,4 +1,32 @@
-//! The event loop and the hosts that it runs: their clocks, CPUs, disks and lifecycle.
+//! The event loop, the network, and the hosts with their clocks, processors, disks and lifecycle.
+//!
+//! Events are dispatched in a total order that depends only on the inputs and the seed. A [`Service`]
+//! reaches the world only through its [`HostContext`]. Observing a run never changes it. This crate
+//! contains no protocol's state machine.
+//!
+//! Only the items that the `winstorm` crate re-exports are a stable API.
+//!
+//! # Example
+//!
+//! ```
+//! use winstorm_base::{Event, Scheduler, SimTime};
+//! use winstorm_sim::kernel::{Actors, Kernel};
+//!
+//! struct Log(Vec<u32>);
+//!
+//! impl Actors for Log {
+//!     fn dispatch(&mut self, event: Event, _: &mut Kernel) {
+//!         self.0.push(event.payload);
+//!     }
+//! }
+//!
+//! let (mut kernel, mut log) = (Kernel::new(), Log(Vec::new()));
+//! let actor = kernel.add_actor();
+//! kernel.schedule(SimTime(20), actor, 2);
+//! kernel.schedule(SimTime(10), actor, 1);
+//! kernel.run_until(SimTime(30), &mut log);
+//! assert_eq!(log.0, [1, 2]);
+//! ```
 
 pub mod clock;
 pub mod cpu;
@@ -31,7 +59,7 @@ pub use host::{Host, HostId, HostState, PARKED_MAX, StopKind};
 pub use host_context::{Adapter, HostContext};
 pub use host_event::{DiskWiped, HostEvent, HostEventKind, HostEvents, LogEntry, ProtocolEvent};
 pub use ports::{Addressees, Subscription, Topic, TopicReader};
-pub use service::{HostNotice, Received, Service, ServicePlacement, VirtualNameStatus};
+pub use service::{HostNotice, Received, Service, ServicePlacement};
 pub use sharing::{BusSpec, LOST_DELAYED_WRITE};
 pub use system::{
     AdapterSpec, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, StoredRegistry, SystemPart,

@@ -1,8 +1,8 @@
 //! The interface of network services, independent of their protocol.
 //!
 //! A host starts its services in installation order and stops them in reverse order. A service acts
-//! through a [`HostContext`](super::HostContext) and has no direct access to the world. Services on one host
-//! communicate by [`HostNotice`]s, which are delivered when the sender's callback returns.
+//! through a [`HostContext`] and has no direct access to the world. Services on one host
+//! communicate by typed notices, which are delivered when the sender's callback returns.
 
 use super::HostContext;
 use super::cpu::CpuWork;
@@ -15,9 +15,6 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_registry::{KeyPath, Value};
-use winstorm_wire::name_calls::{NameCall, NameReply};
-use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{NetbiosName, ScopeId};
 
 /// A program on a host that receives packets from the network.
 pub trait Service: Any + Debug {
@@ -111,7 +108,10 @@ pub trait Service: Any + Debug {
     fn registry_changed(&mut self, _key: Option<&KeyPath>, _cx: &mut HostContext<'_>) {}
 
     /// Handles a notice from another service or a program on the same host.
-    fn notice(&mut self, _notice: &HostNotice, _cx: &mut HostContext<'_>) {}
+    ///
+    /// A notice is a [`HostNotice`] or a value of a type that a protocol defines. Use
+    /// `notice.downcast_ref()` to select the types that concern the service.
+    fn notice(&mut self, _notice: &dyn Any, _cx: &mut HostContext<'_>) {}
 }
 
 /// A datagram delivered to a service.
@@ -139,7 +139,8 @@ pub struct ServicePlacement {
     pub file: String,
 }
 
-/// A message between services on the same host.
+/// The notices that the simulator itself sends or acts on. Protocols define notice types of their
+/// own; see [`HostContext::notify`].
 #[derive(Clone, Debug)]
 pub enum HostNotice {
     /// The host has acquired a virtual address, which can move between hosts.
@@ -159,49 +160,6 @@ pub enum HostNotice {
         /// The interface that had the address.
         interface: InterfaceId,
     },
-    /// A request to register or release a NetBIOS name at a virtual address.
-    Name {
-        /// The number of the virtual address.
-        number: u16,
-        /// The name to register or release.
-        name: NetbiosName,
-        /// `true` to register the name, `false` to release it.
-        wanted: bool,
-    },
-    /// The state of a name at a virtual address has changed.
-    NameStatusChanged {
-        /// The number of the virtual address.
-        number: u16,
-        /// The name whose state changed.
-        name: NetbiosName,
-        /// The new state.
-        state: VirtualNameStatus,
-    },
-    /// A request concerning the NetBIOS names at the host's own addresses.
-    NameCall(NameCall),
-    /// The response to a [`HostNotice::NameCall`].
-    NameReply(NameReply),
-    /// Sets whether the host is the primary domain controller. The setting persists across
-    /// restarts.
-    PrimaryController(bool),
-    /// The network's name resolution settings: name servers and node type (RFC 2132 8.7).
-    Network {
-        /// The NetBIOS name servers, primary first.
-        name_servers: Arc<[Ipv4Addr]>,
-        /// The NetBIOS node type, if the network specifies one.
-        node_type: Option<NodeType>,
-        /// The NetBIOS scope.
-        scope: ScopeId,
-        /// Whether NetBIOS is to be switched off.
-        netbios_off: bool,
-        /// The DNS servers.
-        domain_servers: Arc<[Ipv4Addr]>,
-        /// The DNS domain name; empty if there is none.
-        domain: Arc<[u8]>,
-    },
-    /// NetBIOS was switched on (`true`) or off (`false`). Services that depend on it start or stop
-    /// accordingly.
-    Netbios(bool),
     /// A request to start the named service or program. A service with a database keeps it at the
     /// given placement.
     Run(Arc<str>, Option<ServicePlacement>),
@@ -222,17 +180,4 @@ pub enum HostNotice {
         /// The data to write.
         data: Value,
     },
-}
-
-/// The registration state of a NetBIOS name at a virtual address.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum VirtualNameStatus {
-    /// Registration is in progress.
-    Registering,
-    /// The address holds the name.
-    Held,
-    /// Registration was refused because another host holds the name.
-    Refused,
-    /// The name has been released.
-    Released,
 }

@@ -40,11 +40,19 @@ pub struct HostSpec {
     pub clock: (i64, i32),
 }
 
+/// The undelivered notices of one type, oldest first. With a queue per type, sending a notice does
+/// not allocate once the queue has grown.
+type NoticeQueue<T> = VecDeque<(PrivateKey, T)>;
+
+/// Keeps a [`NoticeQueue`] distinct from any shared value of a service.
+struct PrivateKey;
+
 /// A notification to be processed after the current service callback returns.
 #[derive(Debug)]
 pub(super) enum PendingNotification {
-    /// The service at this index has sent a notice to the others.
-    Notice(usize, HostNotice),
+    /// The service at this index has sent a notice to the others. The function takes the notice
+    /// from the [`NoticeQueue`] of its type and delivers it.
+    Notice(usize, fn(&mut World, usize, usize, &mut Kernel)),
     /// The service at this index has changed or removed the host's address.
     Address(usize),
     /// The service in this slot has changed the registry.
@@ -275,8 +283,28 @@ impl World {
 
     /// Sends a notice to all services of a host, immediately unless a service callback is running.
     pub(super) fn notify(&mut self, h: usize, notice: HostNotice, sched: &mut Kernel) {
-        self.pending.push_back((h, PendingNotification::Notice(OUTSIDE, notice)));
+        self.queue_notice(h, OUTSIDE, notice);
         self.deliver_pending(sched);
+    }
+
+    /// Queues a notice for all services of host `h` except the one at index `from`.
+    pub(super) fn queue_notice<T: Any>(&mut self, h: usize, from: usize, notice: T) {
+        self.shared_mut::<NoticeQueue<T>>().push_back((PrivateKey, notice));
+        let deliver = |world: &mut World, h, from, sched: &mut Kernel| {
+            let oldest = world.shared_mut::<NoticeQueue<T>>().pop_front();
+            let (_, notice) = oldest.expect("each pending notice is in the queue of its type");
+            world.deliver_notice(h, from, &notice, sched);
+        };
+        self.pending.push_back((h, PendingNotification::Notice(from, deliver)));
+    }
+
+    fn deliver_notice(&mut self, h: usize, from: usize, notice: &dyn Any, sched: &mut Kernel) {
+        for slot in (0..self.hosts[h].services.len()).filter(|&slot| slot != from) {
+            self.call(h, slot, sched, |service, cx| service.notice(notice, cx));
+        }
+        if let Some(notice) = notice.downcast_ref() {
+            self.apply_notice(h, notice, sched);
+        }
     }
 
     fn deliver_pending(&mut self, sched: &mut Kernel) {
@@ -287,12 +315,7 @@ impl World {
         self.settling = true;
         while let Some((h, pending)) = self.pending.pop_front() {
             match pending {
-                PendingNotification::Notice(from, notice) => {
-                    for slot in (0..self.hosts[h].services.len()).filter(|&slot| slot != from) {
-                        self.call(h, slot, sched, |service, cx| service.notice(&notice, cx));
-                    }
-                    self.apply_notice(h, &notice, sched);
-                }
+                PendingNotification::Notice(from, deliver) => deliver(self, h, from, sched),
                 PendingNotification::Registry(by) => {
                     for slot in (0..self.hosts[h].services.len()).filter(|&slot| slot != by) {
                         self.call(h, slot, sched, |service, cx| service.registry_changed(None, cx));

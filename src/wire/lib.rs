@@ -2,12 +2,15 @@
 //!
 //! Decoding never panics and is lossless: a decoded value encodes to the same bytes. Unknown codes
 //! are preserved.
+//!
+//! This crate is internal to winstorm and promises no stability.
 
 mod address;
 mod captured;
 mod code_page;
 pub mod name;
 pub mod name_calls;
+pub mod name_notices;
 pub mod name_service;
 mod name_syntax;
 

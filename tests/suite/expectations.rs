@@ -350,7 +350,8 @@ fn invariants_hold_or_are_violated_individually() {
 fn every_condition_has_both_verdicts_here() {
     let source = include_str!("expectations.rs");
     // The registry and cluster conditions come last and have their own tests.
-    let conditions = winstorm::plugins().keywords(|p| p.conditions).map(|word| word.key.name);
+    let conditions =
+        winstorm::plugins().keywords(|p| p.keywords.conditions).map(|word| word.key.name);
     // A case extends from its verdict to the next verdict, regardless of formatting.
     for condition in conditions.take_while(|name| *name != "registry_value") {
         for (verdict, other) in [("Pass,", "Fail,"), ("Fail,", "Pass,")] {

@@ -56,7 +56,7 @@ fn needed_by_scenarios() -> BTreeSet<String> {
 fn every_kind_of_fault_is_tested_here_or_needed_by_a_scenario() {
     let (source, needed) = (include_str!("fault_effects.rs"), needed_by_scenarios());
     let mut kinds: Vec<_> =
-        winstorm::plugins().keywords(|p| p.faults).map(|word| word.key.name).collect();
+        winstorm::plugins().keywords(|p| p.keywords.faults).map(|word| word.key.name).collect();
     let is_here = |kind: &str| {
         ["\\n", "\n", "\""].iter().any(|it| source.contains(&format!("{it}{kind} = ")))
     };

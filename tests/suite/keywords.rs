@@ -34,13 +34,13 @@ fn every_keyword_is_run_by_a_scenario_or_a_test() {
     let read = |path| std::fs::read_to_string(path).expect("a scenario");
     let told = running_scenarios().iter().map(read).collect::<String>() + &RUN.concat();
     let missing = [
-        missing(&told, |p| p.faults),
-        missing(&told, |p| p.steps),
-        missing(&told, |p| p.workloads),
-        missing(&told, |p| p.probes),
-        missing(&told, |p| p.conditions),
-        missing(&told, |p| p.hosts),
-        missing(&told, |p| p.routers),
+        missing(&told, |p| p.keywords.faults),
+        missing(&told, |p| p.keywords.steps),
+        missing(&told, |p| p.keywords.workloads),
+        missing(&told, |p| p.keywords.probes),
+        missing(&told, |p| p.keywords.conditions),
+        missing(&told, |p| p.keywords.hosts),
+        missing(&told, |p| p.keywords.routers),
     ];
     assert_eq!(missing.concat(), [""; 0], "no run has these words");
 }

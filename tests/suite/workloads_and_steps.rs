@@ -22,11 +22,12 @@ fn step_decides(base: &str, step: &str, expect: &str) {
 fn every_workload_and_every_step_is_tested_here() {
     let source = include_str!("workloads_and_steps.rs");
     // The registry and cluster steps come last and have their own tests.
-    let steps = winstorm::plugins().keywords(|p| p.steps).map(|word| word.key.name);
+    let steps = winstorm::plugins().keywords(|p| p.keywords.steps).map(|word| word.key.name);
     for word in steps.take_while(|word| *word != "set_registry") {
         assert!(source.contains(&format!("{word} = ")), "no step `{word}` in this file");
     }
-    for workload in winstorm::plugins().keywords(|p| p.workloads).map(|word| word.key.name) {
+    for workload in winstorm::plugins().keywords(|p| p.keywords.workloads).map(|word| word.key.name)
+    {
         assert!(source.contains(&format!(".{workload}]")), "no workload `{workload}` in this file");
     }
 }

@@ -26,41 +26,36 @@ mod targets;
 use plan::BrowserPlanExt;
 use winstorm_scenario::metrics::catalogue::InvariantGroup;
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{BuiltinInvariants, Instrumentation, Plugin};
+use winstorm_scenario::{BuiltinInvariants, Instrumentation, Keywords, Plugin, Port, Reporting};
 
 /// The Computer Browser plugin.
 pub static BROWSERS: Plugin = Plugin {
-    steps: steps::STEPS,
-    workloads: steps::WORKLOADS,
-    probes: steps::PROBES,
-    conditions: conditions::CONDITIONS,
-    aliases: &[
-        (&["local_master", "maintainserverlist", "browse_master"], &["maintain_server_list"]),
-        (&["isdomainmaster", "is_domain_master"], &["preferred_master"]),
-        (&["server_string", "srvcomment"], &["comment"]),
-        (&["net_view", "smbtree"], &["browse", "browsing"]),
-        (&["elect", "election"], &["force_election"]),
-        (&["ignores_other_masters"], &["planted"]),
-        (&["one_master"], &["master_browsers"]),
-    ],
+    ports: &[Port::Tcp(crate::wire::session::PORT)],
+    keywords: Keywords {
+        steps: steps::STEPS,
+        workloads: steps::WORKLOADS,
+        probes: steps::PROBES,
+        conditions: conditions::CONDITIONS,
+        aliases: &[
+            (&["local_master", "maintainserverlist", "browse_master"], &["maintain_server_list"]),
+            (&["isdomainmaster", "is_domain_master"], &["preferred_master"]),
+            (&["server_string", "srvcomment"], &["comment"]),
+            (&["net_view", "smbtree"], &["browse", "browsing"]),
+            (&["elect", "election"], &["force_election"]),
+            (&["ignores_other_masters"], &["planted"]),
+            (&["one_master"], &["master_browsers"]),
+        ],
+        ..Keywords::EMPTY
+    },
     setup: Some(&setup::BrowserSetup),
     checks: &[checks::check],
     instrumentation: Instrumentation {
         oracle: invariants::oracle,
         collector: metrics::collector,
         metrics: &[
-            (Heading::Names, metrics::requests::METRICS),
-            (Heading::Names, metrics::METRICS),
+            (Heading::NAMES, metrics::requests::METRICS),
+            (Heading::NAMES, metrics::METRICS),
         ],
-        ranks: &[
-            ("browser.subnet.", Rank::Detail(10)),
-            ("browser.frames.", Rank::Detail(30)),
-            ("browser.bytes.", Rank::Detail(30)),
-            ("browse", Rank::First(25)),
-        ],
-        charts: &metrics::CHARTS,
-        events: descriptions::events,
-        invariant_sets: &[],
         builtin_invariants: Some(BuiltinInvariants {
             group: InvariantGroup {
                 title: invariants::TITLE,
@@ -69,10 +64,21 @@ pub static BROWSERS: Plugin = Plugin {
             },
             apply_to: |plan| plan.browsers().next().is_some(),
         }),
+        ..Instrumentation::EMPTY
+    },
+    reporting: Reporting {
+        ranks: &[
+            ("browser.subnet.", Rank::Detail(10)),
+            ("browser.frames.", Rank::Detail(30)),
+            ("browser.bytes.", Rank::Detail(30)),
+            ("browse", Rank::First(25)),
+        ],
+        charts: &metrics::CHARTS,
+        events: descriptions::events,
         formatter: formatter::formatter,
         packet: packets::packet,
         state: state::state,
         lane: state::lane,
     },
-    ..Plugin::EMPTY
+    ..Plugin::named("browser")
 };

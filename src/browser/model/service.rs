@@ -17,6 +17,7 @@ use crate::{
     BrowseFailure, BrowseList, BrowserConfig, BrowserHost, BrowserInput, BrowserObservation,
     BrowserOutput, DomainRole, ElectionCause, ListKind,
 };
+use std::any::Any;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use winstorm_base::{Machine, Now, Outbox, SimTime, SpareOutbox, SuspendedRngStream};
@@ -25,9 +26,10 @@ use winstorm_scenario::HostRef;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{PacketHeader, StreamEvent, SubnetId, TcpStreamId};
 use winstorm_sim::{
-    Adapter, HostContext, HostEventKind, HostNotice, HostState, LogEntry, Received, Service,
-    StopKind, Subscription, World,
+    Adapter, HostContext, HostEventKind, HostState, LogEntry, Received, Service, StopKind,
+    Subscription, World,
 };
+use winstorm_wire::name_notices::{NetbiosSwitched, PrimaryController};
 use winstorm_wire::{NetbiosName, Suffix};
 
 #[derive(Debug)]
@@ -177,7 +179,7 @@ impl BrowserService {
                 self.streams.send(stream, out.bytes(bytes), cx)
             }
             BrowserOutput::StreamClose { stream } => self.streams.close(stream, cx),
-            BrowserOutput::Call(call) => cx.notify(HostNotice::NameCall(call)),
+            BrowserOutput::Call(call) => cx.notify(call),
             // Two adapters on one subnet share one subscription, so restore the topics that the
             // other still needs.
             BrowserOutput::Listen { adapter, topic, on } => {
@@ -404,17 +406,15 @@ impl Service for BrowserService {
         }
     }
 
-    fn notice(&mut self, notice: &HostNotice, cx: &mut HostContext<'_>) {
-        match *notice {
-            HostNotice::NameReply(ref reply) => self.handle_input(BrowserInput::Name(reply), cx),
-            HostNotice::Netbios(true) => self.boot(cx),
-            HostNotice::Netbios(false) => self.on_host_down(StopKind::ShutDown, cx),
-            HostNotice::PrimaryController(is) => {
-                self.role =
-                    if is { DomainRole::PrimaryController } else { DomainRole::BackupController };
-                self.handle_input(BrowserInput::PrimaryController(is), cx);
-            }
-            _ => {}
+    fn notice(&mut self, notice: &dyn Any, cx: &mut HostContext<'_>) {
+        if let Some(reply) = notice.downcast_ref() {
+            self.handle_input(BrowserInput::Name(reply), cx);
+        } else if let Some(&NetbiosSwitched(is_on)) = notice.downcast_ref() {
+            if is_on { self.boot(cx) } else { self.on_host_down(StopKind::ShutDown, cx) }
+        } else if let Some(&PrimaryController(is)) = notice.downcast_ref() {
+            self.role =
+                if is { DomainRole::PrimaryController } else { DomainRole::BackupController };
+            self.handle_input(BrowserInput::PrimaryController(is), cx);
         }
     }
 }

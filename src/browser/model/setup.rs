@@ -1,7 +1,7 @@
 //! Reads, explains and installs the `browser` key of a host.
 
 use super::keywords::{KEYS, PARAMETERS};
-use super::plan::{BrowserPlan, BrowserPlanExt, BrowsingHosts};
+use super::plan::{BrowserPlan, BrowserPlanExt};
 use super::registry::{check_values, configured};
 use super::service::BrowserService;
 use super::{ports, targets};
@@ -19,12 +19,11 @@ use winstorm_registry::Registry;
 use winstorm_registry::services::browser::READS;
 use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::grammar::ContributedKeys;
-use winstorm_scenario::metrics::definition::MetricRequirement;
+
 use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{
-    EntityKind, ExplainSections, FaultPlan, HostProfile, HostRef, HostTarget, IdleService,
-    KeywordMatch, Plan, PlanBuilder, ReadPass, RegistryValues, Setup, WorldBuilder, WorldPlan,
-    amounts, changes,
+    EntityKind, ExplainSections, HostProfile, HostRef, HostTarget, IdleService, KeywordMatch, Plan,
+    PlanBuilder, ReadPass, RegistryValues, Setup, WorldBuilder, WorldPlan, amounts, changes,
 };
 use winstorm_wire::{NameError, NetbiosName, Suffix};
 
@@ -131,21 +130,6 @@ impl Setup for BrowserSetup {
             _ => return None,
         };
         Some(words.iter().map(ToString::to_string).collect())
-    }
-
-    fn missing_for_metric(
-        &self,
-        plan: &Plan,
-        needs: MetricRequirement,
-        _: &[&FaultPlan],
-    ) -> Option<&'static str> {
-        match needs {
-            MetricRequirement::Lists if !self.is_used_by(plan) => Some("no host has `browser`"),
-            MetricRequirement::ListRequests if plan.facts::<BrowsingHosts>().next().is_none() => {
-                Some("nobody asks for a list: add a step `browse`, or a workload `browsing`")
-            }
-            _ => None,
-        }
     }
 
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {

@@ -62,53 +62,53 @@ rules! {
 }
 
 metrics! {
-    GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "s", Less, Nothing,
+    GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "s", Less, always,
         "Each time the group had been online and was not, until it was again or the run ended.";
-    DOWNTIME = each "cluster.CLUSTER?.downtime", "s", Less, Nothing,
+    DOWNTIME = each "cluster.CLUSTER?.downtime", "s", Less, always,
         "Each time a group had been online and was not, until it was again or the run ended: all \
          groups together.";
-    DETECT = each "cluster.CLUSTER?.detect", "s", Less, Nothing,
+    DETECT = each "cluster.CLUSTER?.detect", "s", Less, always,
         "From the silence of a member to the first regroup after it.";
-    ARBITRATE = each "cluster.CLUSTER?.arbitrate", "s", Less, Nothing,
+    ARBITRATE = each "cluster.CLUSTER?.arbitrate", "s", Less, always,
         "From the beginning of an arbitration for the quorum that was won to its end.";
-    ONLINE = each "cluster.CLUSTER?.online", "s", Less, Nothing,
+    ONLINE = each "cluster.CLUSTER?.online", "s", Less, always,
         "From the moment a node took a group that was to be online until all its resources were, on whichever \
          node, or the run ended.";
-    RECOVERY_POINT = each "cluster.CLUSTER?.recovery_point", "s", Less, Nothing,
+    RECOVERY_POINT = each "cluster.CLUSTER?.recovery_point", "s", Less, always,
         "The span of the changes that a restored registry checkpoint had lost.";
-    LOST_CHANGES = "cluster.CLUSTER?.lost_changes", "changes", Less, Nothing,
+    LOST_CHANGES = "cluster.CLUSTER?.lost_changes", "changes", Less, always,
         "Changes of checkpointed registry keys that no node has any more.";
-    ARBITRATIONS_LOST = "cluster.CLUSTER?.arbitrations_lost", "1", Neither, Nothing,
+    ARBITRATIONS_LOST = "cluster.CLUSTER?.arbitrations_lost", "1", Neither, always,
         "Arbitrations for the quorum that a node lost.";
-    ARBITRATIONS_WON = "cluster.CLUSTER?.arbitrations_won", "1", Neither, Nothing,
+    ARBITRATIONS_WON = "cluster.CLUSTER?.arbitrations_won", "1", Neither, always,
         "Arbitrations for the quorum that a node won.";
-    BUS_RESETS = "cluster.CLUSTER?.bus_resets", "1", Neither, Nothing,
+    BUS_RESETS = "cluster.CLUSTER?.bus_resets", "1", Neither, always,
         "Resets of the shared bus, by nodes and by faults.";
-    CHALLENGES = "cluster.CLUSTER?.challenges", "1", Neither, Nothing,
+    CHALLENGES = "cluster.CLUSTER?.challenges", "1", Neither, always,
         "Arbitrations that challenged another node's reservation of the quorum disk.";
-    CHECKPOINT_FAILURES = "cluster.CLUSTER?.checkpoint_failures", "1", Less, Nothing,
+    CHECKPOINT_FAILURES = "cluster.CLUSTER?.checkpoint_failures", "1", Less, always,
         "Registry checkpoints that could not be restored (event 1024).";
-    CHECKPOINT_RESTORES = "cluster.CLUSTER?.checkpoint_restores", "1", Neither, Nothing,
+    CHECKPOINT_RESTORES = "cluster.CLUSTER?.checkpoint_restores", "1", Neither, always,
         "Registry checkpoints that a new owner restored, or tried to.";
-    CHECKPOINT_SAVES = "cluster.CLUSTER?.checkpoint_saves", "1", Neither, Nothing,
+    CHECKPOINT_SAVES = "cluster.CLUSTER?.checkpoint_saves", "1", Neither, always,
         "Registry checkpoints written to the quorum resource.";
-    FORMED = "cluster.CLUSTER?.formed", "1", Neither, Nothing,
+    FORMED = "cluster.CLUSTER?.formed", "1", Neither, always,
         "How often a node formed the cluster anew.";
-    JOINED = "cluster.CLUSTER?.joined", "1", Neither, Nothing,
+    JOINED = "cluster.CLUSTER?.joined", "1", Neither, always,
         "How often a node joined the cluster.";
-    LOG_REPLAYS = "cluster.CLUSTER?.log_replays", "1", Neither, Nothing,
+    LOG_REPLAYS = "cluster.CLUSTER?.log_replays", "1", Neither, always,
         "How often a node that formed the cluster replayed the quorum log.";
-    REGROUPS = "cluster.CLUSTER?.regroups", "1", Neither, Nothing,
+    REGROUPS = "cluster.CLUSTER?.regroups", "1", Neither, always,
         "Regroups that nodes began.";
-    REPLAYED_CHANGES = "cluster.CLUSTER?.replayed_changes", "1", Neither, Nothing,
+    REPLAYED_CHANGES = "cluster.CLUSTER?.replayed_changes", "1", Neither, always,
         "Changes of the cluster database that came from the quorum log.";
-    RESOURCE_FAILURES = "cluster.CLUSTER?.resource_failures", "1", Less, Nothing,
+    RESOURCE_FAILURES = "cluster.CLUSTER?.resource_failures", "1", Less, always,
         "How often a resource failed.";
-    VIOLATIONS = "cluster.CLUSTER?.breaches", "1", Less, Nothing,
+    VIOLATIONS = "cluster.CLUSTER?.breaches", "1", Less, always,
         "How often a rule of the cluster was broken; the first thousand of a run are counted.";
-    BROKEN = "cluster.CLUSTER?.broken.RULE", "1", Less, Nothing,
+    BROKEN = "cluster.CLUSTER?.broken.RULE", "1", Less, always,
         "How often this rule was broken, whatever explains it.";
-    QUIRK = "cluster.CLUSTER?.quirk.ARTICLE", "1", Less, Nothing,
+    QUIRK = "cluster.CLUSTER?.quirk.ARTICLE", "1", Less, always,
         "How many of the breaches this documented fault explains.";
 }
 
@@ -223,7 +223,7 @@ impl Collector for ClusterCollector {
                 group.end_downtime(end, &mut cluster.downtime);
                 let downtime =
                     GROUP_DOWNTIME.summarize(&[name, &slug(&config.name)], &group.downtime);
-                out.under(Heading::Failover).extend(downtime);
+                out.under(Heading::FAILOVER).extend(downtime);
                 let chart = format!("owners-{}", plan.name);
                 let nodes = (1..).zip(plan.hosts.iter().map(|&host| self.plan.name_of(host)));
                 for (number, owner) in nodes.chain([(0, NONE_SERIES_SUFFIX)]) {
@@ -235,7 +235,7 @@ impl Collector for ClusterCollector {
                     }
                 }
             }
-            let out = out.under(Heading::Failover);
+            let out = out.under(Heading::FAILOVER);
             out.extend(DOWNTIME.summarize(&[name], &cluster.downtime));
             out.extend(DETECT.summarize(&[name], &cluster.detect));
             out.extend(ARBITRATE.summarize(&[name], &cluster.arbitrate));

@@ -37,21 +37,36 @@ use plan::ClusterPlanExt;
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::metrics::catalogue::InvariantGroup;
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{BuiltinInvariants, Instrumentation, Plugin};
+use winstorm_scenario::{BuiltinInvariants, Instrumentation, Keywords, Plugin, Port, Reporting};
 
 /// The plugin that registers clusters with the simulator.
 pub static CLUSTER: Plugin = Plugin {
-    faults: faults::FAULTS,
-    steps: steps::STEPS,
-    conditions: conditions::CONDITIONS,
+    ports: &[Port::Udp(crate::PORT)],
+    keywords: Keywords {
+        faults: faults::FAULTS,
+        steps: steps::STEPS,
+        conditions: conditions::CONDITIONS,
+        aliases: &[
+            (&["owner"], &["group_owner"]),
+            (&["online", "bring_online"], &["online_group", "group_online", "online_at_start"]),
+            (&["offline", "take_offline"], &["offline_group"]),
+            (&["members", "owners", "owner"], &["nodes", "preferred", "possible_owners"]),
+            (&["witness", "quorum_disk"], &["quorum"]),
+            (&["dependencies", "requires", "needs", "after"], &["depends_on"]),
+            (&["kind"], &["type"]),
+            (&["type"], &["kind", "node_type"]),
+            (&["node", "nodetype", "mode"], &["node_type"]),
+            (&["disks", "storage", "volumes", "volume"], &["disk"]),
+            (&["failover", "move"], &["move_group", "roam", "roaming"]),
+        ],
+        ..Keywords::EMPTY
+    },
+    setup: Some(&scenario::ClusterSetup),
+    checks: &[|builder| check_ineffective_cluster_settings(builder)],
     instrumentation: Instrumentation {
         oracle: oracle::oracle,
         collector: metrics::collector,
-        metrics: &[(Heading::Failover, metrics::METRICS)],
-        ranks: &[("cluster.", Rank::First(30))],
-        charts: &[("owners-", "Which node owns the groups of ", "group: owner")],
-        events: events::events,
-        invariant_sets: &[],
+        metrics: &[(Heading::FAILOVER, metrics::METRICS)],
         builtin_invariants: Some(BuiltinInvariants {
             group: InvariantGroup {
                 title: "clusters keep their rules",
@@ -60,31 +75,25 @@ pub static CLUSTER: Plugin = Plugin {
             },
             apply_to: |plan| !plan.clusters().is_empty(),
         }),
+        ..Instrumentation::EMPTY
+    },
+    reporting: Reporting {
+        ranks: &[("cluster.", Rank::First(30))],
+        charts: &[("owners-", "Which node owns the groups of ", "group: owner")],
+        events: events::events,
         formatter: oracle::formatter,
         packet: packets::packet,
         state: oracle::state,
         lane: oracle::lane,
     },
-    aliases: &[
-        (&["owner"], &["group_owner"]),
-        (&["online", "bring_online"], &["online_group", "group_online", "online_at_start"]),
-        (&["offline", "take_offline"], &["offline_group"]),
-        (&["members", "owners", "owner"], &["nodes", "preferred", "possible_owners"]),
-        (&["witness", "quorum_disk"], &["quorum"]),
-        (&["dependencies", "requires", "needs", "after"], &["depends_on"]),
-        (&["kind"], &["type"]),
-        (&["type"], &["kind", "node_type"]),
-        (&["node", "nodetype", "mode"], &["node_type"]),
-        (&["disks", "storage", "volumes", "volume"], &["disk"]),
-        (&["failover", "move"], &["move_group", "roam", "roaming"]),
-    ],
-    setup: Some(&scenario::ClusterSetup),
-    checks: &[|builder| check_ineffective_cluster_settings(builder)],
-    ..Plugin::EMPTY
+    ..Plugin::named("cluster")
 };
 
 /// The plugin that registers the repair steps, which act on a cluster from outside.
-pub static REPAIRS: Plugin = Plugin { steps: repairs::STEPS, ..Plugin::EMPTY };
+pub static REPAIRS: Plugin = Plugin {
+    keywords: Keywords { steps: repairs::STEPS, ..Keywords::EMPTY },
+    ..Plugin::named("cluster-repairs")
+};
 
 /// The accepted kinds of a value that selects a cluster: a switch or a cluster name.
 const ANY_CLUSTER: &[Kind] = &[Kind::Switch, Kind::Ref("cluster")];

@@ -12,6 +12,7 @@ use crate::{
     HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches,
     Ticket,
 };
+use std::any::Any;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -21,9 +22,9 @@ use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{
     HostContext, HostEventKind, HostNotice, HostState, Received, Service, StopKind,
-    VirtualNameStatus,
 };
 use winstorm_wire::NetbiosName;
+use winstorm_wire::name_notices::{VirtualNameChange, VirtualNameStatus};
 
 /// The name of the registry hive that holds the cluster database.
 pub const CLUSTER_KEY: &str = "Cluster";
@@ -435,14 +436,14 @@ impl Service for ClusterHost {
         self.drain(cx);
     }
 
-    fn notice(&mut self, notice: &HostNotice, cx: &mut HostContext<'_>) {
-        match notice {
-            HostNotice::NameStatusChanged { number, name, state } => {
-                self.on_name_state(*number, *name, *state, cx)
-            }
-            HostNotice::Running(name) => self.on_program_state(name, true, cx),
-            HostNotice::NotRunning(name) => self.on_program_state(name, false, cx),
-            HostNotice::Write { key, name, data } => {
+    fn notice(&mut self, notice: &dyn Any, cx: &mut HostContext<'_>) {
+        if let Some(&VirtualNameChange { number, name, state }) = notice.downcast_ref() {
+            self.on_name_state(number, name, state, cx);
+        }
+        match notice.downcast_ref() {
+            Some(HostNotice::Running(name)) => self.on_program_state(name, true, cx),
+            Some(HostNotice::NotRunning(name)) => self.on_program_state(name, false, cx),
+            Some(HostNotice::Write { key, name, data }) => {
                 let (hive, key) = key.as_str().split_once('\\').unwrap_or((key.as_str(), ""));
                 if names_equal(hive, CLUSTER_KEY) {
                     let (key, name, data) = (key.into(), name.clone(), data.into());

@@ -316,6 +316,14 @@ fn unserved_subnets(plan: &Plan) -> Vec<Diagnostic> {
 pub(super) struct DhcpSetup;
 
 impl Setup for DhcpSetup {
+    fn obtains_address(&self, host: &Table) -> bool {
+        super::keywords::is_client(host)
+    }
+
+    fn address_pools(&self, host: &Table) -> Vec<(Ipv4Addr, Ipv4Addr)> {
+        super::keywords::ranges(host)
+    }
+
     fn is_used_by(&self, plan: &Plan) -> bool {
         facts::<ClientFact>(plan).next().is_some() || ServerFact::of(plan).next().is_some()
     }

@@ -13,9 +13,9 @@ use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{PacketHeader, SubnetId};
 use winstorm_sim::{
-    Host, HostContext, HostEventKind, HostNotice, HostState, Received, Service, StopKind,
-    Subscription, World,
+    Host, HostContext, HostEventKind, HostState, Received, Service, StopKind, Subscription, World,
 };
+use winstorm_wire::name_notices::NetworkSettings;
 
 /// An event that a DHCP client emits to collectors.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -116,7 +116,7 @@ impl ClientService {
                 ClientOutput::Configured { lease, origin: how } => {
                     self.client.share(cx.shared::<SharedOptions>());
                     let options = &self.client.lease().unwrap_or(lease).options;
-                    cx.notify(HostNotice::Network {
+                    cx.notify(NetworkSettings {
                         name_servers: options.wins_servers.clone(),
                         node_type: options.node_type,
                         scope: options.scope.clone(),

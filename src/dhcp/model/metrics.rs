@@ -14,22 +14,22 @@ use winstorm_scenario::{Plan, Setup};
 use winstorm_sim::{HostEvent, HostEventKind, HostId, ProtocolEvent};
 
 metrics! {
-    ADDRESS_TIME = each "dhcp.address_time", "s", Less, Nothing,
+    ADDRESS_TIME = each "dhcp.address_time", "s", Less, always,
         "From the start of a host, or the loss of its address, until it had one that a server gave; if it never \
          got one, until it went down or the run ended.";
-    WITHOUT = latest "dhcp.hosts_without_address", "hosts", Less, Nothing,
+    WITHOUT = latest "dhcp.hosts_without_address", "hosts", Less, always,
         "Hosts that were on at the end of the run and had no address from a server.";
-    LEASES = "dhcp.leases", "1", Neither, Nothing,
+    LEASES = "dhcp.leases", "1", Neither, always,
         "Leases that servers gave to clients that had none.";
-    RENEWALS = "dhcp.renewals", "1", Neither, Nothing,
+    RENEWALS = "dhcp.renewals", "1", Neither, always,
         "Leases that servers renewed.";
-    LOST = "dhcp.addresses_lost", "1", Less, Nothing,
+    LOST = "dhcp.addresses_lost", "1", Less, always,
         "Addresses that hosts lost while they were on: expired, refused, or found in use.";
-    REFUSED = "dhcp.requests_refused", "1", Less, Nothing,
+    REFUSED = "dhcp.requests_refused", "1", Less, always,
         "Requests that servers refused (DHCPNAK).";
-    EXHAUSTED = "dhcp.requests_without_free_address", "1", Less, Nothing,
+    EXHAUSTED = "dhcp.requests_without_free_address", "1", Less, always,
         "Requests that a server left unanswered because its scope had no free address.";
-    CONFLICTS = "dhcp.conflicts", "1", Less, Nothing,
+    CONFLICTS = "dhcp.conflicts", "1", Less, always,
         "Addresses that somebody was found to use whom no server had given them.";
 }
 
@@ -188,7 +188,7 @@ impl Collector for DhcpCollector {
             return;
         }
         out.steps("addresses", "hosts with a leased address", "hosts", self.line.clone());
-        let out = out.under(Heading::Names);
+        let out = out.under(Heading::NAMES);
         let without = self.waiting.len();
         for since in std::mem::take(&mut self.waiting).into_values() {
             self.times.record_duration(end.since(since));

@@ -15,31 +15,36 @@ mod state;
 
 use super::{CLIENT_PORT, ClientId, HardwareAddress, SERVER_PORT};
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Instrumentation, Plan, Plugin};
+use winstorm_scenario::{Instrumentation, Keywords, Plan, Plugin, Port, Reporting};
 use winstorm_sim::{Addressees, Topic, World};
 
 /// The DHCP plugin.
 pub static DHCP: Plugin = Plugin {
-    hosts: keywords::HOSTS,
-    routers: keywords::ROUTERS,
-    obtains_address: keywords::is_client,
-    address_pools: keywords::ranges,
+    ports: &[Port::Udp(SERVER_PORT), Port::Udp(CLIENT_PORT)],
+    keywords: Keywords {
+        steps: keywords::STEPS,
+        hosts: keywords::HOSTS,
+        routers: keywords::ROUTERS,
+        ..Keywords::EMPTY
+    },
     setup: Some(&checks::DhcpSetup),
-    steps: keywords::STEPS,
     checks: &[checks::check],
     instrumentation: Instrumentation {
         collector: metrics::collector,
-        metrics: &[(Heading::Names, metrics::METRICS)],
-        events: events::all,
+        metrics: &[(Heading::NAMES, metrics::METRICS)],
+        invariant_sets: invariants::INVARIANT_SETS,
+        ..Instrumentation::EMPTY
+    },
+    reporting: Reporting {
         ranks: &[("dhcp.", Rank::First(25))],
+        events: events::all,
         formatter: formatter::formatter,
         packet: packets::packet,
         state: state::state,
-        invariant_sets: invariants::INVARIANT_SETS,
         lane: state::lane,
-        ..Instrumentation::EMPTY
+        ..Reporting::EMPTY
     },
-    ..Plugin::EMPTY
+    ..Plugin::named("dhcp")
 };
 
 /// The broadcast topic to which servers and relay agents subscribe.

@@ -11,6 +11,7 @@ use crate::{
     ServerOutput,
 };
 use redb::StorageBackend;
+use std::any::Any;
 use std::collections::VecDeque;
 use std::io;
 use winstorm_base::{Machine, Outbox, SimTime, SpareOutbox};
@@ -339,16 +340,16 @@ impl Service for ServerService {
         self.place = None;
     }
 
-    fn notice(&mut self, notice: &HostNotice, cx: &mut HostContext<'_>) {
-        match notice {
-            HostNotice::Run(name, Some(place)) if self.has_service_name(name) => {
+    fn notice(&mut self, notice: &dyn Any, cx: &mut HostContext<'_>) {
+        match notice.downcast_ref() {
+            Some(HostNotice::Run(name, Some(place))) if self.has_service_name(name) => {
                 self.place = Some(place.clone());
                 self.start(cx);
                 let runs = self.server.is_some();
                 let event = if runs { HostNotice::Running } else { HostNotice::NotRunning };
                 cx.notify(event(name.clone()));
             }
-            HostNotice::Halt(name, how) if self.has_service_name(name) => {
+            Some(HostNotice::Halt(name, how)) if self.has_service_name(name) => {
                 self.end(cx);
                 if let Some(place) = self.place.take() {
                     place.lease.release();

@@ -4,6 +4,7 @@ use crate::{
     CLIENT_PORT, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, Resolver, ResolverConfig,
     ResolverInput, ResolverOutput,
 };
+use std::any::Any;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use winstorm_base::{Machine, Now, Outbox, SimTime, hash_bytes};
@@ -12,10 +13,10 @@ use winstorm_netbios::nbt::model::resolver::{LookupRequest, ResolverHook};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{PacketHeader, SubnetId};
 use winstorm_sim::{
-    Addressees, HostContext, HostNotice, HostState, Received, Service, StopKind, Subscription,
-    Topic, World,
+    Addressees, HostContext, HostState, Received, Service, StopKind, Subscription, Topic, World,
 };
 use winstorm_wire::name_calls::{NameCall, NameReply};
+use winstorm_wire::name_notices::NetworkSettings;
 
 #[derive(Debug)]
 pub struct ResolverService {
@@ -93,7 +94,7 @@ impl ResolverService {
                     }
                 }
                 ResolverOutput::AskNetbios(request, name, part) => {
-                    cx.notify(HostNotice::NameCall(NameCall::LookUp { request, name, part }));
+                    cx.notify(NameCall::LookUp { request, name, part });
                 }
                 ResolverOutput::Resolved { request, started, ref addresses, way } => {
                     let addresses = cx.store_addresses(addresses.iter().copied());
@@ -170,16 +171,12 @@ impl Service for ResolverService {
         }
     }
 
-    fn notice(&mut self, notice: &HostNotice, cx: &mut HostContext<'_>) {
-        match notice {
-            HostNotice::NameReply(NameReply::LookedUp { request, addresses, way }) => {
-                self.handle_input(ResolverInput::Netbios(*request, addresses, *way), cx);
-            }
-            HostNotice::Network { domain_servers, domain, .. } => {
-                let domain = str::from_utf8(domain).ok().and_then(|text| text.parse().ok());
-                self.handle_input(ResolverInput::Lease(domain_servers, domain), cx);
-            }
-            _ => {}
+    fn notice(&mut self, notice: &dyn Any, cx: &mut HostContext<'_>) {
+        if let Some(NameReply::LookedUp { request, addresses, way }) = notice.downcast_ref() {
+            self.handle_input(ResolverInput::Netbios(*request, addresses, *way), cx);
+        } else if let Some(NetworkSettings { domain_servers, domain, .. }) = notice.downcast_ref() {
+            let domain = str::from_utf8(domain).ok().and_then(|text| text.parse().ok());
+            self.handle_input(ResolverInput::Lease(domain_servers, domain), cx);
         }
     }
 }

@@ -5,19 +5,23 @@ use super::server::DnsProtocolEvent;
 use crate::{DnsServerEvent, DnsStatus};
 use std::sync::Arc;
 use winstorm_base::SimTime;
-use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
 use winstorm_scenario::metrics::{Collector, Counts, Heading, Readings};
+use winstorm_scenario::{FaultPlan, Plan};
 use winstorm_sim::HostEvent;
 
 metrics! {
-    YES = "dns.answered_yes", "1", Neither, Zones, "Queries that DNS servers answered with an address.";
-    NO = "dns.answered_no", "1", Neither, Zones, "Queries that they answered without one.";
-    FROM_WINS = "dns.found_in_wins", "1", Neither, Zones,
+    YES = "dns.answered_yes", "1", Neither, has_zones, "Queries that DNS servers answered with an address.";
+    NO = "dns.answered_no", "1", Neither, has_zones, "Queries that they answered without one.";
+    FROM_WINS = "dns.found_in_wins", "1", Neither, has_zones,
         "Addresses that DNS servers got from WINS, by the WINS record of a zone: a hidden dependence.";
-    WINS_SILENT = "dns.wins_silent", "1", Less, Zones, "How often they asked WINS so and no server answered.";
-    UPDATES = "dns.updates", "1", Neither, Zones, "Dynamic updates of hosts that they took.";
-    REFUSED = "dns.updates_refused", "1", Less, Zones, "Those that they refused.";
+    WINS_SILENT = "dns.wins_silent", "1", Less, has_zones, "How often they asked WINS so and no server answered.";
+    UPDATES = "dns.updates", "1", Neither, has_zones, "Dynamic updates of hosts that they took.";
+    REFUSED = "dns.updates_refused", "1", Less, has_zones, "Those that they refused.";
+}
+
+fn has_zones(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
+    plan.dns_servers().next().is_none().then_some("no host has a `dns_server`")
 }
 
 struct DnsCollector(Counts);
@@ -42,6 +46,6 @@ impl Collector for DnsCollector {
     }
 
     fn end(&mut self, _: SimTime, out: &mut Readings) {
-        out.under(Heading::Servers).extend(self.0.metrics(&[]));
+        out.under(Heading::SERVERS).extend(self.0.metrics(&[]));
     }
 }

@@ -14,28 +14,36 @@ mod zones;
 
 pub use client::ResolverService;
 
+use crate::{CLIENT_PORT, LLMNR_PORT, MDNS_PORT, PORT};
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Instrumentation, Plugin};
+use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
 /// The DNS plugin.
 pub static DNS: Plugin = Plugin {
+    ports: &[Port::Udp(PORT), Port::Udp(LLMNR_PORT), Port::Udp(MDNS_PORT), Port::Udp(CLIENT_PORT)],
+    keywords: Keywords {
+        steps: zones::STEPS,
+        aliases: &[
+            (&["suffix", "dns_suffix", "primary_suffix"], &["domain"]),
+            (&["search_list", "suffix_list"], &["search"]),
+            (&["globalnames", "gnz"], &["global_names"]),
+            (&["resolver"], &["dns"]),
+        ],
+        ..Keywords::EMPTY
+    },
     setup: Some(&setup::DnsSetup),
-    steps: zones::STEPS,
-    aliases: &[
-        (&["suffix", "dns_suffix", "primary_suffix"], &["domain"]),
-        (&["search_list", "suffix_list"], &["search"]),
-        (&["globalnames", "gnz"], &["global_names"]),
-        (&["resolver"], &["dns"]),
-    ],
     instrumentation: Instrumentation {
         collector: metrics::collector,
-        metrics: &[(Heading::Servers, metrics::METRICS)],
+        metrics: &[(Heading::SERVERS, metrics::METRICS)],
+        ..Instrumentation::EMPTY
+    },
+    reporting: Reporting {
         ranks: &[("dns.", Rank::Middle)],
         formatter: formatter::formatter,
         packet: packets::packet,
         state: state::state,
         lane: state::lane,
-        ..Instrumentation::EMPTY
+        ..Reporting::EMPTY
     },
-    ..Plugin::EMPTY
+    ..Plugin::named("dns")
 };

@@ -12,10 +12,10 @@ use winstorm_base::figures::pluralize;
 use winstorm_base::keyword_of;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::grammar::ContributedKeys;
-use winstorm_scenario::metrics::definition::MetricRequirement;
+
 use winstorm_scenario::{
-    Describer, ExplainSections, FaultPlan, HostRef, Plan, PlanBuilder, ReadPass, Setup,
-    WorldBuilder, WorldPlan,
+    Describer, ExplainSections, HostRef, Plan, PlanBuilder, ReadPass, Setup, WorldBuilder,
+    WorldPlan,
 };
 use winstorm_wire::NameError;
 
@@ -50,16 +50,6 @@ impl Setup for DnsSetup {
     fn is_used_by(&self, plan: &Plan) -> bool {
         plan.by_group()
             .any(|(host, _)| plan.resolver_of(host).is_some() || plan.dns_server_of(host).is_some())
-    }
-
-    fn missing_for_metric(
-        &self,
-        plan: &Plan,
-        needs: MetricRequirement,
-        _: &[&FaultPlan],
-    ) -> Option<&'static str> {
-        (needs == MetricRequirement::Zones && plan.dns_servers().next().is_none())
-            .then_some("no host has a `dns_server`")
     }
 
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {

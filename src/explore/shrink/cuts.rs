@@ -214,6 +214,7 @@ fn without_each(best: &Counterexample, wanted: fn(&ScenarioNode) -> bool) -> Vec
     let may_go = |path: &NodePath| match (scenario.section(path), &*scenario.at(path).key) {
         // The code page is shared by all threads of the process.
         (EXPECT | SWARM | "code_page", _) => false,
+        ("plugins", _) => false,
         (section, _)
             if path.len() <= 2 && (section == "host" || ACTION_LISTS.contains(&section)) =>
         {

@@ -42,7 +42,7 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
                 .iter()
                 .filter(|of| of.setup.is_none_or(|it| it.is_used_by(&builder.plan)));
             let here =
-                catalogue::sorted_events(here.flat_map(|plugin| (plugin.instrumentation.events)()));
+                catalogue::sorted_events(here.flat_map(|plugin| (plugin.reporting.events)()));
             let description =
                 format!("{} is logged on one of {on}", catalogue::describe_event(id, &here));
             Some(Condition::new(description, hosts.clone(), ConditionEvaluation::Event(hosts, id)))

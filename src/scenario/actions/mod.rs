@@ -6,18 +6,27 @@ mod registry;
 mod steps;
 mod workloads;
 
-use crate::{Instrumentation, Plugin};
+use crate::{Instrumentation, Keywords, Plugin};
 
 /// The plugin for the faults, steps, workloads and conditions of hosts and the network.
 pub static COMMON: Plugin = Plugin {
-    faults: crate::faults::FAULTS,
-    steps: steps::STEPS,
-    workloads: workloads::WORKLOADS,
-    conditions: conditions::CONDITIONS,
+    keywords: Keywords {
+        faults: crate::faults::FAULTS,
+        steps: steps::STEPS,
+        workloads: workloads::WORKLOADS,
+        conditions: conditions::CONDITIONS,
+        ..Keywords::EMPTY
+    },
     instrumentation: Instrumentation { oracle: invariants::oracle, ..Instrumentation::EMPTY },
-    ..Plugin::EMPTY
+    ..Plugin::named("common")
 };
 
 /// The plugin for registry steps and conditions.
-pub static REGISTRIES: Plugin =
-    Plugin { steps: registry::STEPS, conditions: conditions::REGISTRY_CONDITIONS, ..Plugin::EMPTY };
+pub static REGISTRIES: Plugin = Plugin {
+    keywords: Keywords {
+        steps: registry::STEPS,
+        conditions: conditions::REGISTRY_CONDITIONS,
+        ..Keywords::EMPTY
+    },
+    ..Plugin::named("registry")
+};

@@ -70,6 +70,7 @@ pub static SCENARIO: Spec = spec(
             "Runs and sweeps end in a table of who cannot reach what since a change.",
         ),
         key("kb", Table(&KB), "The documented failure that the scenario reproduces."),
+        key("plugins", List(&Text), "The names of the third-party plugins that the file needs."),
     ],
 );
 

@@ -16,7 +16,7 @@ use winstorm_base::{SimDuration, SimTime};
 impl PlanBuilder<'_> {
     pub(super) fn expects(&mut self) {
         for (node, table) in self.listed("expect") {
-            let condition = self.read_first_keyword(table, |p| p.conditions);
+            let condition = self.read_first_keyword(table, |p| p.keywords.conditions);
             let kind = self.expect_kind(node, table);
             if let (Some(condition), Some((name, kind))) = (condition, kind) {
                 let lookups_min = table.count("lookups_min");

@@ -17,7 +17,7 @@ impl PlanBuilder<'_> {
         for (node, bundle) in self.expand_bundles("fault") {
             let Some(table) = node.table() else { continue };
             self.current_span = node.span;
-            let what = self.read_first_keyword(table, |p| p.faults);
+            let what = self.read_first_keyword(table, |p| p.keywords.faults);
             let schedule = self.schedule(&node, table);
             let lasts = table.parse("lasts", values::range);
             if let (Some(lasts), Some(node)) = (lasts, table.get("lasts")) {

@@ -158,12 +158,13 @@ impl PlanBuilder<'_> {
         let mut entries = self.hosts_by_entry();
         let ranges = entries
             .iter()
-            .flat_map(|(host, _)| self.plugins.iter().map(|p| (p.address_pools)(host)));
+            .flat_map(|(host, _)| self.plugins.setups().map(|setup| setup.address_pools(host)));
         self.address_pools = ranges.flatten().collect();
         // Skip hosts with an explicit address (any failure has been reported) and hosts that obtain
         // one at run time.
         entries.retain(|(host, _)| {
-            host.get("address").is_none() && !self.plugins.iter().any(|p| (p.obtains_address)(host))
+            host.get("address").is_none()
+                && !self.plugins.setups().any(|setup| setup.obtains_address(host))
         });
         let mut full: Vec<bool> = vec![false; self.plan.subnets.len()];
         for host in entries.into_iter().flat_map(|(_, hosts)| hosts) {

@@ -15,7 +15,7 @@ impl PlanBuilder<'_> {
     /// routers themselves run none.
     fn host_of_router(&mut self, entry: &Entry) -> Option<HostRef> {
         let table = entry.node.table()?;
-        self.plugins.keywords(|p| p.routers).find_map(|word| table.get(word.key.name))?;
+        self.plugins.keywords(|p| p.keywords.routers).find_map(|word| table.get(word.key.name))?;
         let attached = self.plan.routers.iter().find(|own| own.name == entry.key)?.attached.clone();
         let (&(subnet, address), more) = attached.split_first()?;
         let boot_takes = DurationRange::default();
@@ -47,11 +47,11 @@ impl PlanBuilder<'_> {
         let routers = self.named("router");
         let of_routers = Vec::from_iter(routers.iter().map(|entry| self.host_of_router(entry)));
         for (table, hosts) in self.hosts_by_entry() {
-            self.installed_on(table, |p| p.hosts, hosts);
+            self.installed_on(table, |p| p.keywords.hosts, hosts);
         }
         for (entry, host) in routers.iter().zip(of_routers).filter_map(|(e, host)| Some((e, host?)))
         {
-            self.installed_on(entry.node.keys(), |p| p.routers, vec![host]);
+            self.installed_on(entry.node.keys(), |p| p.keywords.routers, vec![host]);
         }
     }
 

@@ -7,7 +7,7 @@ use crate::diagnose::{Basis, Diagnostic, listed, nearest};
 use crate::document::{Item, Table};
 use crate::fault::{FaultPlan, FaultSchedule};
 use crate::limits::{Figure, Limit, LimitValue};
-use crate::metrics::definition::{MetricDefinition, MetricRequirement, slug};
+use crate::metrics::definition::{MetricDefinition, slug};
 use crate::types::Span;
 use crate::values;
 
@@ -73,27 +73,7 @@ impl PlanBuilder<'_> {
         if let Some(definition) = self.plugins.catalogue().metrics().find(fits) {
             let parts = definition.parts(name).unwrap_or_default();
             let faults: Vec<_> = self.faults_named(parts.first().unwrap_or(&"")).collect();
-            let lacks = match definition.needs {
-                MetricRequirement::Change => {
-                    self.plan.impact_since.is_none().then_some("it has no `impact`")
-                }
-                MetricRequirement::LookUps => {
-                    (!self.plan.has_lookups()).then_some("nobody looks a name up")
-                }
-                needs @ (MetricRequirement::Withholding | MetricRequirement::Exceeding) => {
-                    let swarm = self.plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty());
-                    swarm
-                        .is_none_or(|swarm| {
-                            swarm.withholds != (needs == MetricRequirement::Withholding)
-                        })
-                        .then_some("it has no swarm with such a budget")
-                }
-                needs => self
-                    .plugins
-                    .setups()
-                    .find_map(|setup| setup.missing_for_metric(&self.plan, needs, &faults)),
-            };
-            if let Some(why) = lacks {
+            if let Some(why) = (definition.needs)(&self.plan, &faults) {
                 let message = format!("this scenario never measures `{name}`");
                 let diagnostic = Diagnostic::new(node.span, message).hint(why);
                 self.out.add(diagnostic.based_on(Basis::Scenario));
@@ -164,7 +144,12 @@ impl PlanBuilder<'_> {
 
     /// Returns the possible values of the uppercase placeholder `word`, or `None` if they cannot be
     /// listed.
-    fn placeholder_values(&self, word: &str, within: Option<&str>) -> Option<Vec<String>> {
+    fn placeholder_values(
+        &self,
+        definition: &MetricDefinition,
+        word: &str,
+        within: Option<&str>,
+    ) -> Option<Vec<String>> {
         match word {
             "FAMILY" => Some(
                 self.plan
@@ -175,10 +160,15 @@ impl PlanBuilder<'_> {
                     .collect(),
             ),
             "LABEL" => Some(self.plan.faults.iter().map(metric_name_part).collect()),
-            _ => self
-                .plugins
-                .setups()
-                .find_map(|setup| setup.placeholder_values(&self.plan, word, within)),
+            "HOST" => Some(self.plan.hosts.iter().map(|host| host.name.clone()).collect()),
+            // The metric's own plugin is asked first, so that two plugins can use the same word.
+            _ => {
+                let owner =
+                    self.plugins.iter().find(|it| it.metrics().any(|own| own == definition));
+                let mut setups =
+                    owner.and_then(|it| it.setup).into_iter().chain(self.plugins.setups());
+                setups.find_map(|setup| setup.placeholder_values(&self.plan, word, within))
+            }
         }
     }
 
@@ -186,7 +176,7 @@ impl PlanBuilder<'_> {
     /// placeholder is `first`. An optional placeholder with only one value is omitted.
     fn parts_for(&self, definition: &MetricDefinition, word: &str, first: &str) -> Vec<String> {
         let within = Some(first).filter(|first| !first.is_empty());
-        let all = self.placeholder_values(word, within).unwrap_or_default();
+        let all = self.placeholder_values(definition, word, within).unwrap_or_default();
         let is_left_out = all.len() == 1 && definition.name.contains(&format!("{word}?"));
         if is_left_out { vec![String::new()] } else { all }
     }
@@ -195,7 +185,7 @@ impl PlanBuilder<'_> {
     fn describe_placeholders(&self, definition: &MetricDefinition) -> String {
         let all = definition.placeholders().map(|what| {
             let any = || vec!["a number that a machine here can log".into()];
-            let known = self.placeholder_values(what, None).unwrap_or_else(any);
+            let known = self.placeholder_values(definition, what, None).unwrap_or_else(any);
             let shown = listed(None, known.iter().map(String::as_str), LISTED);
             match known.is_empty() {
                 true => format!("{what}: the scenario has none"),

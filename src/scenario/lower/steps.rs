@@ -22,7 +22,7 @@ impl PlanBuilder<'_> {
                 continue;
             }
             self.current_span = node.span;
-            let what = self.read_first_keyword(table, |p| p.steps);
+            let what = self.read_first_keyword(table, |p| p.keywords.steps);
             let label = table.text("label").map_or_else(|| default_label(table), str::to_string);
             if let (Some(twin), Some(node)) = (self.find_similar_label(&label), table.get("label"))
             {

@@ -22,7 +22,7 @@ impl PlanBuilder<'_> {
     pub(super) fn workloads(&mut self) {
         for entry in self.named("workload") {
             let Some(table) = entry.node.table() else { continue };
-            if let Some(what) = self.read_first_keyword(table, |p| p.workloads) {
+            if let Some(what) = self.read_first_keyword(table, |p| p.keywords.workloads) {
                 let background = table.text("background").map(str::to_string);
                 let name = entry.key.clone();
                 self.plan.workloads.push(WorkloadPlan { name, workload: what, background });
@@ -32,7 +32,7 @@ impl PlanBuilder<'_> {
 
     pub(super) fn probes(&mut self) {
         for (_, table) in self.listed("probe") {
-            let what = self.read_first_keyword(table, |p| p.probes);
+            let what = self.read_first_keyword(table, |p| p.keywords.probes);
             let every = table.parse("every", values::interval);
             if let (Some(every), Some(node)) = (every, table.get("every")) {
                 self.check_duration_fits_run(every, node);

@@ -127,12 +127,12 @@ pub(crate) fn sorted_events(entries: impl IntoIterator<Item = LogEntry>) -> Vec<
 
 /// The protocol-independent metrics, by heading.
 static LISTS: [(Heading, &[&MetricDefinition]); 6] = [
-    (Heading::Names, super::impact::METRICS),
-    (Heading::Names, super::lookups::METRICS),
-    (Heading::Names, super::losses::METRICS),
-    (Heading::Names, super::convergence::METRICS),
-    (Heading::Faults, super::faults::METRICS),
-    (Heading::Network, super::network::METRICS),
+    (Heading::NAMES, super::impact::METRICS),
+    (Heading::NAMES, super::lookups::METRICS),
+    (Heading::NAMES, super::losses::METRICS),
+    (Heading::NAMES, super::convergence::METRICS),
+    (Heading::FAULTS, super::faults::METRICS),
+    (Heading::NETWORK, super::network::METRICS),
 ];
 
 /// The ranks of the protocol-independent metrics, by name prefix.

@@ -24,25 +24,29 @@ pub trait Collector: Any + Send {
     }
 }
 
-/// The section in which a metric is displayed. The most important sections come first.
+/// The position of a group of metrics in a run's output. Lower numbers come first.
+///
+/// A plugin uses one of the constants, or any number between them for a group of its own.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Heading {
+pub struct Heading(pub u8);
+
+impl Heading {
     /// Name resolution and replication.
-    Names,
+    pub const NAMES: Heading = Heading(10);
     /// The effects of each fault.
-    Faults,
+    pub const FAULTS: Heading = Heading(20);
     /// Resources and roles that moved between hosts.
-    Failover,
+    pub const FAILOVER: Heading = Heading(30);
     /// Client activity.
-    Clients,
+    pub const CLIENTS: Heading = Heading(40);
     /// Totals over all servers.
-    Servers,
+    pub const SERVERS: Heading = Heading(50);
     /// Event log entries.
-    Events,
+    pub const EVENTS: Heading = Heading(60);
     /// The activity of individual servers.
-    EachServer,
+    pub const EACH_SERVER: Heading = Heading(70);
     /// Packets and addresses.
-    Network,
+    pub const NETWORK: Heading = Heading(80);
 }
 
 /// The position of a metric in comparisons of settings. Lower numbers come first.

@@ -16,14 +16,14 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
 
 metrics! {
-    LAG = each "replication.lag", "s", Less, TwoServers,
+    LAG = each "replication.lag", "s", Less, has_two_servers,
         "From the moment a server gave a record a new version until another server had stored it, or until \
          the run ended before it reached one that replicates with it; versions replaced meanwhile are left out.";
-    DISAGREE_TOTAL = "databases.disagree_total", "s", Less, TwoServers,
+    DISAGREE_TOTAL = "databases.disagree_total", "s", Less, has_two_servers,
         "How long the databases of the servers that were up did not agree, all in all.";
-    DISAGREE_TIME = each "databases.disagree_time", "s", Less, TwoServers,
+    DISAGREE_TIME = each "databases.disagree_time", "s", Less, has_two_servers,
         "How long they did not agree, each time.";
-    AGREE_SINCE = latest "databases.agree_since", "s", Less, TwoServers,
+    AGREE_SINCE = latest "databases.agree_since", "s", Less, has_two_servers,
         "When the agreement began that still lasted at the end, counted from the start of the run.";
 }
 

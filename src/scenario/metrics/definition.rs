@@ -10,6 +10,7 @@
 
 use super::distribution::Distribution;
 use super::result::Metric;
+use crate::{FaultPlan, Plan};
 use serde::Serialize;
 
 /// The preferred direction of a metric.
@@ -24,39 +25,12 @@ pub enum Better {
     Neither,
 }
 
-/// The precondition that a scenario must meet for a metric to be recorded.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum MetricRequirement {
-    /// Nothing beyond what its name refers to.
-    Nothing,
-    /// At least one client that performs lookups.
-    LookUps,
-    /// A swarm whose budgets withhold faults.
-    Withholding,
-    /// A swarm whose budgets may be exceeded.
-    Exceeding,
-    /// A change for which the scenario requests an `impact` analysis.
-    Change,
-    /// A DNS server with zones.
-    Zones,
-    /// Hosts with NetBIOS over TCP/IP.
-    Clients,
-    /// A WINS server.
-    Server,
-    /// Two WINS servers.
-    TwoServers,
-    /// A fault that hits a WINS server.
-    ServerHit,
-    /// A fault that ends, and two WINS servers.
-    HealAndTwoServers,
-    /// Hosts that maintain browse lists.
-    Lists,
-    /// A client that requests a browse list.
-    ListRequests,
-}
+/// Returns the reason why a plan can never record a metric, or `None` if it can. The second
+/// argument holds the faults that the metric's name refers to.
+pub type MetricRequirement = fn(&Plan, &[&FaultPlan]) -> Option<&'static str>;
 
 /// The static description of a metric.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Copy, Clone)]
 pub struct MetricDefinition {
     /// The name pattern, which may contain uppercase placeholders.
     pub name: &'static str,
@@ -76,8 +50,26 @@ pub struct MetricDefinition {
     pub what: &'static str,
 }
 
+/// Definitions are equal if their names are, because a list of plugins defines each name once.
+impl PartialEq for MetricDefinition {
+    fn eq(&self, other: &MetricDefinition) -> bool {
+        self.name == other.name
+    }
+}
+
+impl Eq for MetricDefinition {}
+
+impl std::fmt::Debug for MetricDefinition {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.name)
+    }
+}
+
 /// Declares a static for each metric definition, and the list `METRICS` of all of them. Before a
 /// name, `each` marks a distribution and `latest` marks a value that may decrease.
+///
+/// An entry has the form `ID = "name", "unit", Better, requirement, "Description.";`. The
+/// requirement names a [`MetricRequirement`] function: `always`, `has_lookups` or one in scope.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __metrics {
@@ -98,7 +90,11 @@ macro_rules! __metrics {
                     may_fall: $crate::metrics::definition::metrics!(@is latest $($kind)?),
                     unit: $unit,
                     better: $crate::metrics::definition::Better::$better,
-                    needs: $crate::metrics::definition::MetricRequirement::$needs,
+                    needs: {
+                        #[allow(unused_imports)]
+                        use $crate::metrics::requirements::*;
+                        $needs
+                    },
                     what: $what,
                 };
         )*
@@ -153,6 +149,13 @@ impl MetricDefinition {
         match_pattern(&pattern, name, &mut parts).then_some(parts)
     }
 
+    /// Returns `true` if some name matches both this pattern and that of `other`.
+    pub(crate) fn overlaps(&self, other: &MetricDefinition) -> bool {
+        let words = |name: &'static str| Vec::from_iter(name.split('.'));
+        self.name.bytes().next() == other.name.bytes().next()
+            && patterns_overlap(&words(self.name), &words(other.name))
+    }
+
     /// Returns `true` if a name of this metric, in recorded or printed form, could begin with
     /// `start`. Placeholders match anything.
     pub fn may_begin(&self, start: &str) -> bool {
@@ -196,6 +199,25 @@ impl MetricDefinition {
 
 fn is_placeholder(word: &str) -> bool {
     word.starts_with(|c: char| c.is_ascii_uppercase())
+}
+
+/// Returns `true` if some name matches both patterns. A placeholder stands for one or more words,
+/// and an optional placeholder also for none.
+fn patterns_overlap(a: &[&str], b: &[&str]) -> bool {
+    let without_optional = |a: &[&str], b| {
+        a.first().is_some_and(|word| word.ends_with('?')) && patterns_overlap(&a[1..], b)
+    };
+    without_optional(a, b)
+        || without_optional(b, a)
+        || match (a, b) {
+            ([x, rest_a @ ..], [y, rest_b @ ..]) => {
+                let (open_a, open_b) = (is_placeholder(x), is_placeholder(y));
+                (open_a || open_b || x == y) && patterns_overlap(rest_a, rest_b)
+                    || open_a && patterns_overlap(a, rest_b)
+                    || open_b && patterns_overlap(rest_a, b)
+            }
+            _ => a.is_empty() && b.is_empty(),
+        }
 }
 
 fn match_pattern<'a>(pattern: &[&str], name: &'a str, parts: &mut Vec<&'a str>) -> bool {
@@ -244,7 +266,7 @@ mod tests {
     use super::*;
 
     const fn of(name: &'static str) -> MetricDefinition {
-        let (better, needs) = (Better::Less, MetricRequirement::Nothing);
+        let (better, needs) = (Better::Less, crate::metrics::requirements::always);
         MetricDefinition { name, each: false, may_fall: false, unit: "1", better, needs, what: "" }
     }
 

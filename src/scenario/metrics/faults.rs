@@ -7,28 +7,28 @@
 use super::definition::metrics;
 
 metrics! {
-    DETECT_TIME = each "fault.LABEL.detect_time", "s", Less, ServerHit,
+    DETECT_TIME = each "fault.LABEL.detect_time", "s", Less, hits_server,
         "From the beginning of the fault until a client turned from the server that it hit to another one.";
-    UNRESOLVED_TIME = each "fault.LABEL.unresolved_time", "s", Less, LookUps,
+    UNRESOLVED_TIME = each "fault.LABEL.unresolved_time", "s", Less, has_lookups,
         "For how long a client could not resolve a name (see `name.unresolved_time`), each time that began \
          during the fault, whatever else was wrong then.";
-    RECOVER_TIME = latest "fault.LABEL.recover_time", "s", Less, LookUps,
+    RECOVER_TIME = latest "fault.LABEL.recover_time", "s", Less, has_lookups,
         "From the beginning of the fault until the last client resolved again what it had lost during it, which \
          shows when it asks, or until the run ended.";
-    NOT_RECOVERED = latest "fault.LABEL.not_recovered", "pairs", Less, LookUps,
+    NOT_RECOVERED = latest "fault.LABEL.not_recovered", "pairs", Less, has_lookups,
         "Clients and names that began to fail together during the fault, and still did when the run ended.";
-    FAILED_LOOKUPS = "fault.LABEL.failed_lookups", "look-ups", Less, LookUps,
+    FAILED_LOOKUPS = "fault.LABEL.failed_lookups", "look-ups", Less, has_lookups,
         "Look-ups that failed during the fault, or within an hour after it and before it came again, whatever \
          else was wrong then.";
-    STALE_ANSWERS = "fault.LABEL.stale_answers", "answers", Less, LookUps,
+    STALE_ANSWERS = "fault.LABEL.stale_answers", "answers", Less, has_lookups,
         "Answers with an address that led to no live holder, counted like `fault.LABEL.failed_lookups`.";
-    CONVERGE_TIME = latest "fault.LABEL.converge_time", "s", Less, HealAndTwoServers,
+    CONVERGE_TIME = latest "fault.LABEL.converge_time", "s", Less, heals_with_two_servers,
         "From the end of the fault until all WINS databases agreed.";
-    MESSAGES_SPENT = "fault.LABEL.messages_spent", "packets", Neither, Nothing,
+    MESSAGES_SPENT = "fault.LABEL.messages_spent", "packets", Neither, always,
         "Packets that subnets and links carried while the fault lasted.";
-    FAMILY = "swarm.FAMILY.faults", "1", Neither, Nothing,
+    FAMILY = "swarm.FAMILY.faults", "1", Neither, always,
         "How often a fault of this family has struck in the seed of a swarm.";
-    WITHHELD = "swarm.withheld", "1", Neither, Withholding, "Faults that a budget of the swarm has withheld.";
-    BEYOND = "swarm.beyond_budget", "1", Neither, Exceeding,
+    WITHHELD = "swarm.withheld", "1", Neither, withholds_faults, "Faults that a budget of the swarm has withheld.";
+    BEYOND = "swarm.beyond_budget", "1", Neither, may_exceed_budget,
         "1 if faults went beyond a budget of the swarm, so that only safety was judged.";
 }

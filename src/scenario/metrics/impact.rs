@@ -11,9 +11,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 metrics! {
-    CUT_OFF = latest "impact.cut_off", "hosts", Less, Change,
+    CUT_OFF = latest "impact.cut_off", "hosts", Less, has_impact,
         "Hosts that in the end do not find a name, or are sent elsewhere, unless that was so before the change too.";
-    SLOWED = latest "impact.slowed", "hosts", Less, Change,
+    SLOWED = latest "impact.slowed", "hosts", Less, has_impact,
         "Other hosts that have waited a second longer for a name than was usual before it, or missed it for a while.";
 }
 

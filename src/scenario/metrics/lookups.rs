@@ -9,27 +9,27 @@ use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime};
 
 metrics! {
-    SUCCESS = latest "lookup.success", "%", More, LookUps,
+    SUCCESS = latest "lookup.success", "%", More, has_lookups,
         "Right answers, late ones included, among all look-ups that could have succeeded.";
-    PROMPT = latest "lookup.prompt", "%", More, LookUps,
+    PROMPT = latest "lookup.prompt", "%", More, has_lookups,
         "Right answers within a second among all look-ups that could have succeeded.";
-    COUNT = "lookup.count", "look-ups", Neither, LookUps,
+    COUNT = "lookup.count", "look-ups", Neither, has_lookups,
         "Look-ups that ended, however they came out.";
-    FAILED = "lookup.failed", "look-ups", Less, LookUps,
+    FAILED = "lookup.failed", "look-ups", Less, has_lookups,
         "Look-ups without an answer, or refused, of names that a live host holds or somebody has to provide.";
-    STALE = "lookup.stale", "look-ups", Less, LookUps,
+    STALE = "lookup.stale", "look-ups", Less, has_lookups,
         "Look-ups answered with an address that the holder had before, or that a holder now down has.";
-    WRONG = "lookup.wrong", "look-ups", Less, LookUps,
+    WRONG = "lookup.wrong", "look-ups", Less, has_lookups,
         "Look-ups answered with an address that no holder ever had.";
-    GHOST = "lookup.ghost", "look-ups", Less, LookUps,
+    GHOST = "lookup.ghost", "look-ups", Less, has_lookups,
         "Of the stale ones those whose holder is down: nobody could have succeeded, and `lookup.success` leaves them out.";
-    SLOW = "lookup.slow", "look-ups", Less, LookUps,
+    SLOW = "lookup.slow", "look-ups", Less, has_lookups,
         "Right answers that took more than a second.";
-    STILL_UNRESOLVED = latest "name.still_unresolved", "pairs", Less, LookUps,
+    STILL_UNRESOLVED = latest "name.still_unresolved", "pairs", Less, has_lookups,
         "Clients and names that had failed together last when the run ended.";
-    TIME = each "lookup.time", "s", Less, LookUps,
+    TIME = each "lookup.time", "s", Less, has_lookups,
         "From the question to the answer or the failure.";
-    UNRESOLVED_TIME = each "name.unresolved_time", "s", Less, LookUps,
+    UNRESOLVED_TIME = each "name.unresolved_time", "s", Less, has_lookups,
         "For how long a client could not resolve a name: from the beginning of a look-up that failed, was \
          answered falsely or took over a second to the end of the client's next one with a right answer, \
          however much later it asked. If it never asked again: to its next right answer of any name, unless \

@@ -21,13 +21,13 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::NetbiosName;
 
 metrics! {
-    UNRESOLVED_TIME = "loss.unresolved_time", "s", Less, LookUps,
+    UNRESOLVED_TIME = "loss.unresolved_time", "s", Less, has_lookups,
         "Client-seconds without names, of all clients together: from the beginning of a look-up that failed to \
          the end of the client's next one with an answer, whatever the name and however much later it asked, \
          and all of a look-up that was answered after more than a second.";
-    STALE_ANSWERS = "loss.stale_answers", "answers", Less, LookUps,
+    STALE_ANSWERS = "loss.stale_answers", "answers", Less, has_lookups,
         "Answers with an address that led to no live holder: stale and wrong ones.";
-    LOST_REGISTRATIONS = "loss.lost_registrations", "names", Less, Server,
+    LOST_REGISTRATIONS = "loss.lost_registrations", "names", Less, has_server,
         "Server names of live hosts that no server that runs knew for over a minute.";
 }
 

@@ -16,6 +16,7 @@ pub mod losses;
 pub mod merge;
 pub mod network;
 mod picture;
+pub mod requirements;
 mod result;
 pub mod sampled;
 mod state;

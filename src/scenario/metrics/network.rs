@@ -3,12 +3,12 @@
 use super::definition::metrics;
 
 metrics! {
-    EVENTS = "events.ID", "1", Neither, Nothing,
+    EVENTS = "events.ID", "1", Neither, always,
         "Entries with this number in the event logs of all hosts.";
-    PACKETS = "net.packets", "packets", Neither, Nothing,
+    PACKETS = "net.packets", "packets", Neither, always,
         "Packets handed to subnets and links: one that crosses a router counts on each of them.";
-    BYTES = "net.bytes", "bytes", Neither, Nothing,
+    BYTES = "net.bytes", "bytes", Neither, always,
         "Bytes of those packets.";
-    DROPPED = "net.dropped", "packets", Neither, Nothing,
+    DROPPED = "net.dropped", "packets", Neither, always,
         "Packets that were lost on the way, for whatever reason.";
 }

@@ -9,11 +9,11 @@ use winstorm_sim::{HostEvent, HostId, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 
 metrics! {
-    RECEIVED = "datagrams.received", "1", Neither, Nothing,
+    RECEIVED = "datagrams.received", "1", Neither, always,
         "Messages of `send_datagram` that reached a mailslot: one for each receiver and copy.";
-    NOT_SENT = "datagrams.not_sent", "1", Less, Nothing,
+    NOT_SENT = "datagrams.not_sent", "1", Less, always,
         "Messages of `send_datagram` that never left: the name was not found, or too many waited.";
-    DISCARDED = "datagrams.discarded", "1", Less, Nothing,
+    DISCARDED = "datagrams.discarded", "1", Less, always,
         "Datagrams that a receiver threw away: damaged, or with a fragment missing.";
 }
 
@@ -85,6 +85,6 @@ impl Collector for DatagramCollector {
         let received = self.received.values().map(Vec::len).sum();
         let counts =
             [(&RECEIVED, received), (&NOT_SENT, self.not_sent), (&DISCARDED, self.discarded)];
-        out.under(Heading::Clients).extend(counts.map(|(metric, n)| metric.count(&[], n as f64)));
+        out.under(Heading::CLIENTS).extend(counts.map(|(metric, n)| metric.count(&[], n as f64)));
     }
 }

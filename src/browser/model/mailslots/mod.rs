@@ -17,14 +17,20 @@ use oracle::DatagramOracle;
 use service::MailslotProgram;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Instrumentation, Plan, Plugin, Setup, WorldBuilder};
+use winstorm_scenario::{
+    Instrumentation, Keywords, Plan, Plugin, Port, Reporting, Setup, WorldBuilder,
+};
 use winstorm_wire::NameError;
 
 /// The plugin for mailslot datagrams.
 pub static MAILSLOTS: Plugin = Plugin {
-    steps: keywords::STEPS,
-    conditions: keywords::CONDITIONS,
-    aliases: &[(&["net_send", "mailslot", "datagram"], &["send_datagram"])],
+    ports: &[Port::Udp(crate::wire::datagram::PORT)],
+    keywords: Keywords {
+        steps: keywords::STEPS,
+        conditions: keywords::CONDITIONS,
+        aliases: &[(&["net_send", "mailslot", "datagram"], &["send_datagram"])],
+        ..Keywords::EMPTY
+    },
     setup: Some(&MailslotSetup),
     checks: &[keywords::check],
     instrumentation: Instrumentation {
@@ -32,11 +38,11 @@ pub static MAILSLOTS: Plugin = Plugin {
         collector: |plan| {
             MailslotSetup.is_used_by(plan).then(|| Box::<DatagramCollector>::default() as _)
         },
-        metrics: &[(Heading::Clients, metrics::METRICS)],
-        ranks: &[("datagrams.", Rank::First(25))],
+        metrics: &[(Heading::CLIENTS, metrics::METRICS)],
         ..Instrumentation::EMPTY
     },
-    ..Plugin::EMPTY
+    reporting: Reporting { ranks: &[("datagrams.", Rank::First(25))], ..Reporting::EMPTY },
+    ..Plugin::named("mailslots")
 };
 
 struct MailslotSetup;

@@ -7,15 +7,17 @@ use crate::datagram::{
 };
 use crate::wire::datagram::{DatagramFlags, PORT, peek_destination};
 use crate::wire::mailslot::{MailslotStyle, MailslotWrite};
+use std::any::Any;
 use std::net::SocketAddrV4;
 use winstorm_base::{Machine, Outbox, SimTime};
 use winstorm_netbios::nbt::NbtProfile;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{PacketHeader, SubnetId};
 use winstorm_sim::{
-    Adapter, Addressees, HostContext, HostNotice, Received, Service, StopKind, Subscription, Topic,
+    Adapter, Addressees, HostContext, Received, Service, StopKind, Subscription, Topic,
 };
 use winstorm_wire::name_calls::{NameCall, NameReply};
+use winstorm_wire::name_notices::NetbiosSwitched;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
@@ -114,13 +116,13 @@ impl MailslotProgram {
                 DatagramOutput::Send { .. } | DatagramOutput::NotSent { .. } => {}
                 DatagramOutput::Resolve { name } => {
                     let request = FIRST_REQUEST + u32::from(adapter);
-                    cx.notify(HostNotice::NameCall(NameCall::Resolve { request, name, adapter }));
+                    cx.notify(NameCall::Resolve { request, name, adapter });
                 }
                 DatagramOutput::Delivered(message) => {
                     let (from, to, bytes) =
                         (message.from, message.to, out.bytes(message.data).len());
                     self.arrived = Some(DatagramProtocolEvent::Received { from, to, bytes });
-                    cx.notify(HostNotice::NameCall(NameCall::Holds { name: to, adapter }));
+                    cx.notify(NameCall::Holds { name: to, adapter });
                 }
                 DatagramOutput::Discarded(why) => {
                     cx.emit_event(DatagramProtocolEvent::Discarded(why))
@@ -164,7 +166,7 @@ impl Service for MailslotProgram {
     }
 
     fn boot(&mut self, cx: &mut HostContext<'_>) {
-        cx.notify(HostNotice::NameCall(NameCall::Settings));
+        cx.notify(NameCall::Settings);
     }
 
     fn on_host_down(&mut self, _: StopKind, cx: &mut HostContext<'_>) {
@@ -177,13 +179,13 @@ impl Service for MailslotProgram {
         }
     }
 
-    fn notice(&mut self, notice: &HostNotice, cx: &mut HostContext<'_>) {
-        let reply = match notice {
-            HostNotice::NameReply(reply) => reply,
-            HostNotice::Netbios(true) => return self.boot(cx),
-            HostNotice::Netbios(false) => return self.close(cx),
-            _ => return,
-        };
+    fn notice(&mut self, notice: &dyn Any, cx: &mut HostContext<'_>) {
+        match notice.downcast_ref() {
+            Some(NetbiosSwitched(true)) => return self.boot(cx),
+            Some(NetbiosSwitched(false)) => return self.close(cx),
+            None => {}
+        }
+        let Some(reply) = notice.downcast_ref::<NameReply>() else { return };
         match *reply {
             NameReply::Settings { ref scope, node_type, .. } => {
                 let settings = (scope.clone(), node_type);

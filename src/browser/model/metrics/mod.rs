@@ -27,43 +27,47 @@ use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{Caption, Collector, Heading, Metric, Readings};
-use winstorm_scenario::{HostRef, Plan};
+use winstorm_scenario::{FaultPlan, HostRef, Plan};
 use winstorm_sim::{HostEvent, HostEventKind};
 use winstorm_wire::NetbiosName;
 
 metrics! {
-    COMPLETENESS = latest "browser.list_completeness", "%", More, Lists,
+    COMPLETENESS = latest "browser.list_completeness", "%", More, has_lists,
         "How many of the running servers of their domain (of a workgroup: of their subnet) masters and backups \
          listed, as a mean over time and subnets. A subnet with hosts and without a list counts 0.";
-    STALENESS = latest "browser.list_staleness", "%", Less, Lists,
+    STALENESS = latest "browser.list_staleness", "%", Less, has_lists,
         "Entries of browse lists whose servers were gone, as a mean over time and subnets.";
-    STALE_TIME = each "browser.stale_time", "s", Less, Lists,
+    STALE_TIME = each "browser.stale_time", "s", Less, has_lists,
         "From the end of a server until no browser of a subnet listed it, it was back, or the run ended.";
-    VACANT = each "browser.time_without_master", "s", Less, Lists,
+    VACANT = each "browser.time_without_master", "s", Less, has_lists,
         "Each stretch in which a domain had hosts on a subnet and no master browser there, the first after the \
          start included. A master that stands still is none.";
-    CONTESTED = each "browser.time_with_several_masters", "s", Less, Lists,
+    CONTESTED = each "browser.time_with_several_masters", "s", Less, has_lists,
         "Each stretch in which a domain had more than one master browser on a subnet.";
-    ELECTIONS = "browser.elections", "1", Less, Lists,
+    ELECTIONS = "browser.elections", "1", Less, has_lists,
         "Browser elections. A call for one within five seconds of the last frame of another is part of that.";
-    BY_CAUSE = "browser.elections.CAUSE", "1", Less, Lists,
+    BY_CAUSE = "browser.elections.CAUSE", "1", Less, has_lists,
         "Browser elections that began for this reason.";
-    FAILED_FETCHES = "browser.failed_fetches", "1", Less, Lists,
+    FAILED_FETCHES = "browser.failed_fetches", "1", Less, has_lists,
         "How often a browser could not fetch the lists of another.";
-    VIOLATIONS = "browser.breaches", "1", Less, Lists,
+    VIOLATIONS = "browser.breaches", "1", Less, has_lists,
         "How often a rule of browsers was broken: two masters stayed so, say, or an election found no end.";
-    FRAMES = "browser.frames.FRAME", "1", Neither, Lists,
+    FRAMES = "browser.frames.FRAME", "1", Neither, has_lists,
         "Browser frames of this kind that were sent.";
-    BYTES = "browser.bytes.FRAME", "bytes", Less, Lists,
+    BYTES = "browser.bytes.FRAME", "bytes", Less, has_lists,
         "Bytes of the NetBIOS datagrams with these frames, without the headers of UDP and IP.";
-    FETCH_BYTES = "browser.fetch_bytes", "bytes", Less, Lists,
+    FETCH_BYTES = "browser.fetch_bytes", "bytes", Less, has_lists,
         "Bytes of the sessions in which browse lists were fetched, both ways, without the headers of TCP and IP.";
-    COMPLETENESS_ON = latest "browser.subnet.SUBNET.list_completeness", "%", More, Lists,
+    COMPLETENESS_ON = latest "browser.subnet.SUBNET.list_completeness", "%", More, has_lists,
         "The completeness of the browse lists of one subnet, as a mean over time.";
-    STALENESS_ON = latest "browser.subnet.SUBNET.list_staleness", "%", Less, Lists,
+    STALENESS_ON = latest "browser.subnet.SUBNET.list_staleness", "%", Less, has_lists,
         "The staleness of the browse lists of one subnet, as a mean over time.";
-    VACANT_ON = each "browser.subnet.SUBNET.time_without_master", "s", Less, Lists,
+    VACANT_ON = each "browser.subnet.SUBNET.time_without_master", "s", Less, has_lists,
         "Each stretch in which a domain had hosts on this subnet and no master browser there.";
+}
+
+fn has_lists(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
+    plan.browsers().next().is_none().then_some("no host has `browser`")
 }
 
 pub(super) const CHARTS: [Caption; 3] = [
@@ -127,16 +131,16 @@ impl Collector for BrowserCollector {
         all.retain(|electorate| electorate.mastership.has_had_members());
         all.sort_by_key(|electorate| &electorate.electorate);
         self.draw(&all, out);
-        self.overall(&all, end, out.under(Heading::Names));
+        self.overall(&all, end, out.under(Heading::NAMES));
         for cause in self.elections.keys() {
             let label = format!("browser elections, why: {}", cause.replace('-', " "));
             out.labels.insert(BY_CAUSE.named(&[cause]), label);
         }
-        self.traffic(out.under(Heading::Network));
+        self.traffic(out.under(Heading::NETWORK));
         for there in all.chunk_by(|a, b| a.electorate.subnet == b.electorate.subnet) {
             let name = &self.plan.subnets[there[0].electorate.subnet.index()].name;
             let metrics = [&COMPLETENESS_ON, &STALENESS_ON, &VACANT_ON];
-            electorate_metrics(metrics, &[name], there, end, out.under(Heading::Network));
+            electorate_metrics(metrics, &[name], there, end, out.under(Heading::NETWORK));
         }
     }
 }

@@ -2,22 +2,28 @@
 
 use crate::BrowseFailure;
 use crate::model::events::BrowseRequestEvent;
+use crate::model::plan::BrowsingHosts;
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::Metric;
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::{HostRef, Plan};
+use winstorm_scenario::{FaultPlan, HostRef, Plan};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
 metrics! {
-    SUCCESS = latest "browse.success", "%", More, ListRequests,
+    SUCCESS = latest "browse.success", "%", More, has_requests,
         "Requests for a browse list that ended with one, however old or short.";
-    TIME = each "browse.time", "s", Less, ListRequests,
+    TIME = each "browse.time", "s", Less, has_requests,
         "From a request for a browse list until it was shown, or the error.";
-    REQUESTS = "browse.requests", "1", Neither, ListRequests,
+    REQUESTS = "browse.requests", "1", Neither, has_requests,
         "Requests for a browse list that came to an end.";
+}
+
+fn has_requests(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
+    let why = "nobody asks for a list: add a step `browse`, or a workload `browsing`";
+    plan.facts::<BrowsingHosts>().next().is_none().then_some(why)
 }
 
 /// The servers whose presence in browse results a condition checks.

@@ -93,7 +93,7 @@ impl History {
     /// checkpoint, with a file.
     fn new(profile: ClusterProfile) -> History {
         let none = |_: &str| Err(String::new());
-        let plugins = Plugins::new(&[&WINS, &NBT, &NAMES, &COMMON, &REGISTRIES, &CLUSTER]);
+        let plugins = Plugins::new(&[&WINS, &NBT, &NAMES, &COMMON, &REGISTRIES, &CLUSTER]).unwrap();
         let mut plan = load(&plugins, "story.toml", SCENARIO, &[], &none).expect("a scenario");
         plan.parts.of_mut::<ClusterPlan>()[0].config.profile = profile;
         let resources = &plan.clusters()[0].config.resources;

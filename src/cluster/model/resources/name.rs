@@ -5,7 +5,8 @@
 use super::{DllPhase, ResourceFailure};
 use crate::model::service::ClusterHost;
 use crate::{FailureCause, ResourceId, ResourceKind};
-use winstorm_sim::{HostContext, HostNotice, VirtualNameStatus};
+use winstorm_sim::HostContext;
+use winstorm_wire::name_notices::{VirtualNameRequest, VirtualNameStatus};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// `ERROR_RESOURCE_NOT_FOUND`: there is no NetBIOS-enabled address to register on (Q217057).
@@ -55,7 +56,7 @@ impl ClusterHost {
         let (names, addresses) = (self.names_of(resource), self.addresses_below(resource));
         for address in &addresses {
             for &name in &names {
-                cx.notify(HostNotice::Name { number: address.0, name, wanted });
+                cx.notify(VirtualNameRequest { number: address.0, name, wanted });
             }
         }
         !names.is_empty() && !addresses.is_empty()

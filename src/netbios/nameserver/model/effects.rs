@@ -10,7 +10,8 @@ use crate::wins::{BackupReason, Observation, StoreOp, StreamId, WinsInput, WinsO
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::Outbox;
 use winstorm_sim::net::{InterfaceId, PacketHeader};
-use winstorm_sim::{Adapter, HostContext, HostEventKind, HostNotice, LogEntry, VirtualNameStatus};
+use winstorm_sim::{Adapter, HostContext, HostEventKind, LogEntry};
+use winstorm_wire::name_notices::{VirtualNameChange, VirtualNameStatus};
 use winstorm_wire::name_service::PORT;
 
 /// The `Effects` implementation for one address of a simulated host.
@@ -87,7 +88,7 @@ impl Effects for SimulatedEffects<'_, '_> {
                     way: source.way(resolution),
                 });
             }
-            NbtOutput::Reply(ref reply) => self.cx.notify(HostNotice::NameReply(*reply.clone())),
+            NbtOutput::Reply(ref reply) => self.cx.notify(*reply.clone()),
             NbtOutput::NameState { name, kind, state, adapter } => {
                 let listens = state != NameState::Released;
                 match self.extra_address {
@@ -100,7 +101,7 @@ impl Effects for SimulatedEffects<'_, '_> {
                             NameState::Conflict => VirtualNameStatus::Refused,
                             NameState::Released => VirtualNameStatus::Released,
                         };
-                        self.cx.notify(HostNotice::NameStatusChanged { number, name, state });
+                        self.cx.notify(VirtualNameChange { number, name, state });
                     }
                     None => {
                         for place in 0.. {

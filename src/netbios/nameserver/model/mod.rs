@@ -26,6 +26,7 @@ use crate::nbt::{NbtClient, NbtConfig, NbtInput, OwnSubnet};
 use crate::wins::{WinsInput, WinsServer};
 use crate::wire::discovery::PORT as DISCOVERY_PORT;
 use effects::SimulatedEffects;
+use std::any::Any;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use wins::WinsPart;
@@ -35,6 +36,7 @@ use winstorm_sim::cpu::{CpuWork, NAME_CHANGES};
 use winstorm_sim::net::{InterfaceId, StreamEvent, SubnetId, TcpStreamId};
 use winstorm_sim::{Host, HostContext, HostNotice, HostState, Received, Service, StopKind};
 use winstorm_wire::ScopeId;
+use winstorm_wire::name_notices::{NetworkSettings, VirtualNameRequest};
 use winstorm_wire::name_service::{NamePacket, NodeType, Opcode, PORT};
 
 /// The service that runs NetBT, and WINS if it is installed, on a simulated host.
@@ -458,7 +460,24 @@ impl Service for NetbiosNameService {
         }
     }
 
-    fn notice(&mut self, notice: &HostNotice, cx: &mut HostContext<'_>) {
+    fn notice(&mut self, notice: &dyn Any, cx: &mut HostContext<'_>) {
+        if let Some(&call) = notice.downcast_ref() {
+            self.handle_call(call, cx);
+        } else if let Some(&VirtualNameRequest { number, name, wanted }) = notice.downcast_ref() {
+            let Some(place) = self.extra_address_index(number) else { return };
+            let input = match wanted {
+                true => NbtInput::AddName { name, kind: crate::nbt::NameUse::Unique },
+                false => NbtInput::RemoveName { name },
+            };
+            self.handle_netbt(AddressSlot::Extra(place), input, cx);
+        } else if let Some(settings) = notice.downcast_ref::<NetworkSettings>() {
+            let NetworkSettings { name_servers, node_type, scope, .. } = settings.clone();
+            self.from_lease = Some(Box::new((name_servers, node_type, scope)));
+            self.switch.by_lease = settings.netbios_off;
+            self.follow_switch(cx);
+            self.apply_settings(cx);
+        }
+        let Some(notice) = notice.downcast_ref::<HostNotice>() else { return };
         match *notice {
             HostNotice::AddressUp { number, interface, has_names } => {
                 // Give each client of a host a different first transaction ID.
@@ -483,21 +502,6 @@ impl Service for NetbiosNameService {
                 // Any remaining names are dropped without being released.
                 let gone = self.extra_addresses.remove(place);
                 listen(&gone.host, cx.adapter_of(gone.interface).1, false, cx);
-            }
-            HostNotice::Name { number, name, wanted } => {
-                let Some(place) = self.extra_address_index(number) else { return };
-                let input = match wanted {
-                    true => NbtInput::AddName { name, kind: crate::nbt::NameUse::Unique },
-                    false => NbtInput::RemoveName { name },
-                };
-                self.handle_netbt(AddressSlot::Extra(place), input, cx);
-            }
-            HostNotice::NameCall(call) => self.handle_call(call, cx),
-            HostNotice::Network { ref name_servers, node_type, ref scope, netbios_off, .. } => {
-                self.from_lease = Some(Box::new((name_servers.clone(), node_type, scope.clone())));
-                self.switch.by_lease = netbios_off;
-                self.follow_switch(cx);
-                self.apply_settings(cx);
             }
             HostNotice::Run(ref name, Some(ref place)) if self.has_service_name(name) => {
                 self.run_wins(place.clone(), cx);

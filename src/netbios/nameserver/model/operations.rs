@@ -11,10 +11,9 @@ use std::sync::Arc;
 use winstorm_registry::Registry;
 use winstorm_registry::services::wins::WinsSettings;
 use winstorm_sim::kernel::Kernel;
-use winstorm_sim::{
-    HardwareSpec, Host, HostContext, HostId, HostNotice, HostState, Service, World,
-};
+use winstorm_sim::{HardwareSpec, Host, HostContext, HostId, HostState, Service, World};
 use winstorm_wire::name_calls::LookupOutcome;
+use winstorm_wire::name_notices::PrimaryController;
 use winstorm_wire::{ScopeId, Suffix};
 
 /// Installs NetBT, WINS or both on a host. `path` is the prefix of the host's RNG stream names.
@@ -167,7 +166,7 @@ impl NetbiosWorldExt for World {
             };
             if std::mem::replace(&mut install.identity.role, role) != role {
                 names.handle_netbt(AddressSlot::Own, input, cx);
-                cx.notify(HostNotice::PrimaryController(primary));
+                cx.notify(PrimaryController(primary));
             }
         });
     }

@@ -25,70 +25,90 @@ use winstorm_registry::services::{netbt, wins};
 use winstorm_scenario::document::{Span, Table, text_node};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, key};
-use winstorm_scenario::metrics::definition::MetricRequirement;
+
 use winstorm_scenario::{
-    Describer, EntityKind, ExplainSections, FaultPlan, HostRef, IdleService, KeywordMatch, Plan,
-    PlanBuilder, Plugin, ReadPass, RegistryValues, Setup, WorldBuilder, WorldPlan, host_row,
+    Describer, EntityKind, ExplainSections, HostRef, IdleService, KeywordMatch, Keywords, Plan,
+    PlanBuilder, Plugin, Port, ReadPass, RegistryValues, Setup, WorldBuilder, WorldPlan, host_row,
 };
 use winstorm_wire::NameError;
 
 /// The plugin for the parts that NetBT and WINS share.
 pub static NAMES: Plugin = Plugin {
-    aliases: &[
-        (
-            &[
-                "dns",
-                "nameserver",
-                "name_server",
-                "name_servers",
-                "primary",
-                "secondary",
-                "tertiary",
-            ],
-            &["servers"],
-        ),
-        (
-            &["wins_server", "wins_servers", "primary_wins", "secondary_wins", "wins", "server"],
-            &["servers", "server"],
-        ),
-        (&["workgroup", "domain_name", "nt_domain"], &["domain"]),
-        (&["master_browser"], &["browser", "local_master"]),
-        (&["netbios", "netbt", "nbtcp"], &["nbt"]),
-        (
-            &["peer", "peers", "neighbor", "neighbors", "partner", "replication"],
-            &["partners", "partner"],
-        ),
-        (
-            &["ttl", "refresh", "refresh_interval", "refreshinterval", "lease", "renewal"],
-            &["renewal_interval", "initial_refresh"],
-        ),
-        (&["replication_interval", "sync_interval"], &["pull_interval"]),
-        (&["static", "static_mappings", "mappings", "records"], &["statics"]),
-        (&["hosts_file", "lmhosts_file"], &["lmhosts"]),
-        (&["retries", "attempts", "tries", "max_retries"], &["server_tries", "challenge_tries"]),
-        (&["cache", "cache_ttl", "cache_timeout"], &["cache_life"]),
-        (&["ping", "resolve", "nslookup", "nbtstat", "query", "queries"], &["lookup", "lookups"]),
-        (&["login", "logon"], &["log_on"]),
-        (&["logout", "logoff"], &["log_off"]),
-        (&["scope_id", "scopeid", "netbios_scope"], &["scope"]),
-        (&["wins_proxy", "enable_proxy", "proxy_agent"], &["proxy"]),
-        (&["sync", "replicate_now", "push", "pull"], &["replicate"]),
-        (&["success", "success_rate", "availability"], &["lookup_success"]),
-        (&["response_time", "lookup_latency"], &["lookup_time"]),
-        (&["converged", "consistent", "in_sync"], &["databases_agree"]),
-        (
-            &["latency", "lag", "rtt", "propagation_delay", "delay_ms", "latency_ms"],
-            &["lookup_time"],
-        ),
-        (
-            &["duration", "length", "for", "how_long", "lasting", "period", "timeout", "window"],
-            &["server_timeout", "challenge_interval"],
-        ),
-        (&["interval", "repeat", "repeats", "frequency", "each", "period"], &["pull_interval"]),
-    ],
+    ports: &[Port::Udp(winstorm_wire::name_service::PORT)],
+    keywords: Keywords {
+        aliases: &[
+            (
+                &[
+                    "dns",
+                    "nameserver",
+                    "name_server",
+                    "name_servers",
+                    "primary",
+                    "secondary",
+                    "tertiary",
+                ],
+                &["servers"],
+            ),
+            (
+                &[
+                    "wins_server",
+                    "wins_servers",
+                    "primary_wins",
+                    "secondary_wins",
+                    "wins",
+                    "server",
+                ],
+                &["servers", "server"],
+            ),
+            (&["workgroup", "domain_name", "nt_domain"], &["domain"]),
+            (&["master_browser"], &["browser", "local_master"]),
+            (&["netbios", "netbt", "nbtcp"], &["nbt"]),
+            (
+                &["peer", "peers", "neighbor", "neighbors", "partner", "replication"],
+                &["partners", "partner"],
+            ),
+            (
+                &["ttl", "refresh", "refresh_interval", "refreshinterval", "lease", "renewal"],
+                &["renewal_interval", "initial_refresh"],
+            ),
+            (&["replication_interval", "sync_interval"], &["pull_interval"]),
+            (&["static", "static_mappings", "mappings", "records"], &["statics"]),
+            (&["hosts_file", "lmhosts_file"], &["lmhosts"]),
+            (
+                &["retries", "attempts", "tries", "max_retries"],
+                &["server_tries", "challenge_tries"],
+            ),
+            (&["cache", "cache_ttl", "cache_timeout"], &["cache_life"]),
+            (
+                &["ping", "resolve", "nslookup", "nbtstat", "query", "queries"],
+                &["lookup", "lookups"],
+            ),
+            (&["login", "logon"], &["log_on"]),
+            (&["logout", "logoff"], &["log_off"]),
+            (&["scope_id", "scopeid", "netbios_scope"], &["scope"]),
+            (&["wins_proxy", "enable_proxy", "proxy_agent"], &["proxy"]),
+            (&["sync", "replicate_now", "push", "pull"], &["replicate"]),
+            (&["success", "success_rate", "availability"], &["lookup_success"]),
+            (&["response_time", "lookup_latency"], &["lookup_time"]),
+            (&["converged", "consistent", "in_sync"], &["databases_agree"]),
+            (
+                &["latency", "lag", "rtt", "propagation_delay", "delay_ms", "latency_ms"],
+                &["lookup_time"],
+            ),
+            (
+                &[
+                    "duration", "length", "for", "how_long", "lasting", "period", "timeout",
+                    "window",
+                ],
+                &["server_timeout", "challenge_interval"],
+            ),
+            (&["interval", "repeat", "repeats", "frequency", "each", "period"], &["pull_interval"]),
+        ],
+        ..Keywords::EMPTY
+    },
     setup: Some(&NameSetup),
     checks: &[|builder| warn_about_clients(builder), |builder| warn_about_wins_servers(builder)],
-    ..Plugin::EMPTY
+    ..Plugin::named("name-service")
 };
 
 static KEYS: &[ContributedKeys] = &[
@@ -227,37 +247,12 @@ impl Setup for NameSetup {
         (word == "SERVER").then(|| plan.wins_servers().map(|s| plan.server_name(s)).collect())
     }
 
-    fn missing_for_metric(
-        &self,
-        plan: &Plan,
-        needs: MetricRequirement,
-        faults: &[&FaultPlan],
-    ) -> Option<&'static str> {
-        let servers = plan.wins_servers().count();
-        let heals = faults.iter().any(|fault| fault.length().is_some());
-        // A dynamic target may turn out to be a server.
-        let mut hit = faults.iter().flat_map(|fault| &fault.what.hosts).flat_map(|all| &all.hosts);
-        let hits_server = hit.any(|&host| plan.server_on(host).is_some());
-        let (there, why) = match needs {
-            MetricRequirement::Nothing
-            | MetricRequirement::LookUps
-            | MetricRequirement::Withholding
-            | MetricRequirement::Exceeding
-            | MetricRequirement::Zones
-            | MetricRequirement::Change
-            | MetricRequirement::Lists
-            | MetricRequirement::ListRequests => return None,
-            MetricRequirement::Clients => (plan.has_nbt(), "no host has NetBIOS over TCP/IP"),
-            MetricRequirement::Server => (servers > 0, "no host runs WINS"),
-            MetricRequirement::ServerHit => (hits_server, "that fault hits no WINS server"),
-            MetricRequirement::HealAndTwoServers if servers > 1 => {
-                (heals, "that fault never ends: give it `lasts`")
-            }
-            MetricRequirement::TwoServers | MetricRequirement::HealAndTwoServers => {
-                (servers > 1, "it takes two WINS servers")
-            }
-        };
-        (!there).then_some(why)
+    fn name_server_count(&self, plan: &WorldPlan) -> usize {
+        plan.wins_servers().count()
+    }
+
+    fn serves_names(&self, plan: &WorldPlan, host: HostRef) -> bool {
+        plan.server_on(host).is_some()
     }
 
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {

@@ -5,8 +5,9 @@ use super::{AddressSlot, NetbiosNameService, listen};
 use crate::nameserver::NameHost;
 use crate::nbt::model::NbtProtocolEvent;
 use crate::nbt::{NameState, NbtInput};
-use winstorm_sim::{HostContext, HostNotice, HostState, Service};
+use winstorm_sim::{HostContext, HostState, Service};
 use winstorm_wire::name_calls::{LookupOutcome, NameCall, NameReply};
+use winstorm_wire::name_notices::NetbiosSwitched;
 
 /// The reasons why NetBIOS is switched off, and the progress of switching it off.
 #[derive(Copy, Clone, Default, Debug)]
@@ -35,12 +36,12 @@ impl NetbiosNameService {
                 });
                 self.cancel_subscriptions(cx);
                 self.switch.is_stopping = true;
-                cx.notify(HostNotice::Netbios(false));
+                cx.notify(NetbiosSwitched(false));
                 self.handle_netbt(AddressSlot::Own, NbtInput::ShutDown, cx);
             }
             (false, None) if self.switch.is_stopped => {
                 self.boot(cx);
-                cx.notify(HostNotice::Netbios(true));
+                cx.notify(NetbiosSwitched(true));
             }
             _ => {}
         }
@@ -70,9 +71,9 @@ impl NetbiosNameService {
                     addresses: Vec::new(),
                     way: LookupOutcome::DnsNotAsked,
                 };
-                cx.notify(HostNotice::NameReply(nothing));
+                cx.notify(nothing);
             }
-            NameCall::Settings if self.is_switched_off() => cx.notify(HostNotice::Netbios(false)),
+            NameCall::Settings if self.is_switched_off() => cx.notify(NetbiosSwitched(false)),
             _ => self.handle_netbt(AddressSlot::Own, NbtInput::Call(call), cx),
         }
     }

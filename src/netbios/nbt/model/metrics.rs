@@ -8,19 +8,23 @@ use winstorm_base::SimTime;
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{Collector, Counts, Heading, Readings};
-use winstorm_scenario::{HostRef, Plan};
+use winstorm_scenario::{FaultPlan, HostRef, Plan};
 use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
 
 metrics! {
-    REGISTER_TIME = each "client.register_time", "s", Less, Clients,
+    REGISTER_TIME = each "client.register_time", "s", Less, has_nbt,
         "From the start of a host's services until all its names were registered, or, if they never were, until \
          the host went down or the run ended.";
-    NAMES_REGISTERED = "client.names_registered", "1", Neither, Clients,
+    NAMES_REGISTERED = "client.names_registered", "1", Neither, has_nbt,
         "Names that hosts registered, each time.";
-    NAMES_IN_CONFLICT = "client.names_in_conflict", "1", Less, Clients,
+    NAMES_IN_CONFLICT = "client.names_in_conflict", "1", Less, has_nbt,
         "Names that hosts lost, or did not get, because somebody else had them.";
-    SERVER_SWITCHES = "client.server_switches", "1", Neither, Clients,
+    SERVER_SWITCHES = "client.server_switches", "1", Neither, has_nbt,
         "How often a host turned to another of its WINS servers.";
+}
+
+fn has_nbt(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
+    (!plan.has_nbt()).then_some("no host has NetBIOS over TCP/IP")
 }
 
 /// The event that ends a host's wait for its names: either all are registered, or the run has
@@ -73,6 +77,6 @@ impl Collector for NbtClientCollector {
 
     fn end(&mut self, _: SimTime, out: &mut Readings) {
         let time = REGISTER_TIME.summarize(&[], &self.register_time);
-        out.under(Heading::Clients).extend(time.into_iter().chain(self.counts.metrics(&[])));
+        out.under(Heading::CLIENTS).extend(time.into_iter().chain(self.counts.metrics(&[])));
     }
 }

@@ -27,7 +27,7 @@ pub mod warnings;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::NameState;
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{HostRef, Instrumentation, Plugin};
+use winstorm_scenario::{HostRef, Instrumentation, Keywords, Plugin, Reporting};
 use winstorm_sim::World;
 
 pub use events::{EVENTS, NbtProtocolEvent};
@@ -35,25 +35,30 @@ pub use steps::netbios_unavailable;
 
 /// The NetBT plugin.
 pub static NBT: Plugin = Plugin {
-    steps: steps::STEPS,
-    workloads: lookups::WORKLOADS,
-    probes: lookups::PROBES,
-    conditions: conditions::CONDITIONS,
+    keywords: Keywords {
+        steps: steps::STEPS,
+        workloads: lookups::WORKLOADS,
+        probes: lookups::PROBES,
+        conditions: conditions::CONDITIONS,
+        ..Keywords::EMPTY
+    },
     instrumentation: Instrumentation {
         oracle: oracle::oracle,
         collector: metrics::collector,
-        metrics: &[(Heading::Clients, metrics::METRICS)],
+        metrics: &[(Heading::CLIENTS, metrics::METRICS)],
+        invariant_sets: invariants::INVARIANT_SETS,
+        ..Instrumentation::EMPTY
+    },
+    reporting: Reporting {
         ranks: &[("client.", Rank::First(80))],
-        charts: &[],
         events: || EVENTS.to_vec(),
-        builtin_invariants: None,
         formatter: formatter::formatter,
         packet: packets::packet,
         state: state::state,
-        invariant_sets: invariants::INVARIANT_SETS,
         lane: state::lane,
+        ..Reporting::EMPTY
     },
-    ..Plugin::EMPTY
+    ..Plugin::named("nbt")
 };
 
 /// Returns whether `host` has at least one name and all of its names are registered.

@@ -17,38 +17,38 @@ use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 
 metrics! {
-    ANSWERED_YES = "wins.answered_yes", "1", Neither, Server,
+    ANSWERED_YES = "wins.answered_yes", "1", Neither, has_server,
         "Requests that servers answered positively.";
-    ANSWERED_NO = "wins.answered_no", "1", Neither, Server,
+    ANSWERED_NO = "wins.answered_no", "1", Neither, has_server,
         "Requests that servers refused, or for names they did not know.";
-    DROPPED = "wins.dropped", "1", Less, Server,
+    DROPPED = "wins.dropped", "1", Less, has_server,
         "Requests that servers read and did not answer.";
-    NO_VERSION = "wins.waits_for_version", "1", Less, Server,
+    NO_VERSION = "wins.waits_for_version", "1", Less, has_server,
         "How often a server could not change a record, because it had used up its version ids and the commit that \
          reserves more was not done. The first second after its start, in which that is usual, is not counted.";
-    BURST_ANSWERED = "wins.burst_answered", "1", Neither, Server,
+    BURST_ANSWERED = "wins.burst_answered", "1", Neither, has_server,
         "Registrations answered by burst handling: at once, and to be repeated soon.";
-    CHALLENGES = "wins.challenges", "1", Neither, Server,
+    CHALLENGES = "wins.challenges", "1", Neither, has_server,
         "Name holders that servers asked whether they still held their name.";
-    REPLICA_CONFLICTS = "wins.replica_conflicts", "1", Neither, Server,
+    REPLICA_CONFLICTS = "wins.replica_conflicts", "1", Neither, has_server,
         "Replicas that clashed with a record that the server had already.";
-    QUEUE_PEAK = "server.SERVER.queue_peak", "requests", Less, Nothing,
+    QUEUE_PEAK = "server.SERVER.queue_peak", "requests", Less, always,
         "The longest queue of name changes waiting at the server.";
-    QUEUE_DROPPED = "server.SERVER.queue_dropped", "requests", Less, Nothing,
+    QUEUE_DROPPED = "server.SERVER.queue_dropped", "requests", Less, always,
         "Requests that the server lost because its queue was full.";
-    COMMITS = "server.SERVER.commits", "1", Neither, Nothing,
+    COMMITS = "server.SERVER.commits", "1", Neither, always,
         "Commits of the server's database.";
-    NOTIFICATIONS = "server.SERVER.notifications", "1", Neither, Nothing,
+    NOTIFICATIONS = "server.SERVER.notifications", "1", Neither, always,
         "Push notifications that the server sent to its partners.";
-    PULLS = "server.SERVER.pulls", "1", Neither, Nothing,
+    PULLS = "server.SERVER.pulls", "1", Neither, always,
         "Pulls that the server finished.";
-    RECORDS_PULLED = "server.SERVER.records_pulled", "records", Neither, Nothing,
+    RECORDS_PULLED = "server.SERVER.records_pulled", "records", Neither, always,
         "Records that came with those pulls.";
-    VERSIONS = "server.SERVER.versions", "1", Neither, Nothing,
+    VERSIONS = "server.SERVER.versions", "1", Neither, always,
         "Versions that the server gave to its own records: each replicates to every partner.";
-    REFRESHES = "server.SERVER.refreshes", "1", Neither, Nothing,
+    REFRESHES = "server.SERVER.refreshes", "1", Neither, always,
         "Refreshes of names that the server answered.";
-    SERVER_EVENTS = "server.SERVER.events", "1", Neither, Nothing,
+    SERVER_EVENTS = "server.SERVER.events", "1", Neither, always,
         "Entries in the event log of the server's host.";
 }
 
@@ -169,17 +169,17 @@ impl Collector for WinsCollector {
     }
 
     fn end(&mut self, end: SimTime, out: &mut Readings) {
-        out.under(Heading::Names).push(self.lost.metric(end));
-        self.convergence.metrics(end, out.under(Heading::Names));
+        out.under(Heading::NAMES).push(self.lost.metric(end));
+        self.convergence.metrics(end, out.under(Heading::NAMES));
         let name_of = |owner: Ipv4Addr| {
             let server = self.servers.iter().find(|it| it.address == owner);
             server.map_or_else(|| owner.to_string(), |server| server.name.clone())
         };
         self.convergence.charts(end, &name_of, out);
-        out.under(Heading::Servers).extend(self.counts.metrics(&[]));
+        out.under(Heading::SERVERS).extend(self.counts.metrics(&[]));
         out.warnings.extend(self.warnings());
         for MeasuredServer { name, queue, counts, .. } in &self.servers {
-            out.under(Heading::EachServer).extend(counts.metrics(&[name]));
+            out.under(Heading::EACH_SERVER).extend(counts.metrics(&[name]));
             if queue.iter().any(|&(_, waiting)| waiting > 1.0) {
                 out.steps("queue", name, "requests waiting", queue.clone());
             }

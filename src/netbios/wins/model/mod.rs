@@ -20,7 +20,7 @@ mod steps;
 pub mod warnings;
 
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Instrumentation, Plugin};
+use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
 pub use events::{FingerprintTracker, WinsProtocolEvent};
 pub use metrics::NameKnown;
@@ -28,22 +28,28 @@ use steps::RecordChanged;
 
 /// The WINS plugin.
 pub static WINS: Plugin = Plugin {
-    steps: steps::STEPS,
-    probes: probes::PROBES,
-    conditions: conditions::CONDITIONS,
+    ports: &[Port::Tcp(crate::wire::replication::PORT), Port::Udp(crate::wire::discovery::PORT)],
+    keywords: Keywords {
+        steps: steps::STEPS,
+        probes: probes::PROBES,
+        conditions: conditions::CONDITIONS,
+        ..Keywords::EMPTY
+    },
     instrumentation: Instrumentation {
         oracle: oracle::oracle,
         collector: metrics::collector,
-        metrics: &[(Heading::Servers, metrics::METRICS)],
+        metrics: &[(Heading::SERVERS, metrics::METRICS)],
+        invariant_sets: invariants::INVARIANT_SETS,
+        ..Instrumentation::EMPTY
+    },
+    reporting: Reporting {
         ranks: &[("wins.", Rank::Detail(10)), ("server.", Rank::Detail(30))],
         charts: &[("queue", "Queue length", "requests waiting")],
         events: events::events,
-        builtin_invariants: None,
         formatter: formatter::formatter,
         packet: packets::packet,
         state: state::state,
-        invariant_sets: invariants::INVARIANT_SETS,
         lane: state::lane,
     },
-    ..Plugin::EMPTY
+    ..Plugin::named("wins")
 };

@@ -1,0 +1,59 @@
+//! The [requirements](super::definition::MetricRequirement) of the simulator's own metrics.
+//!
+//! Each function returns the reason why a plan can never record a metric, or `None` if it can.
+
+use crate::{FaultPlan, Plan};
+
+type Unmet = Option<&'static str>;
+
+/// Requires nothing beyond what the metric's name refers to.
+pub fn always(_: &Plan, _: &[&FaultPlan]) -> Unmet {
+    None
+}
+
+/// Requires a client that performs lookups.
+pub fn has_lookups(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
+    (!plan.has_lookups()).then_some("nobody looks a name up")
+}
+
+pub(super) fn has_impact(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
+    plan.impact_since.is_none().then_some("it has no `impact`")
+}
+
+pub(super) fn withholds_faults(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
+    has_budget(plan, true)
+}
+
+pub(super) fn may_exceed_budget(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
+    has_budget(plan, false)
+}
+
+pub(super) fn has_two_servers(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
+    (name_servers(plan) < 2).then_some("it takes two WINS servers")
+}
+
+/// Requires a name server.
+pub fn has_server(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
+    (name_servers(plan) == 0).then_some("no host runs WINS")
+}
+
+pub(super) fn hits_server(plan: &Plan, faults: &[&FaultPlan]) -> Unmet {
+    // Any candidate of a dynamic target may turn out to be the host that is hit.
+    let mut hosts = faults.iter().flat_map(|fault| &fault.what.hosts).flat_map(|all| &all.hosts);
+    let is_hit = hosts.any(|&host| plan.plugins().setups().any(|it| it.serves_names(plan, host)));
+    (!is_hit).then_some("that fault hits no WINS server")
+}
+
+pub(super) fn heals_with_two_servers(plan: &Plan, faults: &[&FaultPlan]) -> Unmet {
+    let heals = faults.iter().any(|fault| fault.length().is_some());
+    has_two_servers(plan, faults).or((!heals).then_some("that fault never ends: give it `lasts`"))
+}
+
+fn has_budget(plan: &Plan, withholds: bool) -> Unmet {
+    let swarm = plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty());
+    swarm.is_none_or(|it| it.withholds != withholds).then_some("it has no swarm with such a budget")
+}
+
+fn name_servers(plan: &Plan) -> usize {
+    plan.plugins().setups().map(|setup| setup.name_server_count(plan)).sum()
+}

@@ -1,0 +1,132 @@
+//! Checks that the plugins of a list can be used together.
+//!
+//! Without this check the earlier of two plugins would silently take a key, a packet or a metric
+//! from the later one.
+
+use crate::grammar::{Spec, Vocabulary};
+use crate::keyword::{Plugin, Port};
+use crate::language::{add_tables, all_tables};
+use crate::metrics::Catalogue;
+use crate::plugins::vocabulary_of;
+
+/// The reason why a list of plugins cannot be used.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum PluginError {
+    /// Two plugins, or the simulator and a plugin, claim the same thing.
+    #[error("{} and plugin `{second}` both claim {what}", describe_owner(*.first))]
+    Conflict {
+        /// The earlier plugin, or `None` for the simulator itself.
+        first: Option<&'static str>,
+        /// The later plugin.
+        second: &'static str,
+        /// The contested item, such as `UDP port 123`.
+        what: String,
+    },
+    /// A plugin declares something that could never take effect.
+    #[error("plugin `{plugin}` {problem}")]
+    Invalid {
+        /// The name of the plugin.
+        plugin: &'static str,
+        /// A description of the declaration.
+        problem: String,
+    },
+}
+
+fn describe_owner(plugin: Option<&str>) -> String {
+    plugin.map_or("winstorm itself".into(), |name| format!("plugin `{name}`"))
+}
+
+/// Returns the first conflict or invalid declaration in `list`, whose keys are `vocabulary`.
+pub(crate) fn check_plugins(
+    list: &[&'static Plugin],
+    vocabulary: &Vocabulary,
+) -> Result<(), PluginError> {
+    let names = Vec::from_iter(list.iter().map(|plugin| plugin.name));
+    let name = |i: usize| vec![names[i]];
+    check(&names, vec![], name, |a, b, _| (a == b).then(|| format!("the plugin name `{a}`")))?;
+
+    let ports = |i: usize| list[i].ports.to_vec();
+    check(&names, vec![], ports, |a, b, _| {
+        (a == b).then(|| match a {
+            Port::Udp(number) => format!("UDP port {number}"),
+            Port::Tcp(number) => format!("TCP port {number}"),
+        })
+    })?;
+
+    let core = Vocabulary::default();
+    let own = Vec::from_iter(list.iter().map(|plugin| vocabulary_of(&[plugin])));
+    let tables = all_tables(vocabulary);
+    for table in tables.iter().filter(|table| vocabulary.added_to(table).next().is_some()) {
+        let added = |i: usize| own[i].added_to(table).collect();
+        check(&names, table.all_keys(&core).collect(), added, |a, b, _| {
+            (a.name == b.name).then(|| format!("the key `{}` of {}", a.name, table.what))
+        })?;
+    }
+
+    // The schema and contributed keys identify a table by its description.
+    let tables_of = |i: usize| {
+        let mut found: Vec<&'static Spec> = Vec::new();
+        let keys = tables.iter().flat_map(|table| own[i].added_to(table));
+        keys.for_each(|key| add_tables(&core, &key.kind, &mut found));
+        found
+    };
+    check(&names, all_tables(&core), tables_of, |a, b, _| {
+        (a.what == b.what && !std::ptr::eq(a, b)).then(|| format!("the table name `{}`", a.what))
+    })?;
+
+    let metrics = |i: usize| list[i].metrics().collect();
+    check(&names, Catalogue::default().metrics().collect(), metrics, |a, b, same_owner| {
+        if a == b {
+            return Some(format!("the metric `{}`", a.name));
+        }
+        // The patterns of one plugin may overlap; the most specific one is then used.
+        (!same_owner && a.overlaps(b))
+            .then(|| format!("the metrics that match both `{}` and `{}`", a.name, b.name))
+    })?;
+
+    let invariants = |i: usize| {
+        let own = &list[i].instrumentation;
+        let optional = own.invariant_sets.iter().flat_map(|set| set.invariants).map(|it| it.name);
+        let builtin = own.builtin_invariants.iter().flat_map(|it| it.group.names).copied();
+        optional.chain(builtin).collect()
+    };
+    check(&names, vec![], invariants, |a, b, _| (a == b).then(|| format!("the invariant `{a}`")))?;
+
+    for (plugin, own) in list.iter().zip(&own) {
+        let invalid = |problem| Err(PluginError::Invalid { plugin: plugin.name, problem });
+        let mut targets = own.contributed.iter().map(|keys| keys.to);
+        if let Some(to) = targets.find(|to| tables.iter().all(|table| table.what != *to)) {
+            return invalid(format!("adds keys to `{to}`, which is not the name of a table"));
+        }
+        let mut metrics = plugin.metrics().map(|metric| metric.name);
+        if let Some(name) = metrics.find(|name| name.starts_with(char::is_uppercase)) {
+            return invalid(format!("has the metric `{name}`, which begins with a placeholder"));
+        }
+    }
+    Ok(())
+}
+
+/// Compares each claim of each plugin with all earlier claims, starting with those of the `core`.
+///
+/// `conflict` receives the earlier claim, the later one, and whether one plugin made both. It
+/// describes the contested item, if there is one.
+fn check<T: Copy>(
+    names: &[&'static str],
+    core: Vec<T>,
+    claims_of: impl Fn(usize) -> Vec<T>,
+    conflict: impl Fn(T, T, bool) -> Option<String>,
+) -> Result<(), PluginError> {
+    let mut claimed = Vec::from_iter(core.into_iter().map(|claim| (None, claim)));
+    for (index, &second) in names.iter().enumerate() {
+        for claim in claims_of(index) {
+            for &(first, earlier) in &claimed {
+                if let Some(what) = conflict(earlier, claim, first == Some(second)) {
+                    return Err(PluginError::Conflict { first, second, what });
+                }
+            }
+            claimed.push((Some(second), claim));
+        }
+    }
+    Ok(())
+}

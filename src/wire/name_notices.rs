@@ -1,0 +1,68 @@
+//! The notices about NetBIOS that the services of one host send to each other, besides the calls
+//! and replies of [`name_calls`](crate::name_calls).
+
+use super::name_service::NodeType;
+use super::{NetbiosName, ScopeId};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+
+/// A request to register or release a NetBIOS name at a virtual address.
+#[derive(Copy, Clone, Debug)]
+pub struct VirtualNameRequest {
+    /// The number that identifies the virtual address on its host.
+    pub number: u16,
+    /// The name to register or release.
+    pub name: NetbiosName,
+    /// `true` to register the name, `false` to release it.
+    pub wanted: bool,
+}
+
+/// A change in the state of a name at a virtual address.
+#[derive(Copy, Clone, Debug)]
+pub struct VirtualNameChange {
+    /// The number that identifies the virtual address on its host.
+    pub number: u16,
+    /// The name whose state changed.
+    pub name: NetbiosName,
+    /// The new state.
+    pub state: VirtualNameStatus,
+}
+
+/// The registration state of a NetBIOS name at a virtual address.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum VirtualNameStatus {
+    /// Registration is in progress.
+    Registering,
+    /// The address holds the name.
+    Held,
+    /// Registration was refused because another host holds the name.
+    Refused,
+    /// The name has been released.
+    Released,
+}
+
+/// Sets whether the host is the primary domain controller. The setting persists across restarts.
+#[derive(Copy, Clone, Debug)]
+pub struct PrimaryController(pub bool);
+
+/// NetBIOS was switched on (`true`) or off (`false`). Services that depend on it start or stop
+/// accordingly.
+#[derive(Copy, Clone, Debug)]
+pub struct NetbiosSwitched(pub bool);
+
+/// The name resolution settings that a host has obtained from the network (RFC 2132 8.7).
+#[derive(Clone, Debug)]
+pub struct NetworkSettings {
+    /// The NetBIOS name servers, primary first.
+    pub name_servers: Arc<[Ipv4Addr]>,
+    /// The NetBIOS node type, if the network specifies one.
+    pub node_type: Option<NodeType>,
+    /// The NetBIOS scope.
+    pub scope: ScopeId,
+    /// Whether NetBIOS is to be switched off.
+    pub netbios_off: bool,
+    /// The DNS servers.
+    pub domain_servers: Arc<[Ipv4Addr]>,
+    /// The DNS domain name; empty if there is none.
+    pub domain: Arc<[u8]>,
+}
