@@ -2,6 +2,8 @@
 //!
 //! Decoding never panics and is lossless: a decoded value encodes to the same bytes. Unknown codes
 //! are preserved.
+//!
+//! This crate is internal to winstorm and promises no stability.
 
 // Clippy accepts this attribute only at the crate level.
 #![allow(clippy::disallowed_macros, reason = "debug builds count decoded packets for a test")]
@@ -11,6 +13,7 @@ mod captured;
 mod code_page;
 pub mod name;
 pub mod name_calls;
+pub mod name_notices;
 pub mod name_service;
 mod name_syntax;
 
