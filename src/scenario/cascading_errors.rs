@@ -16,7 +16,7 @@ use super::plan::Plan;
 use super::setup::{EntityKind, Setup};
 use super::vary::{Axis, axes};
 use crate::grammar::Vocabulary;
-use crate::metrics::definition::slug;
+use crate::metrics::values::slug;
 use crate::plugins::Plugins;
 use std::collections::{BTreeMap, BTreeSet};
 

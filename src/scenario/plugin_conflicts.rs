@@ -1,13 +1,15 @@
-//! Checks that the plugins of a list can be used together.
+//! Builds a list of plugins, and checks that they can be used together.
 //!
 //! Without this check the earlier of two plugins would silently take a key, a packet or a metric
 //! from the later one.
 
-use crate::grammar::{Spec, Vocabulary};
-use crate::keyword::{Plugin, Port};
+use crate::grammar::{Key, KeywordKind, Spec, Vocabulary};
+use crate::keyword::{KeywordSelector, Plugin, Port};
 use crate::language::{add_tables, all_tables};
 use crate::metrics::Catalogue;
-use crate::plugins::vocabulary_of;
+use crate::plugins::Plugins;
+use crate::setup::Setup;
+use std::sync::Arc;
 
 /// The reason why a list of plugins cannot be used.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -33,15 +35,46 @@ pub enum PluginError {
     },
 }
 
+impl Plugins {
+    /// Creates a list of the given plugins, in that order. Scenarios may use them without listing
+    /// them in their `plugins` key.
+    ///
+    /// # Errors
+    ///
+    /// Fails if two plugins, or a plugin and the simulator, claim the same plugin name, key, table
+    /// name, port, metric name or invariant name, or if a declaration could never take effect.
+    pub fn new(list: &[&'static Plugin]) -> Result<Plugins, PluginError> {
+        let vocabulary = vocabulary_of(list);
+        check_plugins(list, &vocabulary)?;
+        let catalogue = Catalogue::new(
+            list.iter().flat_map(|it| it.instrumentation.metrics),
+            list.iter().flat_map(|it| it.reporting.ranks),
+            list.iter().flat_map(|it| it.reporting.charts),
+            list.iter().flat_map(|it| (it.reporting.events)()),
+            list.iter().filter_map(|it| Some(it.instrumentation.builtin_invariants?.group)),
+        );
+        let vocabulary = Arc::new(vocabulary);
+        Ok(Plugins { list: list.into(), standard: list.len(), vocabulary, catalogue })
+    }
+
+    /// Returns this list with a third-party plugin appended. A scenario that uses the plugin's keys
+    /// gets a warning unless it lists the plugin in its `plugins` key.
+    ///
+    /// # Errors
+    ///
+    /// Fails under the same conditions as [`Plugins::new`].
+    pub fn with(&self, plugin: &'static Plugin) -> Result<Plugins, PluginError> {
+        let longer = Plugins::new(&[&self.list[..], &[plugin]].concat())?;
+        Ok(Plugins { standard: self.standard, ..longer })
+    }
+}
+
 fn describe_owner(plugin: Option<&str>) -> String {
     plugin.map_or("winstorm itself".into(), |name| format!("plugin `{name}`"))
 }
 
 /// Returns the first conflict or invalid declaration in `list`, whose keys are `vocabulary`.
-pub(crate) fn check_plugins(
-    list: &[&'static Plugin],
-    vocabulary: &Vocabulary,
-) -> Result<(), PluginError> {
+fn check_plugins(list: &[&'static Plugin], vocabulary: &Vocabulary) -> Result<(), PluginError> {
     let names = Vec::from_iter(list.iter().map(|plugin| plugin.name));
     let name = |i: usize| vec![names[i]];
     check(&names, vec![], name, |a, b, _| (a == b).then(|| format!("the plugin name `{a}`")))?;
@@ -129,4 +162,24 @@ fn check<T: Copy>(
         }
     }
     Ok(())
+}
+
+/// Collects the keys that the plugins in `list` add to the scenario language.
+pub fn vocabulary_of(list: &[&'static Plugin]) -> Vocabulary {
+    fn keys<T>(list: &[&'static Plugin], of: KeywordSelector<T>) -> Vec<&'static Key> {
+        list.iter().flat_map(|plugin| of(plugin)).map(|keyword| &keyword.key).collect()
+    }
+    Vocabulary {
+        keywords: vec![
+            (KeywordKind::Fault, keys(list, |plugin| plugin.keywords.faults)),
+            (KeywordKind::Step, keys(list, |plugin| plugin.keywords.steps)),
+            (KeywordKind::Workload, keys(list, |plugin| plugin.keywords.workloads)),
+            (KeywordKind::Probe, keys(list, |plugin| plugin.keywords.probes)),
+            (KeywordKind::Condition, keys(list, |plugin| plugin.keywords.conditions)),
+            (KeywordKind::HostService, keys(list, |plugin| plugin.keywords.hosts)),
+            (KeywordKind::RouterService, keys(list, |plugin| plugin.keywords.routers)),
+        ],
+        contributed: list.iter().filter_map(|it| it.setup).flat_map(Setup::keys).collect(),
+        synonyms: list.iter().map(|plugin| plugin.keywords.aliases).collect(),
+    }
 }

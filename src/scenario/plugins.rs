@@ -3,57 +3,24 @@
 //! The list is a value that the program passes to the loader; there is no global registry. Its
 //! order is the order in which services are installed and keys are listed, so digests depend on it.
 
-use crate::grammar::{Key, KeywordKind, Vocabulary};
+use crate::grammar::Vocabulary;
 use crate::keyword::{Keyword, KeywordSelector, Plugin};
 use crate::metrics::catalogue::Catalogue;
 use crate::plan::Plan;
-use crate::plugin_conflicts::{PluginError, check_plugins};
 use crate::setup::Setup;
 use std::sync::Arc;
 
 /// An ordered list of plugins, with the scenario keys and metrics that they define. Cloning is cheap.
 #[derive(Clone)]
 pub struct Plugins {
-    list: Arc<[&'static Plugin]>,
+    pub(crate) list: Arc<[&'static Plugin]>,
     /// The number of leading plugins that scenarios may use without listing them.
-    standard: usize,
-    vocabulary: Arc<Vocabulary>,
-    catalogue: Catalogue,
+    pub(crate) standard: usize,
+    pub(crate) vocabulary: Arc<Vocabulary>,
+    pub(crate) catalogue: Catalogue,
 }
 
 impl Plugins {
-    /// Creates a list of the given plugins, in that order. Scenarios may use them without listing
-    /// them in their `plugins` key.
-    ///
-    /// # Errors
-    ///
-    /// Fails if two plugins, or a plugin and the simulator, claim the same plugin name, key, table
-    /// name, port, metric name or invariant name, or if a declaration could never take effect.
-    pub fn new(list: &[&'static Plugin]) -> Result<Plugins, PluginError> {
-        let vocabulary = vocabulary_of(list);
-        check_plugins(list, &vocabulary)?;
-        let catalogue = Catalogue::new(
-            list.iter().flat_map(|it| it.instrumentation.metrics),
-            list.iter().flat_map(|it| it.reporting.ranks),
-            list.iter().flat_map(|it| it.reporting.charts),
-            list.iter().flat_map(|it| (it.reporting.events)()),
-            list.iter().filter_map(|it| Some(it.instrumentation.builtin_invariants?.group)),
-        );
-        let vocabulary = Arc::new(vocabulary);
-        Ok(Plugins { list: list.into(), standard: list.len(), vocabulary, catalogue })
-    }
-
-    /// Returns this list with a third-party plugin appended. A scenario that uses the plugin's keys
-    /// gets a warning unless it lists the plugin in its `plugins` key.
-    ///
-    /// # Errors
-    ///
-    /// Fails under the same conditions as [`Plugins::new`].
-    pub fn with(&self, plugin: &'static Plugin) -> Result<Plugins, PluginError> {
-        let longer = Plugins::new(&[&self.list[..], &[plugin]].concat())?;
-        Ok(Plugins { standard: self.standard, ..longer })
-    }
-
     /// Returns the plugins that were appended by [`Plugins::with`].
     pub(crate) fn third_party(&self) -> &[&'static Plugin] {
         &self.list[self.standard..]
@@ -89,29 +56,9 @@ impl Plugins {
     }
 }
 
-/// Collects the keys that the plugins in `list` add to the scenario language.
-pub(crate) fn vocabulary_of(list: &[&'static Plugin]) -> Vocabulary {
-    fn keys<T>(list: &[&'static Plugin], of: KeywordSelector<T>) -> Vec<&'static Key> {
-        list.iter().flat_map(|plugin| of(plugin)).map(|keyword| &keyword.key).collect()
-    }
-    Vocabulary {
-        keywords: vec![
-            (KeywordKind::Fault, keys(list, |plugin| plugin.keywords.faults)),
-            (KeywordKind::Step, keys(list, |plugin| plugin.keywords.steps)),
-            (KeywordKind::Workload, keys(list, |plugin| plugin.keywords.workloads)),
-            (KeywordKind::Probe, keys(list, |plugin| plugin.keywords.probes)),
-            (KeywordKind::Condition, keys(list, |plugin| plugin.keywords.conditions)),
-            (KeywordKind::HostService, keys(list, |plugin| plugin.keywords.hosts)),
-            (KeywordKind::RouterService, keys(list, |plugin| plugin.keywords.routers)),
-        ],
-        contributed: list.iter().filter_map(|it| it.setup).flat_map(Setup::keys).collect(),
-        synonyms: list.iter().map(|plugin| plugin.keywords.aliases).collect(),
-    }
-}
-
 impl std::fmt::Debug for Plugins {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} plugins", self.list.len())
+        f.debug_list().entries(self.list.iter().map(|plugin| plugin.name)).finish()
     }
 }
 

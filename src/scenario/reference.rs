@@ -7,7 +7,7 @@ use super::keyword::KeywordSelector;
 use super::language::{
     EACH_OF, EXPECT, FAULT, HOST, PROBE, ROUTER, STEP, WORKLOAD, add_tables, tables_of,
 };
-use crate::metrics::definition::slug;
+use crate::metrics::values::slug;
 use crate::plugins::Plugins;
 
 const HEAD: &str = "# Reference\n\n\

@@ -4,7 +4,8 @@ use crate::diagnose::{Diagnostic, Diagnostics, nearest};
 use crate::document::{Item, Span, Table, Toml, quoted};
 use crate::grammar::{Kind, Spec, Vocabulary};
 use crate::language::SCENARIO;
-use crate::plugins::{Plugins, vocabulary_of};
+use crate::plugin_conflicts::vocabulary_of;
+use crate::plugins::Plugins;
 
 /// Checks the `plugins` key, and warns about third-party plugins that are used but not listed.
 ///

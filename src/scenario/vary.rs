@@ -12,7 +12,7 @@ use super::language::SCENARIO;
 use super::paths::{put, remove_gaps, take};
 use super::types::{VaryPlan, VaryValue};
 use crate::grammar::Vocabulary;
-use crate::metrics::definition::slug;
+use crate::metrics::values::slug;
 use std::collections::BTreeMap;
 
 /// The longest value, in characters, that is used as its own name. A longer value is named by its

@@ -3,8 +3,8 @@
 
 use super::disk::Drive;
 use super::hardware::Hardware;
-use super::host::{HostId, HostState};
 use super::host_event::{HostEventKind, ProtocolEvent};
+use super::host_state::{HostId, HostState};
 use super::kernel::Kernel;
 use super::ports::{Subscription, Topic};
 use super::service::{Received, ServicePlacement};

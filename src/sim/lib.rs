@@ -28,9 +28,11 @@
 //! assert_eq!(log.0, [1, 2]);
 //! ```
 
+mod attached_bus;
 pub mod clock;
 pub mod cpu;
 pub mod disk;
+mod host_state;
 pub mod kernel;
 pub mod kind;
 pub mod net;
@@ -55,9 +57,10 @@ mod tcp_streams;
 mod world;
 
 pub use hardware::{Hardware, HardwareSpec};
-pub use host::{Host, HostId, HostState, PARKED_MAX, StopKind};
+pub use host::{Host, PARKED_MAX};
 pub use host_context::{Adapter, HostContext};
 pub use host_event::{DiskWiped, HostEvent, HostEventKind, HostEvents, LogEntry, ProtocolEvent};
+pub use host_state::{HostId, HostState, StopKind};
 pub use ports::{Addressees, Subscription, Topic, TopicReader};
 pub use service::{HostNotice, Received, Service, ServicePlacement};
 pub use sharing::{BusSpec, LOST_DELAYED_WRITE};

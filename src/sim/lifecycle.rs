@@ -6,8 +6,8 @@
 //! | shutdown | services in reverse order, each after the previous one has stopped, then programs |
 //! | abrupt stop | disk, services, shared bus and programs, all at the same instant |
 
-use super::host::{HostId, HostState, StopKind};
 use super::host_event::{DiskWiped, HostEventKind};
+use super::host_state::{HostId, HostState, StopKind};
 use super::kernel::Kernel;
 use super::shared::SharedBus;
 use super::world::World;

@@ -1,8 +1,8 @@
 //! Runs a host's programs: starting, writing, stopping and crashing. Each step is an event of the
 //! host.
 
-use super::host::{HostId, HostState, StopKind};
 use super::host_event::HostEventKind;
+use super::host_state::{HostId, HostState, StopKind};
 use super::kernel::Kernel;
 use super::kind;
 use super::pending_steps::{PendingProgramStep, ProgramStep};

@@ -7,7 +7,8 @@
 use super::HostContext;
 use super::cpu::CpuWork;
 use super::disk::DiskLease;
-use super::host::{Host, StopKind};
+use super::host::Host;
+use super::host_state::StopKind;
 use crate::net::{InterfaceId, PacketHandle, StreamEvent, SubnetId, TcpStreamId};
 use std::any::Any;
 use std::fmt::Debug;

@@ -4,10 +4,11 @@
 //! A shared bus is hardware, so the world updates it directly when a host's power state changes,
 //! without involving the host's services.
 
+use super::attached_bus::AttachedBus;
 use super::disk::{Disk, DiskLease};
-use super::host::{HostId, HostState, StopKind};
 use super::host_context::HostContext;
 use super::host_event::{HostEventKind, LogEntry};
+use super::host_state::{HostId, HostState, StopKind};
 use super::kernel::Kernel;
 use super::kind;
 use super::shared::{
@@ -17,7 +18,7 @@ use super::shared::{
 use super::world::World;
 use crate::net::InterfaceId;
 use std::net::Ipv4Addr;
-use winstorm_base::{ActorId, Scheduler, SimTime, SuspendedRngStream, TimerId};
+use winstorm_base::{ActorId, Scheduler, SimTime, SuspendedRngStream};
 
 /// The number of bytes in one write by a program: one sector.
 const RECORD_BYTES: usize = 512;
@@ -36,16 +37,6 @@ pub struct BusSpec {
     pub hosts: Vec<HostId>,
     /// The name of the bus's random number stream.
     pub path: String,
-}
-
-/// A shared bus together with the hosts attached to it.
-#[derive(Debug)]
-pub(super) struct AttachedBus {
-    bus: SharedBus,
-    hosts: Vec<HostId>,
-    letters: Vec<(char, Signature)>,
-    timer: TimerId,
-    rng: SuspendedRngStream,
 }
 
 impl AttachedBus {

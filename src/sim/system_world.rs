@@ -1,7 +1,7 @@
 //! The `World` methods that manage a host's installed system.
 
-use super::host::{HostId, HostState, StopKind};
 use super::host_event::HostEventKind;
+use super::host_state::{HostId, HostState, StopKind};
 use super::kernel::Kernel;
 use super::system::{SystemPart, SystemSpec};
 use super::world::World;

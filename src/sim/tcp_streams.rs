@@ -1,7 +1,7 @@
 //! Connects a host's services, its TCP stack and the network.
 
-use super::host::HostId;
 use super::host_context::HostContext;
+use super::host_state::HostId;
 use super::kernel::Kernel;
 use super::sockets::StreamSockets;
 use super::world::{PendingNotification, World};

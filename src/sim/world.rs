@@ -4,16 +4,17 @@
 //! of the run (boot, power cut, lookup). It records observable events in [`World::events`] for
 //! the metric collectors, and never reads them back. Protocols are left to the hosts' services.
 
+use super::attached_bus::AttachedBus;
 use super::cpu::CpuWork;
 use super::hardware::{Hardware, HardwareSpec, QueuedPacket};
-use super::host::{Host, HostId, HostState, PARKED_MAX, ServiceSlot};
+use super::host::{Host, PARKED_MAX, ServiceSlot};
 use super::host_context::{Adapter, HostContext};
 use super::host_event::{HostEventKind, HostEvents};
+use super::host_state::{HostId, HostState};
 use super::kernel::Kernel;
 use super::kind;
 use super::ports::{Ports, TopicReader};
 use super::service::{HostNotice, Received, Service};
-use super::sharing::AttachedBus;
 use crate::net::{
     Delivery, DropCause, InterfaceId, NETWORK_EVENT, Network, PacketHandle, PacketHeader,
     StreamEvent, StreamOutput, SubnetId, TcpSegment, TcpStreamId, TopologyError, Transport,

@@ -135,7 +135,8 @@ fn files_below(path: PathBuf) -> Vec<PathBuf> {
 
 #[test]
 fn checkers_diagnosis_and_server_do_not_refer_to_them() {
-    let blind = ["src/explore/", "src/serve/", "narrator", "witness", "/rules", "/watch"];
+    let blind =
+        ["src/explore/", "src/serve/", "formatter", "oracle", "/invariants", "model/metrics"];
     let spellings = |name: String| [name.replace('-', "_"), name.replace('-', ""), name];
     // The ways to access the switches and the catalog. `shrink` may know that scenarios have such a
     // key.

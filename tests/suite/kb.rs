@@ -14,8 +14,7 @@ use winstorm_explore::{RunOptions, run};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{KbPlan, load_file};
 use winstorm_test_support::digests::on_two_threads;
-use winstorm_test_support::generated;
-use winstorm_test_support::sample;
+use winstorm_test_support::{generated, sample};
 
 const FOLDER: &str = "scenarios/kb";
 const INDEX: &str = "scenarios/kb/README.md";

@@ -55,8 +55,8 @@ fn quoted_articles(text: &str) -> BTreeSet<&str> {
 #[test]
 fn violations_are_excused_only_by_articles_that_invariants_name() {
     let read = |path: &Path| std::fs::read_to_string(path).expect("a file of text");
-    let rules = ["invariants", "oracles"]
-        .map(|file| read(Path::new(&format!("src/cluster/world/watch/{file}.rs"))))
+    let rules = ["invariants", "checkpoint_invariants"]
+        .map(|file| read(Path::new(&format!("src/cluster/model/oracle/{file}.rs"))))
         .concat();
     let named = quoted_articles(&rules);
     assert!(named.len() >= 4, "rules name {named:?}");

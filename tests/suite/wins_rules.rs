@@ -12,8 +12,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use winstorm_test_support::generated;
-use winstorm_test_support::root;
+use winstorm_test_support::{generated, root};
 
 /// The rule catalog of one protocol.
 struct RuleCatalog {

@@ -168,9 +168,11 @@ macro_rules! lab {
         #[allow(dead_code, unused_imports, reason = "each test program uses a part")]
         mod lab {
             use std::path::Path;
-            use std::sync::{Arc, LazyLock};
+            use std::sync::Arc;
+            use std::sync::LazyLock;
             use winstorm_scenario::metrics::RunResult;
-            use winstorm_scenario::{Plan, Plugins};
+            use winstorm_scenario::Plan;
+            use winstorm_scenario::Plugins;
             pub(crate) use $crate::lab::*;
 
             pub(crate) fn plugins() -> Plugins {

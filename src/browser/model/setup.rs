@@ -1,6 +1,5 @@
 //! Reads, explains and installs the `browser` key of a host.
 
-use winstorm_scenario::Reported;
 use super::keywords::{KEYS, PARAMETERS};
 use super::plan::{BrowserPlan, BrowserPlanExt};
 use super::registry::{check_values, configured};
@@ -18,6 +17,7 @@ use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment};
 use winstorm_netbios::nbt::{NameUse, Role};
 use winstorm_registry::Registry;
 use winstorm_registry::services::browser::READS;
+use winstorm_scenario::Reported;
 use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::grammar::ContributedKeys;
 

@@ -31,7 +31,7 @@ pub trait ClusterWorld {
     /// Returns the clusters in index order.
     fn clusters(&self) -> &[ClusterSite];
     /// Sends a control request to the service on a node, which replies with
-    /// [`ClusterProtocolEvent::Answer`](super::ClusterProtocolEvent::Answer). Returns `false` if there is no service
+    /// [`Answer`](super::ClusterProtocolEvent::Answer). Returns `false` if there is no service
     /// to receive it.
     fn send_cluster_control(
         &mut self,

@@ -3,11 +3,12 @@
 use super::current::{group_online, name_of, resource, state_of};
 use super::explain::{describe_group, describe_node, describe_nodes, describe_resource};
 use super::grammar::CLUSTER_SELECTOR;
+use super::keywords::ANY_CLUSTER;
 use super::lowering::refs::group_named;
 use super::oracle::{ClusterOracle, KeyLoss, ObservedCluster};
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::steps::checkpointed_key;
-use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, ClusteredHost};
+use super::{ClusterSite, ClusterWorld, ClusteredHost};
 use crate::model::events::ClusterProtocolEvent;
 use crate::model::lowering::node_of;
 use crate::model::lowering::refs::{

@@ -10,7 +10,8 @@ use super::plan::{ClusterPlanExt, ClusterRef};
 use super::steps::{THROUGH, control_step, request, through};
 use crate::model::lowering::refs::{cluster_named, group_named, resource_named};
 use crate::{
-    ClusterVersion, Control, DbChange, DbData, GroupId, ResourceConfig, ResourceId, ResourceKind,
+    ClusterVersion, Control, DbChange, DbData, GroupId, NodeId, ResourceConfig, ResourceId,
+    ResourceKind,
 };
 use winstorm_registry::Value as Data;
 use winstorm_scenario::diagnose::Diagnostic;
@@ -293,7 +294,13 @@ fn create_resource(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> 
         let message = format!("there is a resource `{name}` already");
         builder.out.refuse(table.span("resource"), message, "error 5010");
     }
-    Some(create(builder, cluster, vec![ResourceConfig::new(name, kind, group, depends_on?)]))
+    let through = through(builder, cluster, table);
+    Some(create(
+        builder,
+        cluster,
+        through,
+        vec![ResourceConfig::new(name, kind, group, depends_on?)],
+    ))
 }
 
 fn create_shares(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
@@ -312,12 +319,17 @@ fn create_shares(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Op
         let kind = ResourceKind::FileShare { share: fill(share), path: fill(path) };
         ResourceConfig::new(fill(share), kind, group, depends_on.clone())
     });
-    Some(create(builder, cluster, list.collect()))
+    Some(create(builder, cluster, None, list.collect()))
 }
 
 /// Builds a step that creates resources of one group in order, and brings them online if the group
 /// is online.
-fn create(builder: &PlanBuilder<'_>, cluster: ClusterRef, resources: Vec<ResourceConfig>) -> Step {
+fn create(
+    builder: &PlanBuilder<'_>,
+    cluster: ClusterRef,
+    through: Option<NodeId>,
+    resources: Vec<ResourceConfig>,
+) -> Step {
     let first = resources.first().map_or("?", |r| r.name.as_str());
     let group = resources.first().map_or(GroupId(0), |r| r.group);
     let count = amounts::plural(resources.len(), "resource");
@@ -326,7 +338,8 @@ fn create(builder: &PlanBuilder<'_>, cluster: ClusterRef, resources: Vec<Resourc
         describe_group(&builder.describer(), cluster, group)
     );
     Step::new(description, move |context| {
-        let host = member(&context.world.clusters()[cluster.index()], context.world);
+        let site = &context.world.clusters()[cluster.index()];
+        let host = through.map_or_else(|| member(site, context.world), |node| site.host(node));
         let service = host.and_then(|host| service(host, context.world));
         let created = service.and_then(|service| {
             let database = service.database();
@@ -339,6 +352,9 @@ fn create(builder: &PlanBuilder<'_>, cluster: ClusterRef, resources: Vec<Resourc
             }
             Some(created)
         });
+        if created.is_none() {
+            context.note("nothing comes of it: the node cannot create the resource");
+        }
         for (_, changes) in created.unwrap_or_default() {
             request(host, &Control::CreateResource(changes), context);
         }

@@ -1,11 +1,12 @@
 //! Cluster faults, which affect network adapters, the shared bus and its disks, and resource
 //! monitors.
 
+use super::ClusterWorld;
 use super::current::owner_of;
 use super::explain::{describe_disks, describe_resource};
+use super::keywords::ANY_CLUSTER;
 use super::lowering::refs::disk_named;
 use super::plan::{ClusterPlanExt, ClusterRef};
-use super::{ANY_CLUSTER, ClusterWorld};
 use crate::model::lowering::refs::{
     all_named, cluster_named, network_named, node_target, resource_named,
 };

@@ -5,6 +5,7 @@ use crate::{
     SurvivalRule,
 };
 use winstorm_scenario::document::Item;
+use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::parameters::{Parameters, Setting, ValueSyntax, keyword_enum, parameters};
 
@@ -124,3 +125,6 @@ pub const PARAMETERS: Parameters<ClusterProfile> = parameters! {
         version service_pack: "the cluster's `profile`, or that of its hosts";
     }
 };
+
+/// The accepted kinds of a value that selects a cluster: a switch or a cluster name.
+pub(super) const ANY_CLUSTER: &[Kind] = &[Kind::Switch, Kind::Ref("cluster")];

@@ -34,10 +34,8 @@ pub use site::{ClusterSite, ClusterSpec};
 
 use crate::model::lowering::servers::check_ineffective_cluster_settings;
 use plan::ClusterPlanExt;
-use winstorm_scenario::grammar::Kind;
-use winstorm_scenario::metrics::Caption;
 use winstorm_scenario::metrics::catalogue::InvariantGroup;
-use winstorm_scenario::metrics::{Heading, Rank};
+use winstorm_scenario::metrics::{Caption, Heading, Rank};
 use winstorm_scenario::{BuiltinInvariants, Instrumentation, Keywords, Plugin, Port, Reporting};
 
 /// The plugin that registers clusters with the simulator.
@@ -80,7 +78,11 @@ pub static CLUSTER: Plugin = Plugin {
     },
     reporting: Reporting {
         ranks: &[("cluster.", Rank::First(30))],
-        charts: &[Caption { id: "owners-", title: "Which node owns the groups of ", axis: "group: owner" }],
+        charts: &[Caption {
+            id: "owners-",
+            title: "Which node owns the groups of ",
+            axis: "group: owner",
+        }],
         events: events::events,
         formatter: oracle::formatter,
         packet: packets::packet,
@@ -95,6 +97,3 @@ pub static REPAIRS: Plugin = Plugin {
     keywords: Keywords { steps: repairs::STEPS, ..Keywords::EMPTY },
     ..Plugin::named("cluster-repairs")
 };
-
-/// The accepted kinds of a value that selects a cluster: a switch or a cluster name.
-const ANY_CLUSTER: &[Kind] = &[Kind::Switch, Kind::Ref("cluster")];

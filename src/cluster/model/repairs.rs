@@ -4,9 +4,10 @@
 use super::current::service;
 use super::explain::{describe_disks, describe_resource};
 use super::grammar::{CLUSTER_SELECTOR, SWITCHES};
+use super::keywords::ANY_CLUSTER;
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::steps::checkpointed_key;
-use super::{ANY_CLUSTER, ClusterSite, ClusterWorld};
+use super::{ClusterSite, ClusterWorld};
 use crate::model::lowering::refs::{cluster_named, disk_named, one_cluster, resource_named};
 use crate::model::lowering::{signature_in, start_switches};
 use crate::{ClusterNode, DiskId, ResourceId, quorum};

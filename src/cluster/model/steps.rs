@@ -4,8 +4,9 @@
 use super::current::{group_online, member, service, state_at, state_of};
 use super::explain::{describe_group, describe_node, describe_resource};
 use super::grammar::CLUSTER_SELECTOR;
+use super::keywords::ANY_CLUSTER;
 use super::plan::{ClusterPlanExt, ClusterRef};
-use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, configuration};
+use super::{ClusterSite, ClusterWorld, configuration};
 use crate::model::lowering::refs::{
     cluster_named, group_named, node_named, read_member, resource_named,
 };

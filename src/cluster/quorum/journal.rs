@@ -11,7 +11,7 @@
 //!
 //! Jobs run one at a time, in order.
 
-use super::log::{LogCheckpoint, LogRecord};
+use super::log::{LOG, LogCheckpoint, LogRecord};
 use super::volume::QuorumVolume;
 use super::{FilePurpose, log};
 use crate::step::{ClusterContext, Notice};
@@ -19,9 +19,6 @@ use crate::wire::errors;
 use crate::{ClusterError, ClusterEvent, Database, DiskId, FileOperation, FileResult, HaltReason};
 use std::collections::VecDeque;
 use winstorm_base::SimTime;
-
-/// The path of the quorum log.
-pub const LOG: &str = r"MSCS\quolog.log";
 
 /// The path of the file whose presence invalidates the log.
 pub(super) const TOMBSTONE: &str = r"MSCS\tombstone";

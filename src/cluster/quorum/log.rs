@@ -315,3 +315,6 @@ fn read_record(bytes: &[u8]) -> Option<(SequencedRecord, usize)> {
     };
     (body.remaining() == 0).then_some((SequencedRecord { epoch, sequence, record }, whole.len()))
 }
+
+/// The path of the quorum log.
+pub const LOG: &str = r"MSCS\quolog.log";

@@ -34,8 +34,8 @@ use crate::{
 };
 use arbitration::{Arbitration, ArbitrationStrategy};
 use files::{FileRequester, Files};
-pub(super) use journal::LOG;
 use journal::{JournalContext, QuorumJournal};
+pub(super) use log::LOG;
 use opening::{OpeningPhase, QuorumOpening};
 use volume::{QuorumVolume, TICKETS_MAX};
 use votes::Votes;

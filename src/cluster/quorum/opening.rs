@@ -5,8 +5,8 @@
 //! Changes made while every node was up reach the quorum only with the next checkpoint. Windows
 //! versions differ most in how they treat a missing or damaged log or checkpoint; see [`BadLogPolicy`].
 
-use super::journal::{CheckpointReason, JournalContext, JournalEvent, LOG, TOMBSTONE};
-use super::log::{Log, LogCheckpoint, LogError, Replay};
+use super::journal::{CheckpointReason, JournalContext, JournalEvent, TOMBSTONE};
+use super::log::{LOG, Log, LogCheckpoint, LogError, Replay};
 use super::{FilePurpose, Quorum, log};
 use crate::step::{ClusterContext, Notice};
 use crate::wire::{Wire, errors};

@@ -12,7 +12,7 @@
 //! Limitation: a replica that missed a deletion keeps the file, which reappears if that replica is
 //! in the majority that is read. Registry checkpoint files are then deleted again.
 
-use super::journal::LOG;
+use super::log::LOG;
 use crate::step::ClusterContext;
 use crate::{FileLocation, FileOperation, FileResult, NodeSet, Part, Ticket};
 use std::collections::{BTreeMap, BTreeSet};

@@ -249,7 +249,7 @@ fn shared_address(one: &ScopeConfig, two: &ScopeConfig) -> Option<Ipv4Addr> {
 fn unused_reservations(plan: &Plan) -> Vec<Diagnostic> {
     let asking: BTreeSet<_> = facts::<ClientFact>(plan)
         .flat_map(|(hosts, _)| hosts)
-        .map(|host| super::client_of(host.0))
+        .map(|host| super::addressing::client_of(host.0))
         .collect();
     let mut found = Vec::new();
     for (_, serves) in ServerFact::of(plan) {

@@ -1,6 +1,7 @@
 //! The DHCP client service of a simulated host. The host's disk stores the last lease.
 
-use super::{adapter_of, events, open_ports, topic_of};
+use super::addressing::{adapter_of, open_ports, topic_of};
+use super::events;
 use crate::{
     CLIENT_PORT, ClientInput, ClientOutput, ClientProfile, DhcpClient, DhcpClientInjectedBug,
     Lease, LeaseOrigin, LossReason, SERVER_PORT, SharedOptions,

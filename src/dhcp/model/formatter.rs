@@ -50,7 +50,7 @@ impl EventFormatter for DhcpFormatter {
             return Some(Annotation::new(kind, description, vec![address.to_string()]));
         }
         let who = |client: HardwareAddress| {
-            super::owner_of(client.as_bytes(), &self.plan).unwrap_or(client.to_string())
+            super::addressing::owner_of(client.as_bytes(), &self.plan).unwrap_or(client.to_string())
         };
         let (kind, description, address) = match *host_event.kind.protocol_event()? {
             ServerEvent::Offered { address, client } => {

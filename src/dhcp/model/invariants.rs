@@ -1,9 +1,9 @@
 //! Invariants that DHCP servers and clients must maintain under any faults, checked by
 //! `rules_hold`.
 
+use super::addressing::owner_of;
 use super::checks::DhcpSetup;
 use super::client::{ClientProtocolEvent, lease_of};
-use super::owner_of;
 use super::server::{LeasesRead, ServerService, server_of};
 use crate::{ClientId, DhcpServer, HardwareAddress, Lease, ServerEvent};
 use std::collections::{BTreeMap, BTreeSet};

@@ -345,7 +345,7 @@ fn scope(builder: &mut PlanBuilder<'_>, table: &Table, config: &DhcpConfig) -> O
                 builder.out.refuse(entry.node.span, message, "widen the range");
                 break;
             }
-            let hardware = crate::HardwareAddress::ethernet(super::adapter_of(host.0));
+            let hardware = crate::HardwareAddress::ethernet(super::addressing::adapter_of(host.0));
             scope.reservations.push(Reservation::new(address, hardware));
         }
     }

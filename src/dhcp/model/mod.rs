@@ -1,6 +1,7 @@
 //! The binding of DHCP to the simulator and the scenario language: clients, servers and their
 //! scopes, and relay agents on hosts and routers.
 
+mod addressing;
 mod checks;
 mod client;
 mod events;
@@ -13,10 +14,9 @@ mod relay;
 mod server;
 mod state;
 
-use super::{CLIENT_PORT, ClientId, HardwareAddress, SERVER_PORT};
+use super::{CLIENT_PORT, SERVER_PORT};
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Instrumentation, Keywords, Plan, Plugin, Port, Reporting};
-use winstorm_sim::{Addressees, Topic, World};
+use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
 /// The DHCP plugin.
 pub static DHCP: Plugin = Plugin {
@@ -46,40 +46,3 @@ pub static DHCP: Plugin = Plugin {
     },
     ..Plugin::named("dhcp")
 };
-
-/// The broadcast topic to which servers and relay agents subscribe.
-const SERVERS: Topic = [0; 16];
-/// The offset of the client's hardware address in a message (RFC 2131 section 2).
-const CHADDR_OFFSET: usize = 28;
-
-/// Registers the DHCP ports with `world`, so that a reply is delivered only to the client it names.
-fn open_ports(world: &mut World) {
-    world.open_port(SERVER_PORT, |_| Addressees::All(SERVERS));
-    world.open_port(CLIENT_PORT, |bytes| {
-        let adapter = bytes.get(CHADDR_OFFSET..).and_then(<[u8]>::first_chunk);
-        adapter.map_or(Addressees::NoHosts, |adapter| Addressees::All(topic_of(*adapter)))
-    });
-}
-
-fn topic_of(adapter: [u8; 6]) -> Topic {
-    let mut topic = [0; 16];
-    topic[..6].copy_from_slice(&adapter);
-    topic
-}
-
-/// Returns the hardware address of a simulated host, from the locally administered range.
-fn adapter_of(host: u32) -> [u8; 6] {
-    let [a, b, c, d] = host.to_be_bytes();
-    [2, 0, a, b, c, d]
-}
-
-/// Returns the client identifier of a simulated host.
-fn client_of(host: u32) -> ClientId {
-    ClientId::from_hardware(HardwareAddress::ethernet(adapter_of(host)))
-}
-
-/// Returns the name of the host with the given hardware address.
-fn owner_of(adapter: &[u8], plan: &Plan) -> Option<String> {
-    let host = u32::from_be_bytes(*adapter.last_chunk()?);
-    Some(plan.hosts.get(host as usize)?.name.clone())
-}

@@ -18,7 +18,8 @@ pub(super) fn packet(
     let mut description = format!("a {label}");
     description.extend(address.iter().map(|address| format!(" of {address}")));
     description.extend(
-        super::owner_of(message.hardware.as_bytes(), plan).map(|client| format!(" for {client}")),
+        super::addressing::owner_of(message.hardware.as_bytes(), plan)
+            .map(|client| format!(" for {client}")),
     );
     description.extend(
         message

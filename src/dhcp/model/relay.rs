@@ -1,7 +1,7 @@
 //! The relay agent service of a simulated host or router, which forwards client messages to servers
 //! on other subnets.
 
-use super::{SERVERS, open_ports};
+use super::addressing::{SERVERS, open_ports};
 use crate::{
     CLIENT_PORT, Destination, RelayAgent, RelayConfig, RelayInput, RelayOutput, SERVER_PORT,
 };

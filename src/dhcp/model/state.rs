@@ -14,8 +14,10 @@ const HELD: StateTableHeader = ("leases held", &["address", "from", "renews", "e
 
 pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
     for (address, lease) in server_of(view.host()).iter().flat_map(|server| server.leases()) {
-        let client =
-            lease.holder.as_ref().and_then(|it| super::owner_of(it.client.as_bytes(), view.plan));
+        let client = lease
+            .holder
+            .as_ref()
+            .and_then(|it| super::addressing::owner_of(it.client.as_bytes(), view.plan));
         out.row(
             GIVEN,
             &[

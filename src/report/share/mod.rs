@@ -2,7 +2,7 @@
 //! files.
 //!
 //! `blocks/` is created atomically, with a header that describes the sweep, so exactly one of two
-//! simultaneous starters wins. A file of rows gets its final name, which contains its digest, when
+//! simultaneous starters succeeds. A file of rows gets its final name, which contains its digest, when
 //! it is complete.
 //!
 //! A claim only means "try another block first". No process needs to know whether a claim's owner

@@ -3,8 +3,8 @@
 //! The first part ([`SweepHeader`]) is also the header of the rows. Its times are whole
 //! nanoseconds, which every parser preserves.
 
+use super::advice::replay_command;
 use super::reach::{CoverageItem, reached};
-use super::replay_command;
 use super::stats::{ComparedMetric, Spread, Statistic, compared_metrics};
 use crate::impact;
 use crate::impact::ImpactLine;

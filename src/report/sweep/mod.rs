@@ -3,6 +3,7 @@
 //! Everything is a function of [`winstorm_scenario::metrics::sweep::Sweep`] alone, all of which is
 //! stored in `rows.jsonl`. Reading that file back reproduces the same files byte for byte.
 
+mod advice;
 mod charts;
 mod compare;
 mod contrasts;
@@ -25,9 +26,6 @@ pub use rows::{ReadError, RowWriter, read_sweep, resume_rows};
 pub use text::sweep_text;
 
 use super::Chart;
-use super::command::{command, failure_option, run_command};
-use super::format::{grouped, pluralize};
-use winstorm_scenario::metrics::failures::FailureGroup;
 use winstorm_scenario::metrics::sampled::sample;
 use winstorm_scenario::metrics::sweep::{
     Combination, CommonFaults, FinishedRun, Sweep, VERSION, distinct,
@@ -97,27 +95,4 @@ fn whole_run(result: &RunResult) -> Sweep {
     sweep.add(0, result.seed, FinishedRun::Result(Box::new(result.clone()), lines));
     sweep.finish();
     sweep
-}
-
-/// Describes how many runs are missing, or returns `None` if the sweep is complete.
-fn missing(sweep: &Sweep) -> Option<String> {
-    let (missing, planned) = (sweep.missing(), pluralize(sweep.planned(), "run"));
-    let are = if missing == 1 { "is" } else { "are" };
-    (missing > 0).then(|| format!("not complete: {} of {planned} {are} missing", grouped(missing)))
-}
-
-/// Returns the command that replays one run of a sweep.
-fn replay_command(sweep: &Sweep, combination: usize, seed: u64) -> String {
-    let combination = &sweep.combinations[combination];
-    run_command(&combination.scenario, seed, &combination.overrides, None)
-}
-
-/// Returns the `why_command` command for the first run of a failure group.
-fn why_command(sweep: &Sweep, group: &FailureGroup) -> String {
-    let (c, seed) = (group.combination as usize, group.first_seed);
-    let has_several = sweep.rows_of(c).iter().any(|row| row.seed == seed && row.failures.len() > 1);
-    let which = has_several.then(|| failure_option(&group.expectation));
-    let combination = &sweep.combinations[c];
-    command("why", &combination.scenario, ["--seed", &seed.to_string()], &combination.overrides)
-        + &which.unwrap_or_default()
 }

@@ -1,13 +1,14 @@
 //! Generates the `report.html` of a sweep: the verdict, the settings, the failures with their
 //! replay commands, the charts, and the table that compares the settings.
 
+use super::advice::{missing, replay_command, why_command};
 use super::charts::run_length;
 use super::contrasts::{heat_maps, outliers, signed};
 use super::json::tally;
+use super::losses;
 use super::reach::reached;
 use super::stats::{ComparedMetric, compared_metrics};
 use super::tables::describe_failures;
-use super::{losses, missing, replay_command, why_command};
 use crate::Chart;
 use crate::format::{escape, grouped, pluralize, quantile, unique_in_order, value};
 use crate::html::{Html, Markup, td};

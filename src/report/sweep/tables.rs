@@ -116,7 +116,7 @@ pub fn failures_csv(sweep: &Sweep) -> String {
                     sweep.expectation_name(expectation).to_string(),
                     failure_signature(detail),
                     detail.clone(),
-                    super::replay_command(sweep, row.combination as usize, row.seed),
+                    super::advice::replay_command(sweep, row.combination as usize, row.seed),
                     verdict_key(verdict).to_string(),
                 ],
             );

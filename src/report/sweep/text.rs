@@ -1,10 +1,11 @@
 //! The terminal summary of a sweep: the verdict, the result of each setting, the failures and how
 //! to reproduce them, the metrics that differ, and the output files.
 
+use super::advice::{missing, replay_command, why_command};
 use super::json::tally;
 use super::page::facts;
 use super::stats::{ComparedMetric, compared_metrics, is_detail};
-use super::{losses, missing, reach, replay_command, why_command};
+use super::{losses, reach};
 use crate::format::{duration, grouped, pluralize, seconds_per, value};
 use crate::summary::{
     DONE, Paint, Style, SummaryExtras, WIDTH_MIN, files, heading, more, verdict_paint, verdict_word,

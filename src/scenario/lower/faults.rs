@@ -7,7 +7,7 @@ use crate::document::{Item, Table, Toml};
 use crate::fault::{FaultPlan, FaultSchedule};
 use crate::grammar::Vocabulary;
 use crate::language::{FAULT, Kind, tables_of};
-use crate::metrics::definition::slug;
+use crate::metrics::values::slug;
 use crate::types::FaultRef;
 use crate::values;
 use winstorm_base::SimTime;

@@ -7,7 +7,8 @@ use crate::diagnose::{Basis, Diagnostic, listed, nearest};
 use crate::document::{Item, Table};
 use crate::fault::{FaultPlan, FaultSchedule};
 use crate::limits::{Figure, Limit, LimitValue};
-use crate::metrics::definition::{MetricDefinition, slug};
+use crate::metrics::definition::MetricDefinition;
+use crate::metrics::values::slug;
 use crate::types::Span;
 use crate::values;
 

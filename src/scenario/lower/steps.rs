@@ -4,7 +4,7 @@ use super::PlanBuilder;
 use crate::diagnose::Diagnostic;
 use crate::document::{Entry, Table};
 use crate::language::STEP;
-use crate::metrics::definition::slug;
+use crate::metrics::values::slug;
 use crate::step::StepPlan;
 use crate::types::StepRef;
 

@@ -5,7 +5,7 @@ use crate::diagnose::{Basis, Diagnostic, nearest};
 use crate::document::{Item, Table};
 use crate::expectation::{ExpectKind, Moment};
 use crate::language::FAULT;
-use crate::metrics::definition::slug;
+use crate::metrics::values::slug;
 use crate::swarm::{FaultBudget, FaultFamily, SwarmPlan};
 use crate::types::FaultRef;
 use crate::values;

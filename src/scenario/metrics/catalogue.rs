@@ -1,6 +1,7 @@
 //! The catalogue of all metrics, combined from the built-in collectors and the plugins.
 
-use super::definition::{MetricDefinition, slug};
+use super::definition::MetricDefinition;
+use super::values::slug;
 use super::{Caption, Heading, Rank};
 use std::sync::Arc;
 use winstorm_sim::{LOST_DELAYED_WRITE, LogEntry};

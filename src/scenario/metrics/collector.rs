@@ -1,7 +1,6 @@
 //! The interface of metric collectors. A collector receives self-contained host events and has no
 //! access to the world.
 
-use super::definition::MetricDefinition;
 use super::{Histogram, Metric, Series};
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -99,39 +98,5 @@ impl Readings {
     pub fn steps(&mut self, chart: &str, line: &str, unit: &str, points: Vec<(f64, f64)>) {
         let (chart, line, unit) = (chart.into(), line.into(), unit.into());
         self.series.push(Series { chart, line, unit, steps: true, points });
-    }
-}
-
-/// A set of counter metrics, each starting at zero.
-#[derive(Clone, Default, Debug)]
-pub struct Counts(Vec<(&'static MetricDefinition, u64)>);
-
-impl Counts {
-    /// Creates counters for the definitions in `list` that satisfy `counted`.
-    pub fn of(
-        list: &[&'static MetricDefinition],
-        counted: impl Fn(&MetricDefinition) -> bool,
-    ) -> Counts {
-        Counts(list.iter().filter(|one| counted(one)).map(|&one| (one, 0)).collect())
-    }
-
-    /// Adds `more` to a counter.
-    ///
-    /// # Panics
-    ///
-    /// Panics if `metric` is not in this set.
-    pub fn add(&mut self, metric: &'static MetricDefinition, more: u64) {
-        let found = self.0.iter_mut().find(|(own, _)| std::ptr::eq(*own, metric));
-        found.expect("what is counted is among the counts").1 += more;
-    }
-
-    /// Returns the value of a counter, or zero if it is not in this set.
-    pub fn get(&self, metric: &'static MetricDefinition) -> u64 {
-        self.0.iter().filter(|(own, _)| std::ptr::eq(*own, metric)).map(|it| it.1).sum()
-    }
-
-    /// Returns the counters as metrics. `parts` fill the placeholders as in [`MetricDefinition::count`].
-    pub fn metrics(&self, parts: &[&str]) -> impl Iterator<Item = Metric> {
-        self.0.iter().map(move |(metric, n)| metric.count(parts, *n as f64))
     }
 }

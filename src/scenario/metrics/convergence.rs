@@ -10,7 +10,7 @@
 use super::Readings;
 use super::definition::metrics;
 use super::distribution::Distribution;
-use super::result::Metric;
+use super::values::Metric;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};

@@ -9,7 +9,8 @@
 //! one such thing (`cluster.CLUSTER?.downtime`).
 
 use super::distribution::Distribution;
-use super::result::Metric;
+use super::values::Metric;
+pub use super::values::slug;
 use crate::{FaultPlan, Plan};
 use serde::Serialize;
 
@@ -253,12 +254,38 @@ fn match_pattern<'a>(pattern: &[&str], name: &'a str, parts: &mut Vec<&'a str>) 
     false
 }
 
-/// Converts scenario text into part of a metric name: lowercase, with a dash for each run of
-/// characters other than letters and digits.
-pub fn slug(text: &str) -> String {
-    let lower = text.to_lowercase();
-    let parts = lower.split(|c: char| !c.is_alphanumeric()).filter(|part| !part.is_empty());
-    parts.collect::<Vec<_>>().join("-")
+/// A set of counter metrics, each starting at zero.
+#[derive(Clone, Default, Debug)]
+pub struct Counts(Vec<(&'static MetricDefinition, u64)>);
+
+impl Counts {
+    /// Creates counters for the definitions in `list` that satisfy `counted`.
+    pub fn of(
+        list: &[&'static MetricDefinition],
+        counted: impl Fn(&MetricDefinition) -> bool,
+    ) -> Counts {
+        Counts(list.iter().filter(|one| counted(one)).map(|&one| (one, 0)).collect())
+    }
+
+    /// Adds `more` to a counter.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `metric` is not in this set.
+    pub fn add(&mut self, metric: &'static MetricDefinition, more: u64) {
+        let found = self.0.iter_mut().find(|(own, _)| std::ptr::eq(*own, metric));
+        found.expect("what is counted is among the counts").1 += more;
+    }
+
+    /// Returns the value of a counter, or zero if it is not in this set.
+    pub fn get(&self, metric: &'static MetricDefinition) -> u64 {
+        self.0.iter().filter(|(own, _)| std::ptr::eq(*own, metric)).map(|it| it.1).sum()
+    }
+
+    /// Returns the counters as metrics. `parts` fill the placeholders as in [`MetricDefinition::count`].
+    pub fn metrics(&self, parts: &[&str]) -> impl Iterator<Item = Metric> {
+        self.0.iter().map(move |(metric, n)| metric.count(parts, *n as f64))
+    }
 }
 
 #[cfg(test)]

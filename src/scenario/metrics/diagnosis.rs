@@ -1,6 +1,6 @@
 //! The results of diagnosing a failure, as plain data.
 
-use super::result::{ExpectationResult, Reason, Verdict};
+use super::outcomes::{ExpectationResult, Reason, Verdict};
 use winstorm_base::SimTime;
 
 /// A similar run with which a failing run is compared.

@@ -1,6 +1,6 @@
 //! Distributions with bounded memory, accurate to three significant digits.
 
-use super::result::{Dispersion, Histogram};
+use super::values::{Dispersion, Histogram};
 use hdrhistogram::Histogram as Hdr;
 use winstorm_base::{SimDuration, SimTime};
 

@@ -3,7 +3,7 @@
 
 use super::definition::metrics;
 use super::distribution::Distribution;
-use super::result::{Histogram, Metric, Series};
+use super::values::{Histogram, Metric, Series};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime};

@@ -15,7 +15,7 @@
 
 use super::definition::metrics;
 use super::lookups::{Lookup, LookupResult};
-use super::result::Metric;
+use super::values::Metric;
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::NetbiosName;

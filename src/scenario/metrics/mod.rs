@@ -15,21 +15,25 @@ pub mod lookups;
 pub mod losses;
 pub mod merge;
 pub mod network;
+mod outcomes;
 mod picture;
 pub mod requirements;
 mod result;
 pub mod sampled;
 mod state;
 pub mod sweep;
+pub mod values;
 
 pub use catalogue::Catalogue;
-pub use collector::{Caption, Collector, Counts, Heading, Rank, Readings};
+pub use collector::{Caption, Collector, Heading, Rank, Readings};
+pub use definition::Counts;
 pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
 pub use incident::{Incident, IncidentKind, PacketDescription, mentions};
-pub use picture::{Excerpt, LaneMarker, LaneTone, MessageDelivery, TimeLane};
-pub use result::{
-    Dispersion, EventOrigin, ExpectationKind, ExpectationResult, Explanation, FaultSpan, Histogram,
-    Metric, NotableEvent, Note, PacketsHit, Reason, RunResult, Series, SwarmResult, Verdict,
-    Violation,
+pub use outcomes::{
+    EventOrigin, ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
+    PacketsHit, Reason, SwarmResult, Verdict, Violation,
 };
+pub use picture::{Excerpt, LaneMarker, LaneTone, MessageDelivery, TimeLane};
+pub use result::RunResult;
 pub use state::{StateTable, StateTableHeader, StateTables};
+pub use values::{Dispersion, Histogram, Metric, Series};

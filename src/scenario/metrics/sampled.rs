@@ -1,7 +1,8 @@
 //! Time series as stored in a sweep's rows: [`CELLS`] + 1 samples over the whole run, and as many
 //! again around a fault that would span only a few cells.
 
-use super::result::{FaultSpan, Series};
+use super::outcomes::FaultSpan;
+use super::values::Series;
 use winstorm_base::SimDuration;
 
 /// The number of intervals between the first sample and the last.

@@ -7,8 +7,10 @@
 use super::catalogue::Catalogue;
 use super::definition::MetricDefinition;
 use super::impact::Impact;
-use super::result::{Dispersion, FaultSpan, Metric, RunResult, Verdict};
+use super::outcomes::{FaultSpan, Verdict};
+use super::result::RunResult;
 use super::sampled::SampledSeries;
+use super::values::{Dispersion, Metric};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use winstorm_base::SimDuration;
@@ -483,7 +485,7 @@ pub fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use crate::metrics::{ExpectationKind, ExpectationResult};
+    use crate::metrics::{ExpectationKind, ExpectationResult, Heading};
 
     fn combination(value: &str) -> Combination {
         Combination {
@@ -561,9 +563,14 @@ pub(super) mod tests {
         assert_eq!(silent.verdict(), Verdict::Pass, "who expects nothing is not disappointed");
     }
 
+    crate::metrics::definition::metrics! {
+        BROKEN = "cluster.broken.RULE", "1", Less, always, "Violations of one invariant.";
+    }
+
     #[test]
     fn events_that_a_run_did_not_see_count_0_there() {
-        let mut sweep = empty();
+        static LIST: (Heading, &[&MetricDefinition]) = (Heading::FAILOVER, METRICS);
+        let mut sweep = Sweep { catalogue: Catalogue::new([&LIST], [], [], [], []), ..empty() };
         sweep.add(0, 1, result(1, false, "events.4319"));
         sweep.add(0, 2, result(2, false, "cluster.broken.one-owner"));
         sweep.add(0, 3, result(3, false, "cluster.breaches"));

@@ -242,7 +242,7 @@ fn every_kind_of_message_is_its_golden_bytes() {
 #[test]
 fn no_enum_with_a_layout_is_without_samples() {
     let here = include_str!("cluster.rs");
-    let sources = crate::tidy::files(&["src/wire/cluster"], &[".rs"]);
+    let sources = crate::tidy::files(&["src/cluster/wire"], &[".rs"]);
     let text: String = sources.iter().map(|path| crate::tidy::read(path)).collect();
     let names =
         text.split("layout!(enum ").skip(1).filter_map(|rest| rest.split([' ', '<']).next());

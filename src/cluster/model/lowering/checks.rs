@@ -1,7 +1,7 @@
 //! Consistency checks across a cluster's configuration: quorum, dependencies, owners, paths and
 //! services.
 
-use super::Draft;
+use super::draft::Draft;
 use crate::model::explain::{describe_node, describe_profile};
 use crate::{
     ClusterVersion, NodeId, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind,

@@ -1,7 +1,7 @@
 //! Lowers a cluster's groups and their placement policies, including the group that the setup
 //! program creates.
 
-use super::{CLUSTER_GROUP, Draft, DraftGroup, DraftResource};
+use super::draft::{CLUSTER_GROUP, Draft, DraftGroup, DraftResource};
 use crate::model::lowering::node_list;
 use crate::{Failback, GroupConfig, GroupId, ResourceId};
 use std::collections::BTreeMap;

@@ -5,6 +5,7 @@
 //! supported is rejected here, with the historical reason.
 
 mod checks;
+mod draft;
 mod groups;
 mod profile;
 pub mod refs;
@@ -18,15 +19,15 @@ use super::publish::publish;
 use crate::model::grammar::SWITCHES;
 use crate::model::plan::ClusterPlanExt;
 use crate::{
-    ClusterConfig, ClusterProfile, DiskConfig, DiskId, GroupId, NetworkConfig, NetworkId,
-    NetworkRole, NodeConfig, NodeId, QuorumKind, ResourceConfig, ResourceId, StartSwitches,
+    ClusterConfig, ClusterProfile, DiskConfig, NetworkConfig, NetworkId, NetworkRole, NodeConfig,
+    NodeId, QuorumKind, StartSwitches,
 };
 use checks::{check_cluster, read_quorum};
+use draft::Draft;
 use groups::cluster_groups;
 use profile::cluster_profile;
 use resources::cluster_resources;
 use winstorm_base::SimDuration;
-use winstorm_netbios::wins::model::plan::WinsPlan;
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Entry, Item, Span, Table, text_node};
 use winstorm_scenario::language::DISK_PARAMETERS;
@@ -38,38 +39,6 @@ use winstorm_wire::{NetbiosName, Suffix};
 const STARTS_AFTER: DurationRange = DurationRange::fixed(SimDuration::from_secs(5));
 /// The first of the consecutive signatures that are generated for disks without one.
 const FIRST_SIGNATURE: u32 = 0x5743_0001;
-/// The scenario key and the display name of the group that every cluster has.
-const CLUSTER_GROUP: (&str, &str) = ("cluster-group", "Cluster Group");
-
-/// A cluster that is being lowered.
-struct Draft<'a> {
-    /// The default settings of the WINS resource, if the cluster has one.
-    wins: Option<WinsPlan>,
-    table: &'a Table,
-    span: Span,
-    plan: ClusterPlan,
-    groups: Vec<DraftGroup<'a>>,
-    resources: Vec<DraftResource<'a>>,
-}
-
-/// A group's key and table in the scenario file.
-struct DraftGroup<'a> {
-    key: String,
-    table: &'a Table,
-}
-
-/// A resource's key and table in the scenario file. Resources that the setup program creates have
-/// no table.
-struct DraftResource<'a> {
-    key: String,
-    group: GroupId,
-    span: Span,
-    table: Option<&'a Table>,
-    /// Whether the resource's type and dependencies could be read. If not, an error has been
-    /// reported and further checks are skipped.
-    known: bool,
-}
-
 pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
     for entry in builder.named("cluster") {
         let Some(table) = entry.node.table() else { continue };
@@ -376,29 +345,6 @@ pub fn node_of(
         builder.out.add(diagnostic.based_on(Basis::Around));
     }
     place.map(|place| NodeId(place as u8 + 1))
-}
-
-impl Draft<'_> {
-    fn config(&self) -> &ClusterConfig {
-        &self.plan.config
-    }
-
-    fn disk(&self, name: &str) -> Option<DiskId> {
-        let place = self.config().disks.iter().position(|d| d.name == name);
-        place.map(|place| DiskId(place as u16))
-    }
-
-    /// Returns all resources with their IDs.
-    fn numbered(&self) -> impl Iterator<Item = (ResourceId, &ResourceConfig)> {
-        (0..).map(ResourceId).zip(&self.config().resources)
-    }
-
-    /// Returns the span of `key` in a resource's table, or that of the resource if the key is
-    /// absent.
-    fn span_of(&self, id: ResourceId, key: &str) -> Span {
-        let own = &self.resources[usize::from(id.0)];
-        own.table.map_or(own.span, |table| table.span_or(key, own.span))
-    }
 }
 
 /// Returns the tables of all resources within a cluster's table.

@@ -1,7 +1,7 @@
 //! Determines the Windows version that a cluster emulates, and applies the scenario's parameter
 //! overrides.
 
-use super::Draft;
+use super::draft::Draft;
 use crate::ClusterProfile;
 use crate::model::explain::version_name;
 use crate::model::keywords::PARAMETERS;

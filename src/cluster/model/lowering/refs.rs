@@ -4,7 +4,7 @@
 //! An unambiguous name needs no prefix. Otherwise it is qualified with its group or cluster:
 //! `files/disk`, `mars/files/disk`.
 
-use super::CLUSTER_GROUP;
+use super::draft::CLUSTER_GROUP;
 use crate::model::current::{is_owned, owner_now};
 use crate::model::explain::{describe_group, describe_quorum_of};
 use crate::model::lowering::node_of;

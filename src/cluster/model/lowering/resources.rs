@@ -1,7 +1,7 @@
 //! Lowers individual resources: their type, timers, checkpointed keys and dependencies.
 
+use super::draft::{Draft, DraftResource};
 use super::groups::{CLUSTER_IP, CLUSTER_NAME};
-use super::{Draft, DraftResource};
 use crate::model::explain::{describe_profile, version_name};
 use crate::model::grammar::RESOURCE_PROPERTIES;
 use crate::model::lowering::node_list;

@@ -388,11 +388,11 @@ fn a_missing_or_damaged_log_has_the_documented_end() {
         let rebuilds = profile.bad_log == BadLogPolicy::Rebuild;
         for damage in 0..3 {
             let mut cluster = ten_changes(profile.clone());
-            let log = cluster.lab.storage.files.get_mut(&journal::LOG.to_ascii_lowercase());
+            let log = cluster.lab.storage.files.get_mut(&log::LOG.to_ascii_lowercase());
             let log = log.expect("there is a log");
             let mut events = events.to_vec();
             match damage {
-                0 => drop(cluster.lab.storage.files.remove(&journal::LOG.to_ascii_lowercase())),
+                0 => drop(cluster.lab.storage.files.remove(&log::LOG.to_ascii_lowercase())),
                 // Corrupt the middle, or the very beginning.
                 1 => log[60] ^= 0x10,
                 _ => log[2] ^= 0x10,
@@ -828,7 +828,7 @@ fn what_a_dead_owner_left_half_done_is_undone() {
         if torn {
             // Repeat with the bytes of an unfinished record.
             assert!(cluster.join(2));
-            let log = cluster.lab.storage.files.get_mut(&journal::LOG.to_ascii_lowercase());
+            let log = cluster.lab.storage.files.get_mut(&log::LOG.to_ascii_lowercase());
             log.expect("there is a log").extend_from_slice(&[0x5C, 0xA5, 1, 200, 0, 0, 0, 9]);
             assert!(cluster.lose_owner(false) && cluster.owner == 2);
             cluster.commit(20).expect("there is room");

@@ -1,5 +1,7 @@
 //! Integration tests of the cluster service.
 
+#![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "tests use files")]
+
 mod checkpoint_cuts;
 mod cluster;
 mod cluster_errors;
@@ -9,12 +11,15 @@ mod cluster_support;
 mod clustered_wins;
 mod stores;
 
-winstorm_test_support::lab!(Plugins::new(&[
-    &winstorm_netbios::wins::model::WINS,
-    &winstorm_netbios::nbt::model::NBT,
-    &winstorm_netbios::nameserver::model::scenario::NAMES,
-    &winstorm_scenario::actions::COMMON,
-    &winstorm_scenario::actions::REGISTRIES,
-    &winstorm_cluster::model::CLUSTER,
-    &winstorm_cluster::model::REPAIRS,
-]));
+winstorm_test_support::lab!(
+    Plugins::new(&[
+        &winstorm_netbios::wins::model::WINS,
+        &winstorm_netbios::nbt::model::NBT,
+        &winstorm_netbios::nameserver::model::scenario::NAMES,
+        &winstorm_scenario::actions::COMMON,
+        &winstorm_scenario::actions::REGISTRIES,
+        &winstorm_cluster::model::CLUSTER,
+        &winstorm_cluster::model::REPAIRS,
+    ])
+    .expect("the plugins do not conflict")
+);

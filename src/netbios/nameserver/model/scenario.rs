@@ -3,7 +3,6 @@
 //! NetBT and WINS form one service of a host, so they are read, explained and installed together.
 //! The scenario keys of each are defined with that protocol.
 
-use winstorm_scenario::Reported;
 use super::{install_names, open_ports};
 use crate::nameserver::NbtInstall;
 use crate::nbt::Identity;
@@ -23,6 +22,7 @@ use crate::wins::model::server_config::{add_wins_server, read_wins_server};
 use crate::wins::model::warnings::warn_about_wins_servers;
 use std::sync::Arc;
 use winstorm_registry::services::{netbt, wins};
+use winstorm_scenario::Reported;
 use winstorm_scenario::document::{Span, Table, text_node};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, key};

@@ -1,10 +1,11 @@
 //! Conditions on names and lookups, as seen by clients.
 
+use super::NbtProtocolEvent;
 use super::client_config::querying_hosts;
+use super::ground_truth::has_all_names;
 use super::keywords::{QUERIED_NAME, QUERYING_HOSTS};
 use super::oracle::NbtOracle;
 use super::targets::{held_name, lookup_target};
-use super::{NbtProtocolEvent, has_all_names};
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::NameState;
 use crate::wins::model::descriptions::describe_server;

@@ -331,3 +331,11 @@ fn holds(host: HostRef, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
         own.name == *asked.name && held
     })
 }
+
+/// Returns whether `host` has at least one name and all of its names are registered.
+pub fn has_all_names(host: HostRef, world: &World) -> bool {
+    world.host(host.id()).nbt().is_some_and(|nbt| {
+        let mut names = nbt.owned_names().peekable();
+        names.peek().is_some() && names.all(|o| matches!(o.state, NameState::Registered { .. }))
+    })
+}

@@ -1,13 +1,14 @@
 //! Name lookups as a workload, as a single step and as probes.
 
+use super::NbtProtocolEvent;
 use super::explain::describe_targets;
+use super::ground_truth::has_all_names;
 use super::keywords::QUERIED_NAME;
 use super::plan::NbtPlanExt;
 use super::possible_holders::{LookedUpNames, LookupTarget};
 use super::resolver::{LookupRequest, ResolverHook};
 use super::steps::netbios_unavailable;
 use super::targets::{lookup_target, lookup_targets};
-use super::{NbtProtocolEvent, has_all_names};
 use crate::nameserver::model::operations::NetbiosWorldExt;
 use crate::nbt::NbtInput;
 use std::collections::BTreeSet;

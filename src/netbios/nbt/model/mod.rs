@@ -24,11 +24,9 @@ mod steps;
 pub mod targets;
 pub mod warnings;
 
-use crate::nameserver::model::operations::NetbiosHostExt;
-use crate::nbt::NameState;
+pub use ground_truth::has_all_names;
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{HostRef, Instrumentation, Keywords, Plugin, Reporting};
-use winstorm_sim::World;
+use winstorm_scenario::{Instrumentation, Keywords, Plugin, Reporting};
 
 pub use events::{EVENTS, NbtProtocolEvent};
 pub use steps::netbios_unavailable;
@@ -60,11 +58,3 @@ pub static NBT: Plugin = Plugin {
     },
     ..Plugin::named("nbt")
 };
-
-/// Returns whether `host` has at least one name and all of its names are registered.
-pub fn has_all_names(host: HostRef, world: &World) -> bool {
-    world.host(host.id()).nbt().is_some_and(|nbt| {
-        let mut names = nbt.owned_names().peekable();
-        names.peek().is_some() && names.all(|o| matches!(o.state, NameState::Registered { .. }))
-    })
-}

@@ -1,5 +1,7 @@
 //! Integration tests of NetBIOS and WINS.
 
+#![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "tests use files")]
+
 mod empty_subnets;
 mod power_cut;
 mod power_cut_served;
@@ -7,10 +9,13 @@ mod replication;
 mod several_adapters;
 mod wins_model;
 
-winstorm_test_support::lab!(Plugins::new(&[
-    &winstorm_netbios::wins::model::WINS,
-    &winstorm_netbios::nbt::model::NBT,
-    &winstorm_netbios::nameserver::model::scenario::NAMES,
-    &winstorm_scenario::actions::COMMON,
-    &winstorm_scenario::actions::REGISTRIES,
-]));
+winstorm_test_support::lab!(
+    Plugins::new(&[
+        &winstorm_netbios::wins::model::WINS,
+        &winstorm_netbios::nbt::model::NBT,
+        &winstorm_netbios::nameserver::model::scenario::NAMES,
+        &winstorm_scenario::actions::COMMON,
+        &winstorm_scenario::actions::REGISTRIES,
+    ])
+    .expect("the plugins do not conflict")
+);

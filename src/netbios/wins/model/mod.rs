@@ -19,8 +19,7 @@ mod state;
 mod steps;
 pub mod warnings;
 
-use winstorm_scenario::metrics::Caption;
-use winstorm_scenario::metrics::{Heading, Rank};
+use winstorm_scenario::metrics::{Caption, Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
 pub use events::{FingerprintTracker, WinsProtocolEvent};

@@ -3,8 +3,9 @@
 
 use super::changes::Changes;
 use super::error::{StoreError, damaged, from_io, from_redb};
+use super::options::SERVED_CACHE_BYTES;
+use super::tables;
 use super::tables::{Meta, OWNERS, RECORDS, unseal};
-use super::{SERVED_CACHE_BYTES, tables};
 use crate::wins::record::{Owner, VersionId};
 use redb::{Builder, Database, ReadTransaction, ReadableDatabase, StorageBackend};
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! Database errors, with messages written for the administrator who has to resolve them.
 
-use super::FORMAT;
+use super::options::FORMAT;
 use std::io;
 use std::net::Ipv4Addr;
 use thiserror::Error;

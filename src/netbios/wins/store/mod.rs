@@ -36,6 +36,7 @@ mod backup;
 mod changes;
 mod error;
 mod journal;
+mod options;
 mod overlay;
 mod pages;
 mod salvage;
@@ -53,94 +54,20 @@ use self::tables::Meta;
 use super::io::{StoreOp, WinsOutput};
 use super::record::VersionId;
 use super::server::LoadedStore;
+use options::CACHE_BYTES;
+pub use options::{CommitSummary, FORMAT, StoreOptions, VERSION_JUMP};
 use redb::{Builder, Database, StorageBackend, TableHandle};
 use std::io;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::Outbox;
 
-/// The file format version that this program writes. Files in any other format are refused.
-pub const FORMAT: u64 = 2;
-
-/// The page cache size of a simulated database. The server keeps every record in memory and reads
-/// the file only at start-up, so a few pages for the upper levels of the tree suffice.
-const CACHE_BYTES: usize = 64 * 1024;
-/// The page cache size of a served database. There is only one, and its checkpoints touch much of
-/// the tree.
-const SERVED_CACHE_BYTES: usize = 32 << 20;
-/// The journal size at which a checkpoint is due.
-///
-/// Large enough that one pass over the tree covers many commits, and small enough that the changes
-/// fit easily in memory and replay within a second.
-const JOURNAL_BYTES: u64 = 16 << 20;
-/// The number of bytes by which the journal grows, so that its length is written only once per
-/// thousand commits.
-const JOURNAL_STEP: u64 = 1 << 19;
 /// The multiple of the checkpoint threshold above which a commit runs the checkpoint itself.
 const JOURNAL_LIMIT: u64 = 4;
-
-/// The amount by which the version counter advances when the versions already assigned are unknown.
-///
-/// This is far more than a server assigns in a year, yet negligible out of 2^64.
-pub const VERSION_JUMP: u64 = 1 << 32;
 
 /// The length of the magic number that starts a complete `redb` file. Zeros there mean that its
 /// creation was interrupted.
 const MAGIC_BYTES: usize = 9;
-
-/// A summary of what a commit wrote.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct CommitSummary {
-    /// The ticket of the last change that the commit made durable, for
-    /// [`super::WinsInput::Durable`].
-    pub ticket: u64,
-    /// The number of records stored or removed.
-    pub records: usize,
-    /// The number of owners whose highest version was written.
-    pub owners: usize,
-    /// The version reservation that was written, if any.
-    pub reserved: Option<VersionId>,
-}
-
-/// Options for opening a served database.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct StoreOptions {
-    /// The server's address. A database that belongs to another address is refused (Q140971).
-    pub address: Option<Ipv4Addr>,
-    /// Whether to take over a database that belongs to another address instead of refusing it.
-    pub adopt: bool,
-    /// Whether the database is an older copy, for example from a restored disk image.
-    ///
-    /// The versions assigned since are unknown, so the counter advances by [`VERSION_JUMP`]. A
-    /// [`Backup`] is recognized without this flag.
-    pub restored: bool,
-    /// The ID to give the database if it has none. Backups inherit it.
-    pub id: Option<u64>,
-    /// Whether a database that has yet to be created counts as damaged.
-    pub must_exist: bool,
-    /// The size of the page cache.
-    pub cache_bytes: usize,
-    /// The journal size at which a checkpoint is due.
-    pub journal_bytes: u64,
-    /// The number of bytes by which the journal grows, at least 1. Free space at its start is
-    /// reused first.
-    pub journal_step: u64,
-}
-
-impl Default for StoreOptions {
-    fn default() -> StoreOptions {
-        StoreOptions {
-            address: None,
-            adopt: false,
-            restored: false,
-            id: None,
-            must_exist: false,
-            cache_bytes: SERVED_CACHE_BYTES,
-            journal_bytes: JOURNAL_BYTES,
-            journal_step: JOURNAL_STEP,
-        }
-    }
-}
 
 /// An open WINS database.
 #[derive(Debug)]

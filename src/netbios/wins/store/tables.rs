@@ -10,7 +10,7 @@ use super::super::record::{NameRecord, Owner, VersionId};
 use super::super::server::LoadedStore;
 use super::changes::Changes;
 use super::error::{StoreError, damaged, from_redb};
-use super::{CommitSummary, FORMAT, StoreOptions, VERSION_JUMP};
+use super::options::{CommitSummary, FORMAT, StoreOptions, VERSION_JUMP};
 use redb::{Database, ReadableDatabase, ReadableTable, Table, TableDefinition};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;

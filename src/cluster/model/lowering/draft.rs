@@ -1,0 +1,61 @@
+//! A cluster while it is being read, with the tables that later checks point to.
+
+use crate::model::plan::ClusterPlan;
+use crate::{ClusterConfig, DiskId, GroupId, ResourceConfig, ResourceId};
+use winstorm_netbios::wins::model::plan::WinsPlan;
+use winstorm_scenario::document::{Span, Table};
+
+/// The scenario key and the display name of the group that every cluster has.
+pub(super) const CLUSTER_GROUP: (&str, &str) = ("cluster-group", "Cluster Group");
+
+/// A cluster that is being lowered.
+pub(super) struct Draft<'a> {
+    /// The default settings of the WINS resource, if the cluster has one.
+    pub(super) wins: Option<WinsPlan>,
+    pub(super) table: &'a Table,
+    pub(super) span: Span,
+    pub(super) plan: ClusterPlan,
+    pub(super) groups: Vec<DraftGroup<'a>>,
+    pub(super) resources: Vec<DraftResource<'a>>,
+}
+
+/// A group's key and table in the scenario file.
+pub(super) struct DraftGroup<'a> {
+    pub(super) key: String,
+    pub(super) table: &'a Table,
+}
+
+/// A resource's key and table in the scenario file. Resources that the setup program creates have
+/// no table.
+pub(super) struct DraftResource<'a> {
+    pub(super) key: String,
+    pub(super) group: GroupId,
+    pub(super) span: Span,
+    pub(super) table: Option<&'a Table>,
+    /// Whether the resource's type and dependencies could be read. If not, an error has been
+    /// reported and further checks are skipped.
+    pub(super) known: bool,
+}
+
+impl Draft<'_> {
+    pub(super) fn config(&self) -> &ClusterConfig {
+        &self.plan.config
+    }
+
+    pub(super) fn disk(&self, name: &str) -> Option<DiskId> {
+        let place = self.config().disks.iter().position(|d| d.name == name);
+        place.map(|place| DiskId(place as u16))
+    }
+
+    /// Returns all resources with their IDs.
+    pub(super) fn numbered(&self) -> impl Iterator<Item = (ResourceId, &ResourceConfig)> {
+        (0..).map(ResourceId).zip(&self.config().resources)
+    }
+
+    /// Returns the span of `key` in a resource's table, or that of the resource if the key is
+    /// absent.
+    pub(super) fn span_of(&self, id: ResourceId, key: &str) -> Span {
+        let own = &self.resources[usize::from(id.0)];
+        own.table.map_or(own.span, |table| table.span_or(key, own.span))
+    }
+}

@@ -1,0 +1,43 @@
+//! Hardware addresses of simulated DHCP clients, and the broadcast topics derived from them.
+
+use crate::{CLIENT_PORT, ClientId, HardwareAddress, SERVER_PORT};
+use winstorm_scenario::Plan;
+use winstorm_sim::{Addressees, Topic, World};
+
+/// The broadcast topic to which servers and relay agents subscribe.
+pub(super) const SERVERS: Topic = [0; 16];
+
+/// The offset of the client's hardware address in a message (RFC 2131 section 2).
+pub(super) const CHADDR_OFFSET: usize = 28;
+
+/// Registers the DHCP ports with `world`, so that a reply is delivered only to the client it names.
+pub(super) fn open_ports(world: &mut World) {
+    world.open_port(SERVER_PORT, |_| Addressees::All(SERVERS));
+    world.open_port(CLIENT_PORT, |bytes| {
+        let adapter = bytes.get(CHADDR_OFFSET..).and_then(<[u8]>::first_chunk);
+        adapter.map_or(Addressees::NoHosts, |adapter| Addressees::All(topic_of(*adapter)))
+    });
+}
+
+pub(super) fn topic_of(adapter: [u8; 6]) -> Topic {
+    let mut topic = [0; 16];
+    topic[..6].copy_from_slice(&adapter);
+    topic
+}
+
+/// Returns the hardware address of a simulated host, from the locally administered range.
+pub(super) fn adapter_of(host: u32) -> [u8; 6] {
+    let [a, b, c, d] = host.to_be_bytes();
+    [2, 0, a, b, c, d]
+}
+
+/// Returns the client identifier of a simulated host.
+pub(super) fn client_of(host: u32) -> ClientId {
+    ClientId::from_hardware(HardwareAddress::ethernet(adapter_of(host)))
+}
+
+/// Returns the name of the host with the given hardware address.
+pub(super) fn owner_of(adapter: &[u8], plan: &Plan) -> Option<String> {
+    let host = u32::from_be_bytes(*adapter.last_chunk()?);
+    Some(plan.hosts.get(host as usize)?.name.clone())
+}

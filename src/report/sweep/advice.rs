@@ -1,0 +1,29 @@
+//! The hints in sweep reports: which runs are missing, and the commands that repeat or explain a run.
+
+use crate::command::{command, failure_option, run_command};
+use crate::format::{grouped, pluralize};
+use winstorm_scenario::metrics::failures::FailureGroup;
+use winstorm_scenario::metrics::sweep::Sweep;
+
+/// Describes how many runs are missing, or returns `None` if the sweep is complete.
+pub(super) fn missing(sweep: &Sweep) -> Option<String> {
+    let (missing, planned) = (sweep.missing(), pluralize(sweep.planned(), "run"));
+    let are = if missing == 1 { "is" } else { "are" };
+    (missing > 0).then(|| format!("not complete: {} of {planned} {are} missing", grouped(missing)))
+}
+
+/// Returns the command that replays one run of a sweep.
+pub(super) fn replay_command(sweep: &Sweep, combination: usize, seed: u64) -> String {
+    let combination = &sweep.combinations[combination];
+    run_command(&combination.scenario, seed, &combination.overrides, None)
+}
+
+/// Returns the `why_command` command for the first run of a failure group.
+pub(super) fn why_command(sweep: &Sweep, group: &FailureGroup) -> String {
+    let (c, seed) = (group.combination as usize, group.first_seed);
+    let has_several = sweep.rows_of(c).iter().any(|row| row.seed == seed && row.failures.len() > 1);
+    let which = has_several.then(|| failure_option(&group.expectation));
+    let combination = &sweep.combinations[c];
+    command("why", &combination.scenario, ["--seed", &seed.to_string()], &combination.overrides)
+        + &which.unwrap_or_default()
+}

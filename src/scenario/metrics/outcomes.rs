@@ -1,0 +1,262 @@
+//! The parts of a result that describe what happened: verdicts, violations, faults and notes.
+
+use super::picture::Excerpt;
+use serde::{Deserialize, Serialize};
+use winstorm_base::SimTime;
+
+/// A non-fatal warning about a scenario or a file that it refers to.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct Note {
+    /// The file name, or the command-line option.
+    pub file: String,
+    /// The line, counted from 1.
+    pub line: u32,
+    /// The column in characters, counted from 1.
+    pub column: u32,
+    /// The text of the warning.
+    pub message: String,
+    /// A suggested fix or an explanation, if any.
+    pub hint: Option<String>,
+    /// The warning as rendered for a terminal, with the source line underlined.
+    #[serde(skip)]
+    pub rendered: String,
+}
+
+/// The outcome of an expectation or of a whole run.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Verdict {
+    /// The expectation held.
+    Pass,
+    /// Inconclusive: the run never reached a state in which the expectation could be evaluated.
+    #[serde(rename = "not-judged")]
+    Inconclusive,
+    /// The expectation was violated.
+    Fail,
+}
+
+/// The times at which an expectation's condition must hold. The variants match the scenario
+/// keywords.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ExpectationKind {
+    /// The condition must never hold.
+    Never,
+    /// The condition must hold at all times.
+    #[default]
+    Always,
+    /// The condition must hold by a deadline.
+    Goal,
+    /// The condition must hold at least once.
+    Reach,
+}
+
+impl ExpectationKind {
+    /// Returns an expectation's `name` as a statement that is true when the expectation passes. A
+    /// `never` expectation gets a prefix, without which it would read as its opposite.
+    pub fn title(self, name: &str) -> String {
+        match self {
+            ExpectationKind::Never => format!("never: {name}"),
+            ExpectationKind::Always | ExpectationKind::Goal | ExpectationKind::Reach => {
+                name.to_string()
+            }
+        }
+    }
+}
+
+/// The evaluation of one expectation.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct ExpectationResult {
+    /// The expectation's name in the scenario.
+    pub name: String,
+    /// The times at which the condition must hold.
+    pub kind: ExpectationKind,
+    /// Whether the expectation passed, failed or was inconclusive.
+    pub verdict: Verdict,
+    /// A description of the observed values, including the time of the first violation for a
+    /// failure.
+    pub detail: String,
+    /// The time and circumstances of the violation, for a failure.
+    #[serde(skip)]
+    pub violation: Option<Violation>,
+}
+
+/// The time and circumstances of a violated expectation or invariant.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Violation {
+    /// The time of the first violation. For a goal this is its deadline, and for a metric the end
+    /// of the run.
+    pub at: SimTime,
+    /// The short name of the invariant, such as `one-holder`; `None` for an expectation of the
+    /// scenario.
+    pub invariant: Option<String>,
+    /// A description of the state at that time, using the usual display names of hosts and objects.
+    pub description: String,
+}
+
+/// The chain of events that led to a failure.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Explanation {
+    /// The failure being explained.
+    pub failure: ExpectationResult,
+    /// The time of the failure.
+    pub at: SimTime,
+    /// The three most informative causes, latest first.
+    pub brief: Vec<Reason>,
+    /// About a dozen causes, including those in `brief`.
+    pub chain: Vec<Reason>,
+    /// All events of the hosts and objects involved in the failure.
+    pub all: Vec<Reason>,
+    /// Additional findings, and the limits of the analysis.
+    pub warnings: Vec<String>,
+    /// All events around the causal chain and just before the failure.
+    pub excerpts: Vec<Excerpt>,
+}
+
+/// A link in a chain of causes.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Reason {
+    /// The simulation time of the event.
+    pub at: SimTime,
+    /// The actor: a host name, `fault` or `operator`.
+    pub who: String,
+    /// A description of the event.
+    pub description: String,
+}
+
+/// The faults selected for one seed of a swarm.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct SwarmResult {
+    /// The fault families that were enabled.
+    pub on: Vec<String>,
+    /// The fault families that were disabled.
+    pub off: Vec<String>,
+    /// The number of faults withheld by a budget.
+    pub withheld: u64,
+    /// A description of when which budget was exceeded, if any was. Only safety is evaluated in
+    /// that case.
+    pub beyond: Option<String>,
+}
+
+impl SwarmResult {
+    /// Returns a one-line description of the selection.
+    pub fn describe(&self) -> String {
+        let list = |word, names: &[String]| {
+            (!names.is_empty()).then(|| format!("{word} {}", names.join(", ")))
+        };
+        let withheld =
+            (self.withheld > 0).then(|| format!("{} withheld by the budget", self.withheld));
+        let beyond = self
+            .beyond
+            .as_ref()
+            .map(|when| format!("beyond the budget {when}: only safety is judged"));
+        let parts = [list("with", &self.on), list("without", &self.off), withheld, beyond];
+        format!("swarm {}", parts.into_iter().flatten().collect::<Vec<_>>().join("; "))
+    }
+}
+
+/// An occurrence of a fault in a run.
+#[derive(Clone, PartialEq, Default, Debug, Serialize)]
+pub struct FaultSpan {
+    /// The fault's name in the scenario, such as `power cut of wins-a`.
+    pub name: String,
+    /// The start time of the fault.
+    pub from: SimTimeSecs,
+    /// The end time of the fault, or the end of the run if the fault never ended.
+    pub until: SimTimeSecs,
+    /// The hosts actually affected, as text such as `node-2` or `nobody`. Empty for faults that do
+    /// not target hosts.
+    pub hit: String,
+    /// Whether the fault had no effect; `hit` then gives the reason.
+    #[serde(skip)]
+    pub had_no_effect: bool,
+    /// The effect on packets; `None` for faults that do not act on packets.
+    pub packets: Option<PacketsHit>,
+}
+
+/// The effect of a fault on packets.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct PacketsHit {
+    /// The kind of effect: `stopped`, `delayed` or `duplicated`.
+    pub how: &'static str,
+    /// The number of affected packets.
+    pub count: u64,
+}
+
+/// An event shown in the timeline.
+#[derive(Clone, PartialEq, Debug)]
+pub struct NotableEvent {
+    /// The simulation time of the event.
+    pub at: SimTime,
+    /// The name of the host, link or fault concerned.
+    pub who: String,
+    /// A short description of the event.
+    pub what: String,
+    /// Whether a host or a scenario step caused the event.
+    pub by: EventOrigin,
+}
+
+/// The origin of a notable event.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum EventOrigin {
+    /// The host acted by itself.
+    #[default]
+    Host,
+    /// An operator or user acted, in a step of the scenario. Charts mark these events.
+    Step,
+}
+
+impl FaultSpan {
+    /// Returns the display name, followed by the affected hosts unless the name already mentions
+    /// them, as in `outage (node-2)`.
+    ///
+    /// Metric names use [`FaultSpan::slug`] instead, which does not depend on the affected hosts.
+    pub fn title(&self) -> String {
+        let is_part = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
+        let text = self.name.split(|c| !is_part(c)).any(|word| word == self.hit);
+        match self.hit.is_empty() || text {
+            true => self.name.clone(),
+            false => format!("{} ({})", self.name, self.hit),
+        }
+    }
+
+    /// Returns `true` if `other` has the same name and times, regardless of the affected hosts.
+    pub fn is_like(&self, other: &FaultSpan) -> bool {
+        (&self.name, self.from, self.until) == (&other.name, other.from, other.until)
+    }
+
+    /// Returns the name in the form used in metric names, such as `power-cut-of-wins-a`: lowercase,
+    /// with dashes for everything but letters and digits. A fault's metrics are named
+    /// `fault.SLUG.WHAT`.
+    pub fn slug(&self) -> String {
+        super::values::slug(&self.name)
+    }
+}
+
+impl ExpectationResult {
+    /// Creates the result for a violated invariant. `name` is shown in summaries, and `rule` is the
+    /// invariant's short name.
+    pub fn violated(
+        name: impl Into<String>,
+        rule: &str,
+        at: SimTime,
+        what: String,
+    ) -> ExpectationResult {
+        ExpectationResult {
+            name: name.into(),
+            kind: ExpectationKind::Always,
+            verdict: Verdict::Fail,
+            detail: format!("broken at {at}: {what}"),
+            violation: Some(Violation { at, invariant: Some(rule.into()), description: what }),
+        }
+    }
+
+    /// Returns the title shown in reports. See [`ExpectationKind::title`].
+    pub fn title(&self) -> String {
+        self.kind.title(&self.name)
+    }
+}
+
+/// Seconds since the start of the run.
+pub type SimTimeSecs = f64;

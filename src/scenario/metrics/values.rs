@@ -1,0 +1,83 @@
+//! The recorded values of a run: metrics, time series and histograms.
+
+use serde::{Deserialize, Serialize};
+
+/// The recorded value of a metric, created from its
+/// [`MetricDefinition`](super::definition::MetricDefinition).
+///
+/// A distribution is summarized by its percentiles. For a single number, `n` is 1 and all
+/// statistics are equal.
+#[derive(Clone, PartialEq, Debug, Serialize)]
+pub struct Metric {
+    /// The dotted name, such as `lookup.time` or `fault.power-cut-of-wins-a.detect_time` (see
+    /// [`FaultSpan::slug`]). In JSON, it is the key of the object that holds the other fields.
+    #[serde(skip)]
+    pub name: String,
+    /// The unit, such as `s`, `ms`, `1` (a count), `%` or `names`.
+    pub unit: String,
+    /// The number of recorded values.
+    pub n: u64,
+    /// Smallest value.
+    pub min: f64,
+    /// Median.
+    pub p50: f64,
+    /// 90th percentile.
+    pub p90: f64,
+    /// 99th percentile.
+    pub p99: f64,
+    /// Largest value.
+    pub max: f64,
+    /// The mean, deviation and bins of a distribution; `None` for a single number.
+    #[serde(skip)]
+    pub dispersion: Option<Box<Dispersion>>,
+}
+
+/// Statistics of a distribution that, unlike percentiles, can be combined across runs.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Dispersion {
+    /// The mean of the values.
+    pub mean: f64,
+    /// The population standard deviation (divided by `n`, not `n - 1`).
+    pub deviation: f64,
+    /// The non-empty bins as `(index, count)`, in ascending order. See
+    /// [`edges`](super::distribution::edges).
+    pub bins: Vec<(u16, u64)>,
+}
+
+/// A time series for a chart.
+#[derive(Clone, PartialEq, Debug, Serialize)]
+pub struct Series {
+    /// The ID of the chart, such as `resolution`, `names-known` or `queue`.
+    pub chart: String,
+    /// The line's name in the legend: a server, a site, a kind of answer.
+    pub line: String,
+    /// Unit of the vertical axis.
+    pub unit: String,
+    /// Whether the value holds until the next point (true), or belongs to a window ending there (false).
+    pub steps: bool,
+    /// Seconds since the start of the run, and the value.
+    pub points: Vec<(f64, f64)>,
+}
+
+/// Values to be drawn as a distribution.
+#[derive(Clone, PartialEq, Debug, Serialize)]
+pub struct Histogram {
+    /// The ID of the chart, such as `replication-lag` or `resolve-time`.
+    pub chart: String,
+    /// The line's name, such as `wins-a to wins-b`.
+    pub line: String,
+    /// Unit of the values.
+    pub unit: String,
+    /// How many values were measured.
+    pub count: u64,
+    /// The values in ascending order. If there are too many for a chart, evenly spaced quantiles.
+    pub values: Vec<f64>,
+}
+
+/// Converts scenario text into part of a metric name: lowercase, with a dash for each run of
+/// characters other than letters and digits.
+pub fn slug(text: &str) -> String {
+    let lower = text.to_lowercase();
+    let parts = lower.split(|c: char| !c.is_alphanumeric()).filter(|part| !part.is_empty());
+    parts.collect::<Vec<_>>().join("-")
+}
