@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 use std::time::Instant;
 
 /// Returns this thread's CPU time in nanoseconds, or wall time if the OS does not report CPU time.
-pub fn nanos() -> u64 {
+pub(crate) fn nanos() -> u64 {
     // The kernel updates its accounting when the thread yields.
     std::thread::yield_now();
     let text = std::fs::read_to_string("/proc/thread-self/schedstat").ok();
@@ -18,11 +18,11 @@ pub fn nanos() -> u64 {
 }
 
 /// Returns the value of `nanos` in seconds.
-pub fn seconds() -> f64 {
+pub(crate) fn seconds() -> f64 {
     nanos() as f64 / 1e9
 }
 
-pub fn median(values: impl Iterator<Item = f64>) -> f64 {
+pub(crate) fn median(values: impl Iterator<Item = f64>) -> f64 {
     let mut values: Vec<f64> = values.collect();
     values.sort_by(f64::total_cmp);
     values[values.len() / 2]

@@ -42,7 +42,7 @@ const BASE_LETTERS: usize = 16;
 
 /// The kinds of requests to send.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Mix {
+pub(crate) enum Mix {
     /// Registrations, refreshes, releases and queries of a set of names.
     Mixed,
     /// Queries for registered names.
@@ -53,7 +53,7 @@ pub enum Mix {
 
 impl Mix {
     /// Parses the name of a mix.
-    pub fn named(text: &str) -> Option<Mix> {
+    pub(crate) fn named(text: &str) -> Option<Mix> {
         match text {
             "mixed" => Some(Mix::Mixed),
             "queries" => Some(Mix::Queries),
@@ -65,7 +65,7 @@ impl Mix {
 
 /// The parameters of one measurement.
 #[derive(Copy, Clone, Debug)]
-pub struct Plan {
+pub(crate) struct Plan {
     /// The server under test.
     pub server: SocketAddrV4,
     /// The address for which names are registered and from which they are released.
@@ -85,7 +85,7 @@ pub struct Plan {
 
 /// The result of one measurement.
 #[derive(Debug)]
-pub struct Outcome {
+pub(crate) struct Outcome {
     /// The number of answered requests.
     pub operations: u64,
     /// The elapsed time.
@@ -135,7 +135,7 @@ struct Name {
 }
 
 /// The load generator.
-pub struct Load {
+pub(crate) struct Load {
     plan: Plan,
     socket: UdpSocket,
     /// A template for each kind of request, patched before sending.
@@ -159,7 +159,7 @@ impl Load {
     /// # Panics
     ///
     /// Panics unless `plan.outstanding` is between 1 and `SLOTS_MAX` and less than `plan.names`.
-    pub fn new(plan: Plan) -> io::Result<Load> {
+    pub(crate) fn new(plan: Plan) -> io::Result<Load> {
         assert!((1..=SLOTS_MAX).contains(&plan.outstanding), "1 to {SLOTS_MAX} outstanding");
         assert!(plan.names > plan.outstanding, "more names than requests under way");
         let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
@@ -199,7 +199,7 @@ impl Load {
     /// # Errors
     ///
     /// Returns an error if sending or receiving fails, usually because no server is listening.
-    pub fn run(mut self) -> io::Result<Outcome> {
+    pub(crate) fn run(mut self) -> io::Result<Outcome> {
         if self.plan.mix != Mix::Registrations {
             self.fill()?;
             self.filled = self.names.iter().filter(|name| name.held).count();
@@ -422,12 +422,12 @@ impl Outcome {
     }
 
     /// Returns the answered requests per second.
-    pub fn rate(&self) -> f64 {
+    pub(crate) fn rate(&self) -> f64 {
         self.operations as f64 / self.elapsed.as_secs_f64().max(1e-9)
     }
 
     /// Returns the latency at `quantile`, in microseconds.
-    pub fn micros(&self, quantile: f64) -> f64 {
+    pub(crate) fn micros(&self, quantile: f64) -> f64 {
         self.latency.value_at_quantile(quantile) as f64 / 1e3
     }
 }

@@ -53,7 +53,8 @@ pub use prefix::Prefix;
 pub use rng::{Odds, RngFactory, RngStream, RngStreamPool, SuspendedRngStream};
 pub use schedule::{ActorId, ChannelId, Event, EventId, Scheduler, TimerId};
 #[doc(hidden)]
-pub use seeds::{cases, seeds};
+pub use seeds::cases;
+pub use seeds::seeds;
 pub use time::{DurationRange, SimDuration, SimTime, WallTime};
 
 /// Defines a `u32` newtype for indices into one particular list.

@@ -34,7 +34,7 @@ pub mod wire;
 
 pub use describe::{describe_election_cause, describe_election_step};
 pub use host::BrowserHost;
-pub use injected_bugs::BrowserInjectedBug;
+pub(crate) use injected_bugs::BrowserInjectedBug;
 pub use io::{
     BrowseFailure, BrowserEvent, BrowserInput, BrowserObservation, BrowserOutput, BrowserRole,
     ElectionCause, ElectionGround, ElectionStep, ListKind,

@@ -54,7 +54,7 @@ impl BrowseEntry {
 
     /// Returns the entry in the form that is sent to clients.
     #[inline]
-    pub fn as_server_entry(&self) -> ServerEntry<'_> {
+    pub(crate) fn as_server_entry(&self) -> ServerEntry<'_> {
         ServerEntry {
             name: self.name.base(),
             os_version: self.os_version,

@@ -35,7 +35,7 @@ pub(super) struct FailedRun {
 impl FailureSelection {
     /// Runs the scenario and selects the failure. If the run does not fail, prints a message and
     /// returns the exit code as an error.
-    pub fn find(&self, plugins: &Plugins) -> Result<FailedRun, Exit> {
+    pub(super) fn find(&self, plugins: &Plugins) -> Result<FailedRun, Exit> {
         let (plan, signals) = (self.run.load(plugins)?, Signals::listen());
         let bar =
             progress_bar(plan.duration.secs(), "{wide_bar} {percent} % of the run that fails");
@@ -78,7 +78,7 @@ impl FailureSelection {
 
 impl FailedRun {
     /// Runs `question` on a diagnosis of the failure and maps any error to an exit code.
-    pub fn diagnose<T>(
+    pub(super) fn diagnose<T>(
         &self,
         question: impl FnOnce(&Diagnosis<'_>) -> Result<T, DiagnosisError>,
     ) -> Result<T, Exit> {

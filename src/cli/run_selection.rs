@@ -25,7 +25,7 @@ pub(super) struct RunSelection {
 
 impl RunSelection {
     /// Loads the plan and prints any warnings and errors.
-    pub fn load(&self, plugins: &Plugins) -> Result<Arc<Plan>, Exit> {
+    pub(super) fn load(&self, plugins: &Plugins) -> Result<Arc<Plan>, Exit> {
         if let (Some(seed), Some(set)) = (self.seed, seed_override(&self.set)) {
             return Err(usage_error!("--seed {seed} --set {set}: leave out one of them"));
         }
@@ -36,12 +36,12 @@ impl RunSelection {
     }
 
     /// Returns the scenario's path as given on the command line.
-    pub fn name(&self) -> String {
+    pub(super) fn name(&self) -> String {
         self.file.display().to_string()
     }
 
     /// Returns the overrides. The small size comes first so that individual values take precedence.
-    pub fn overrides(&self) -> Vec<String> {
+    pub(super) fn overrides(&self) -> Vec<String> {
         let small = self.small.then(|| SMALL.to_string());
         small.into_iter().chain(self.set.iter().cloned()).collect()
     }

@@ -119,7 +119,7 @@ impl Checkpoints {
     ///
     /// The file of a removed checkpoint is deleted by the node that holds the quorum. It is deleted
     /// again by the node that was saving it, which may learn of the removal last.
-    pub fn load(
+    pub(crate) fn load(
         &mut self,
         listed: Vec<ListedCheckpoint>,
         holds_quorum: bool,
@@ -174,7 +174,7 @@ impl Checkpoints {
     }
 
     /// Restores the resource's keys. Completes with a `RestoreOutcome` notice.
-    pub fn restore(&mut self, resource: ResourceId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn restore(&mut self, resource: ResourceId, step: &mut ClusterContext<'_>) {
         self.waits.insert(resource, Wait::Restore);
         for at in self.slots_of(resource) {
             self.unwatch(at, step);
@@ -190,7 +190,7 @@ impl Checkpoints {
     }
 
     /// Watches the resource's keys, except those that the restore has already armed.
-    pub fn watch(&mut self, resource: ResourceId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn watch(&mut self, resource: ResourceId, step: &mut ClusterContext<'_>) {
         for at in self.slots_of(resource) {
             if !self.slot(at).watched {
                 self.arm(at, step);
@@ -200,7 +200,12 @@ impl Checkpoints {
 
     /// Stops watching the resource's keys, after a final save if `save` is set. Completes with a
     /// `Saved` notice.
-    pub fn close(&mut self, resource: ResourceId, save: bool, step: &mut ClusterContext<'_>) {
+    pub(crate) fn close(
+        &mut self,
+        resource: ResourceId,
+        save: bool,
+        step: &mut ClusterContext<'_>,
+    ) {
         self.waits.insert(resource, Wait::Save);
         for at in self.slots_of(resource) {
             self.unwatch(at, step);
@@ -234,7 +239,7 @@ impl Checkpoints {
     }
 
     /// Saves every key of these resources again, as ClusterRecovery does to recreate lost files.
-    pub fn save_all(&mut self, resources: &[ResourceId], step: &mut ClusterContext<'_>) {
+    pub(crate) fn save_all(&mut self, resources: &[ResourceId], step: &mut ClusterContext<'_>) {
         for &resource in resources {
             for at in self.slots_of(resource) {
                 if self.slot(at).activity == CheckpointActivity::Idle {
@@ -248,7 +253,7 @@ impl Checkpoints {
     ///
     /// If `online` is set, the key is also watched from now on. Completes with a `Proposed` notice
     /// for `asker`.
-    pub fn add(
+    pub(crate) fn add(
         &mut self,
         asker: Proposer,
         listed: ListedCheckpoint,
@@ -264,7 +269,7 @@ impl Checkpoints {
     }
 
     /// Handles the outcome of the database update that `add` proposed.
-    pub fn proposed(
+    pub(crate) fn proposed(
         &mut self,
         number: u32,
         result: Result<(), ClusterError>,
@@ -292,7 +297,7 @@ impl Checkpoints {
     }
 
     /// Handles a reply from the registry.
-    pub fn registry(
+    pub(crate) fn registry(
         &mut self,
         ticket: Ticket,
         reply: RegistryReply,
@@ -344,7 +349,7 @@ impl Checkpoints {
     }
 
     /// Handles the completion of a file operation.
-    pub fn file_done(
+    pub(crate) fn file_done(
         &mut self,
         ticket: Ticket,
         result: QuorumFileResult,
@@ -526,7 +531,7 @@ impl Checkpoints {
     }
 
     /// Starts the saves that are due.
-    pub fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
+    pub(crate) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         for at in 0..self.slots.len() {
             let due = |slot: &CheckpointSlot| slot.due.is_some_and(|due| due <= step.now.time);
             if self.slots[at].as_ref().is_some_and(due) {
@@ -540,7 +545,7 @@ impl Checkpoints {
     }
 
     /// Returns the time at which the next save is due.
-    pub fn next_deadline(&self) -> Option<SimTime> {
+    pub(crate) fn next_deadline(&self) -> Option<SimTime> {
         self.slots.iter().flatten().filter_map(|slot| slot.due).min()
     }
 

@@ -222,9 +222,9 @@ pub struct ResourceConfig {
 
 /// The default number of failovers allowed per period, as Cluster Administrator offered it from NT
 /// 4.0 to Server 2003. It is not published as a default of the service.
-pub const FAILOVER_THRESHOLD: u32 = 10;
+pub(crate) const FAILOVER_THRESHOLD: u32 = 10;
 /// The default period over which failovers are counted (SDK, FailoverPeriod).
-pub const FAILOVER_PERIOD: SimDuration = SimDuration::from_hours(6);
+pub(crate) const FAILOVER_PERIOD: SimDuration = SimDuration::from_hours(6);
 
 impl GroupConfig {
     /// Creates a group with Cluster Administrator's defaults: no preferred owners, no failback, and
@@ -271,13 +271,13 @@ impl ResourceConfig {
 
 impl ClusterConfig {
     /// Returns the quorum's disk resource, or `None` if the quorum is not on a disk.
-    pub fn quorum_resource(&self) -> Option<&ResourceConfig> {
+    pub(crate) fn quorum_resource(&self) -> Option<&ResourceConfig> {
         let QuorumKind::Disk(resource) = self.quorum else { return None };
         self.resources.get(usize::from(resource.0))
     }
 
     /// Returns the quorum disk, or `None` if the quorum is not on a disk.
-    pub fn quorum_disk(&self) -> Option<DiskId> {
+    pub(crate) fn quorum_disk(&self) -> Option<DiskId> {
         match self.quorum_resource()?.kind {
             ResourceKind::PhysicalDisk { disk, .. } => Some(disk),
             _ => None,
@@ -290,12 +290,12 @@ impl ClusterConfig {
     }
 
     /// Returns the IDs of all nodes.
-    pub fn node_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+    pub(crate) fn node_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         (1..=self.nodes.len() as u8).map(NodeId)
     }
 
     /// Returns the networks that carry traffic between nodes, highest priority first.
-    pub fn internal_networks(&self) -> impl Iterator<Item = NetworkId> + '_ {
+    pub(crate) fn internal_networks(&self) -> impl Iterator<Item = NetworkId> + '_ {
         let carries =
             |n: &NetworkConfig| matches!(n.role, NetworkRole::Internal | NetworkRole::All);
         let numbered = (0u8..).zip(&self.networks);

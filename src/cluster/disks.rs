@@ -98,18 +98,18 @@ pub(super) fn quorum_mount(config: &ClusterConfig) -> Option<(DiskId, bool, bool
 
 impl DiskDriver {
     /// Returns `true` if this node holds the disk and has mounted it.
-    pub fn is_mounted(&self, disk: DiskId) -> bool {
+    pub(crate) fn is_mounted(&self, disk: DiskId) -> bool {
         self.disks.get(&disk).is_some_and(|d| d.mounted)
     }
 
     /// Returns `true` if this node believes that it holds the disk's reservation.
-    pub fn is_held(&self, disk: DiskId) -> bool {
+    pub(crate) fn is_held(&self, disk: DiskId) -> bool {
         self.disks.get(&disk).is_some_and(|d| d.held)
     }
 
     /// Reserves and mounts a disk, or only mounts it if it is already reserved. Completes with a
     /// `DiskOnline` notice.
-    pub fn take(
+    pub(crate) fn take(
         &mut self,
         disk: DiskId,
         skip: bool,
@@ -125,7 +125,7 @@ impl DiskDriver {
     /// Releases a disk. Completes with a `DiskOffline` notice.
     ///
     /// If `orderly` is `false`, the volume is not dismounted first and unwritten data may be lost.
-    pub fn give(&mut self, disk: DiskId, orderly: bool, step: &mut ClusterContext<'_>) {
+    pub(crate) fn give(&mut self, disk: DiskId, orderly: bool, step: &mut ClusterContext<'_>) {
         let it = self.disks.entry(disk).or_default();
         it.goal = DiskGoal::Give { orderly };
         it.wait = None;
@@ -133,7 +133,7 @@ impl DiskDriver {
     }
 
     /// Takes over the renewal of a disk that arbitration reserved with a command sent at `sent`.
-    pub fn adopt(&mut self, disk: DiskId, sent: SimTime, step: &mut ClusterContext<'_>) {
+    pub(crate) fn adopt(&mut self, disk: DiskId, sent: SimTime, step: &mut ClusterContext<'_>) {
         let it = self.disks.entry(disk).or_default();
         if std::mem::take(&mut it.yielded) {
             step.observe(ClusterObservation::DiskHeld { disk, held: true });
@@ -144,7 +144,7 @@ impl DiskDriver {
 
     /// Stops renewing a disk so that a challenger can take it. [`DiskDriver::adopt`] resumes
     /// renewal.
-    pub fn yield_to_others(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn yield_to_others(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
         if let Some(it) = self.disks.get_mut(&disk)
             && !std::mem::replace(&mut it.yielded, true)
         {
@@ -154,7 +154,7 @@ impl DiskDriver {
 
     /// Handles the loss of a reservation, because another node holds the disk or the disk does not
     /// respond.
-    pub fn lost(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn lost(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
         let Some(it) = self.disks.get_mut(&disk).filter(|it| it.held) else { return };
         (it.held, it.mounted, it.renewing, it.yielded) = (false, false, None, false);
         step.observe(ClusterObservation::DiskHeld { disk, held: false });
@@ -174,7 +174,12 @@ impl DiskDriver {
     }
 
     /// Handles the completion of one of the driver's SCSI commands.
-    pub fn scsi(&mut self, ticket: Ticket, result: ScsiResult, step: &mut ClusterContext<'_>) {
+    pub(crate) fn scsi(
+        &mut self,
+        ticket: Ticket,
+        result: ScsiResult,
+        step: &mut ClusterContext<'_>,
+    ) {
         let disk = DiskId((ticket.number & ((1 << DISK_BITS) - 1)) as u16);
         let Some(it) = self.disks.get_mut(&disk) else { return };
         if let Some((_, sent)) = it.renewing.filter(|(number, _)| *number == ticket.number) {
@@ -189,7 +194,7 @@ impl DiskDriver {
     /// Drops all disks immediately without sending any command.
     ///
     /// Unwritten data is lost, and the reservations remain until another node breaks them.
-    pub fn halt(&mut self, step: &mut ClusterContext<'_>) {
+    pub(crate) fn halt(&mut self, step: &mut ClusterContext<'_>) {
         for (disk, _) in self.disks.iter().filter(|(_, it)| it.held) {
             step.observe(ClusterObservation::DiskHeld { disk: *disk, held: false });
         }
@@ -197,7 +202,7 @@ impl DiskDriver {
     }
 
     /// Retries the disks whose wait has ended, and renews the reservations if that is due.
-    pub fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
+    pub(crate) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let now = step.now.time;
         let is_due = |it: &ManagedDisk| it.wait.is_some_and(|wait| wait <= now);
         let due: Vec<DiskId> =
@@ -215,7 +220,7 @@ impl DiskDriver {
     }
 
     /// Returns the time of the next retry or renewal.
-    pub fn next_deadline(&self) -> Option<SimTime> {
+    pub(crate) fn next_deadline(&self) -> Option<SimTime> {
         self.disks.values().filter_map(|it| it.wait).chain(self.renewal).min()
     }
 

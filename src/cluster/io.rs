@@ -218,7 +218,7 @@ pub enum ScsiResult {
 }
 
 /// The file name of the node's own copy of the cluster database, in `%SystemRoot%\Cluster`.
-pub const CLUSDB: &str = "CLUSDB";
+pub(crate) const CLUSDB: &str = "CLUSDB";
 
 /// The location of a file.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -47,21 +47,21 @@ pub use crate::wire::{
     ResourceId, Update,
 };
 pub use config::{
-    ClusterConfig, DiskConfig, FAILOVER_PERIOD, FAILOVER_THRESHOLD, Failback, GroupConfig,
-    NetworkConfig, NetworkRole, NodeConfig, QuorumKind, ResourceConfig, ResourceKind,
-    RestartAction,
+    ClusterConfig, DiskConfig, Failback, GroupConfig, NetworkConfig, NetworkRole, NodeConfig,
+    QuorumKind, ResourceConfig, ResourceKind, RestartAction,
 };
+pub(crate) use config::{FAILOVER_PERIOD, FAILOVER_THRESHOLD};
 pub use database::Database;
 pub use events::ClusterEvent;
+pub(crate) use io::CLUSDB;
 pub use io::{
-    CLUSDB, ClusterInput, ClusterObservation, ClusterOutput, Control, FailureCause, FileLocation,
+    ClusterInput, ClusterObservation, ClusterOutput, Control, FailureCause, FileLocation,
     FileOperation, FileResult, GiveUpReason, HaltReason, Part, RegistryAction, RegistryReply,
     ResourceCall, ResourceEvent, SaveCause, ScsiCommand, ScsiResult, StartSwitches, Ticket,
 };
 pub use node::{ClusterNode, PORT};
-pub use profile::{
-    BadLogPolicy, ClusterInjectedBugs, ClusterProfile, ClusterVersion, SurvivalRule,
-};
+pub use profile::ClusterProfile;
+pub(crate) use profile::{BadLogPolicy, ClusterInjectedBugs, ClusterVersion, SurvivalRule};
 pub use resource::ResourceState;
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use winstorm_registry::STORAGE_LOST_MAX;
 
 /// A release of the cluster service.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum ClusterVersion {
+pub(crate) enum ClusterVersion {
     /// MSCS 1.0 on Windows NT 4.0 Enterprise Edition.
     Nt40,
     /// Windows 2000 Advanced and Datacenter Server.
@@ -22,7 +22,7 @@ pub enum ClusterVersion {
 
 /// The behaviour at startup when the quorum log is missing or damaged.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum BadLogPolicy {
+pub(crate) enum BadLogPolicy {
     /// The log is silently rebuilt from the node's own copy of the database (NT 4.0).
     Rebuild,
     /// The service does not start: events 1019 and 1148 (Windows 2000, KB 257905).
@@ -32,7 +32,7 @@ pub enum BadLogPolicy {
 /// The rule that decides which partition survives when members are lost, in clusters with a quorum
 /// resource.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum SurvivalRule {
+pub(crate) enum SurvivalRule {
     /// The partition whose node wins the quorum survives (KB 309186). The shipped product works
     /// this way.
     QuorumOwner,
@@ -270,7 +270,7 @@ profile! {
 /// Injected bugs that no real version had. An invariant catches each of them, and a sweep measures
 /// how soon.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct ClusterInjectedBugs {
+pub(crate) struct ClusterInjectedBugs {
     /// The registry watch is re-armed only after the save completes, so changes in between are
     /// missed.
     pub late_rearm: bool,
@@ -290,7 +290,7 @@ impl ClusterProfile {
     ///
     /// From Windows 2000 on, Setup configures the service control manager to restart it after one
     /// minute.
-    pub fn service_restarts_after(&self) -> Option<SimDuration> {
+    pub(crate) fn service_restarts_after(&self) -> Option<SimDuration> {
         (self.version > ClusterVersion::Nt40).then_some(SimDuration::from_secs(60))
     }
 

@@ -136,37 +136,37 @@ pub(super) enum Proposer {
 
 impl ClusterContext<'_> {
     /// Queues a notice for the other parts.
-    pub fn notice(&mut self, notice: Notice) {
+    pub(crate) fn notice(&mut self, notice: Notice) {
         self.notices.push_back(notice);
     }
 
     /// Sends a message to a part of another node, reliably and in order.
-    pub fn send<'m>(&mut self, to: NodeId, kind: RpcKind, message: &impl Wire<'m>) {
+    pub(crate) fn send<'m>(&mut self, to: NodeId, kind: RpcKind, message: &impl Wire<'m>) {
         self.notice(Notice::Rpc { to, kind, body: message.to_bytes() });
     }
 
     /// Emits an observation for metrics and invariants.
-    pub fn observe(&mut self, observation: ClusterObservation) {
+    pub(crate) fn observe(&mut self, observation: ClusterObservation) {
         self.out.push(ClusterOutput::Observe(observation));
     }
 
     /// Writes an entry to the event log.
-    pub fn log(&mut self, event: ClusterEvent) {
+    pub(crate) fn log(&mut self, event: ClusterEvent) {
         self.out.push(ClusterOutput::Log(event));
     }
 
     /// Emits an observation that a resource has changed state.
-    pub fn resource_state(&mut self, resource: ResourceId, state: ResourceState) {
+    pub(crate) fn resource_state(&mut self, resource: ResourceId, state: ResourceState) {
         self.observe(ClusterObservation::Resource { resource, state });
     }
 
     /// Issues a SCSI command.
-    pub fn scsi(&mut self, ticket: Ticket, disk: DiskId, command: ScsiCommand) {
+    pub(crate) fn scsi(&mut self, ticket: Ticket, disk: DiskId, command: ScsiCommand) {
         self.out.push(ClusterOutput::Scsi { ticket, disk, command });
     }
 
     /// Requests a file operation.
-    pub fn file(
+    pub(crate) fn file(
         &mut self,
         ticket: Ticket,
         place: FileLocation,
@@ -177,12 +177,12 @@ impl ClusterContext<'_> {
     }
 
     /// Requests an operation on the node's registry.
-    pub fn registry(&mut self, ticket: Ticket, action: RegistryAction) {
+    pub(crate) fn registry(&mut self, ticket: Ticket, action: RegistryAction) {
         self.out.push(ClusterOutput::Registry { ticket, action });
     }
 
     /// Applies database changes to `HKLM\Cluster` in the node's registry.
-    pub fn cluster_hive(&mut self, changes: Vec<DbChange>) {
+    pub(crate) fn cluster_hive(&mut self, changes: Vec<DbChange>) {
         let ticket = Ticket { part: Part::Database, number: 0 };
         self.registry(ticket, RegistryAction::ClusterHive(changes));
     }

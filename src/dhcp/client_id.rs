@@ -15,7 +15,7 @@ pub struct ClientId(Box<[u8]>);
 
 impl ClientId {
     /// Returns the identifier of a client with the given hardware address.
-    pub fn from_hardware(hardware: HardwareAddress) -> ClientId {
+    pub(crate) fn from_hardware(hardware: HardwareAddress) -> ClientId {
         ClientId([&[hardware.kind()], hardware.as_bytes()].concat().into())
     }
 

@@ -89,7 +89,7 @@ impl Options {
     }
 
     /// Sets an option to a 32-bit number, such as a time in seconds.
-    pub fn set_number(&mut self, code: OptionCode, number: u32) -> &mut Options {
+    pub(crate) fn set_number(&mut self, code: OptionCode, number: u32) -> &mut Options {
         self.set(code, &number.to_be_bytes())
     }
 
@@ -122,12 +122,12 @@ impl Options {
 
     /// Sets Microsoft's vendor option 1, which enables or disables NetBIOS (MS-DHCPE 2.2.2.1).
     /// Windows 2000 and later request it.
-    pub fn set_netbios(&mut self, on: bool) -> &mut Options {
+    pub(crate) fn set_netbios(&mut self, on: bool) -> &mut Options {
         self.set(OptionCode::VendorExtensions, &[1, 4, 0, 0, 0, if on { 0 } else { 2 }])
     }
 
     /// Returns `true` if Microsoft's vendor option 1 disables NetBIOS.
-    pub fn switches_netbios_off(&self) -> bool {
+    pub(crate) fn switches_netbios_off(&self) -> bool {
         let mut inner = Options::default();
         // Vendor options need no end option (RFC 2132 8.4), so use whatever could be read.
         let _ = inner.read(self.get(OptionCode::VendorExtensions).unwrap_or_default());

@@ -13,13 +13,19 @@ pub(super) struct AnswerCache(BTreeMap<DnsName, (SimTime, DnsAnswer)>);
 
 impl AnswerCache {
     /// Returns the cached answer for `name`, with its TTL reduced to the time remaining.
-    pub fn get(&self, name: &DnsName, now: SimTime) -> Option<DnsAnswer> {
+    pub(crate) fn get(&self, name: &DnsName, now: SimTime) -> Option<DnsAnswer> {
         let (until, answer) = self.0.get(name).filter(|(until, _)| now < *until)?;
         Some(DnsAnswer { ttl: until.since(now).secs() as u32, ..answer.clone() })
     }
 
     /// Stores `answer` for its TTL, but no longer than `longest`.
-    pub fn put(&mut self, name: &DnsName, answer: &DnsAnswer, longest: SimDuration, now: SimTime) {
+    pub(crate) fn put(
+        &mut self,
+        name: &DnsName,
+        answer: &DnsAnswer,
+        longest: SimDuration,
+        now: SimTime,
+    ) {
         if self.0.len() >= ANSWERS_MAX {
             self.0.retain(|_, (until, _)| now < *until);
         }
@@ -30,7 +36,10 @@ impl AnswerCache {
     }
 
     /// Returns all unexpired answers, each with its name and expiry time.
-    pub fn iter(&self, now: SimTime) -> impl Iterator<Item = (&DnsName, &(SimTime, DnsAnswer))> {
+    pub(crate) fn iter(
+        &self,
+        now: SimTime,
+    ) -> impl Iterator<Item = (&DnsName, &(SimTime, DnsAnswer))> {
         self.0.iter().filter(move |(_, (until, _))| now < *until)
     }
 }

@@ -46,7 +46,7 @@ impl DnsName {
     }
 
     /// Returns the first label.
-    pub fn first_label(&self) -> DnsName {
+    pub(crate) fn first_label(&self) -> DnsName {
         self.0.split_once('.').map_or_else(|| self.clone(), |(first, _)| DnsName(first.into()))
     }
 

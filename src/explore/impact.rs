@@ -56,7 +56,7 @@ struct HostHarm {
 }
 
 impl ImpactCollector {
-    pub fn new(plan: &Plan) -> Option<ImpactCollector> {
+    pub(crate) fn new(plan: &Plan) -> Option<ImpactCollector> {
         let (since, mut needs) = (plan.impact_since?, BTreeMap::new());
         // Register every wanted name up front, so that a name that is never looked up is not
         // reported as healthy.
@@ -81,7 +81,7 @@ impl ImpactCollector {
         Some(ImpactCollector { since, settled, needs })
     }
 
-    pub fn looked_up(&mut self, plan: &Plan, ended: &CompletedLookup<'_>) {
+    pub(crate) fn looked_up(&mut self, plan: &Plan, ended: &CompletedLookup<'_>) {
         let (lookup, name) = (&ended.lookup, ended.name);
         let need = self.needs.entry((plan.hosts[lookup.client as usize].group, name)).or_default();
         if !EVALUATED_RESULTS.contains(&lookup.answer) {
@@ -99,7 +99,7 @@ impl ImpactCollector {
         }
     }
 
-    pub fn end(self, plan: &Plan, end: SimTime) -> Impact {
+    pub(crate) fn end(self, plan: &Plan, end: SimTime) -> Impact {
         let entries =
             BTreeMap::from_iter(plan.by_group().map(|(_, hosts)| (hosts[0].group, hosts)));
         let mut impact = Impact {

@@ -25,7 +25,7 @@ struct HostLane {
 }
 
 impl LaneRecorder {
-    pub fn new(plan: &Plan, occurrences: &[Occurrence]) -> LaneRecorder {
+    pub(crate) fn new(plan: &Plan, occurrences: &[Occurrence]) -> LaneRecorder {
         let each = if plan.host_count() <= ALL_UP_TO { ALL_UP_TO } else { OF_EACH_ENTRY };
         let servers = plan.host_refs().filter(|&host| {
             plan.hosts[host.index()].has_server || plan.hosts[host.index()].needs_registry
@@ -50,7 +50,7 @@ impl LaneRecorder {
     }
 
     #[inline]
-    pub fn on_event(&mut self, host_event: &HostEvent<'_>, plan: &Plan, world: &World) {
+    pub(crate) fn on_event(&mut self, host_event: &HostEvent<'_>, plan: &Plan, world: &World) {
         let (me, at) = (HostRef(host_event.host.0), host_event.at);
         let Some(own) = self.hosts.get_mut(&me) else { return };
         let has_changed = matches!(
@@ -75,7 +75,7 @@ impl LaneRecorder {
 
     /// Updates the lanes after the driver has acted on the host `actor`, or on any host if `actor`
     /// is not one. This is needed because hosts emit no event when they start to boot.
-    pub fn refresh(&mut self, at: SimTime, actor: ActorId, world: &World) {
+    pub(crate) fn refresh(&mut self, at: SimTime, actor: ActorId, world: &World) {
         let is_host = (actor.0 as usize) < world.hosts().len();
         let (first, last) = if is_host { (actor.0, actor.0) } else { (0, u32::MAX) };
         for (&host, own) in self.hosts.range_mut(HostRef(first)..=HostRef(last)) {
@@ -85,7 +85,7 @@ impl LaneRecorder {
         }
     }
 
-    pub fn finish(self) -> Vec<TimeLane> {
+    pub(crate) fn finish(self) -> Vec<TimeLane> {
         self.things.into_iter().chain(self.hosts.into_values().map(|own| own.lane)).collect()
     }
 }

@@ -26,7 +26,7 @@ pub fn on_threads(threads: usize, work: impl Fn() + Sync) {
 /// `work` returns a job's outcome, or `None` to prevent further jobs from starting. `take` receives
 /// the outcomes in job order; after a stop, those that follow a gap are delivered in order at the
 /// end. A panic in `work` is delivered as an error with the panic message.
-pub fn in_order<T: Send>(
+pub(crate) fn in_order<T: Send>(
     threads: usize,
     count: u64,
     work: impl Fn(u64) -> Option<T> + Sync,
@@ -77,7 +77,7 @@ pub fn in_order<T: Send>(
 /// # Errors
 ///
 /// Returns the panic message if `run` panics.
-pub fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
+pub(crate) fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
     // No state outlives a run, so a panic cannot expose a partial update.
     catch_unwind(AssertUnwindSafe(run)).map_err(|panic| message(panic.as_ref()))
 }

@@ -33,7 +33,7 @@ pub(super) struct Budgets {
 }
 
 impl Budgets {
-    pub fn new(plan: &Plan, streams: &RngFactory) -> Budgets {
+    pub(crate) fn new(plan: &Plan, streams: &RngFactory) -> Budgets {
         let families =
             plan.swarm.iter().flat_map(|swarm| swarm.families_of(streams)).map(String::from);
         Budgets {
@@ -46,7 +46,12 @@ impl Budgets {
 
     /// Returns whether the occurrence `next` may begin. A withheld occurrence is ended at once and
     /// marked with the reason.
-    pub fn admits(&mut self, next: &mut Occurrence, plan: &Plan, victims: Vec<HostRef>) -> bool {
+    pub(crate) fn admits(
+        &mut self,
+        next: &mut Occurrence,
+        plan: &Plan,
+        victims: Vec<HostRef>,
+    ) -> bool {
         let Some(swarm) = plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty()) else {
             return true;
         };
@@ -89,7 +94,7 @@ impl Budgets {
 
     /// Returns the metrics of the swarm: the number of faults per family, and the effect of the
     /// budgets.
-    pub fn metrics(&self, plan: &Plan, occurrences: &[Occurrence]) -> Vec<Metric> {
+    pub(crate) fn metrics(&self, plan: &Plan, occurrences: &[Occurrence]) -> Vec<Metric> {
         let Some(swarm) = &plan.swarm else { return Vec::new() };
         let struck = || {
             occurrences.iter().filter(|one| one.packets.is_some() && one.no_effect_reason.is_none())
@@ -108,7 +113,7 @@ impl Budgets {
 
     /// Marks as inconclusive each failure that occurred after a budget was exceeded, except for
     /// invariants and `never` expectations. Beyond a budget, only safety is promised.
-    pub fn excuse(&self, expectations: &mut [ExpectationResult]) {
+    pub(crate) fn excuse(&self, expectations: &mut [ExpectationResult]) {
         let Some((since, _)) = self.first_exceeded else { return };
         for one in expectations.iter_mut().filter(|one| one.kind != ExpectationKind::Never) {
             if one
@@ -122,7 +127,7 @@ impl Budgets {
         }
     }
 
-    pub fn result(&self, plan: &Plan) -> Option<SwarmResult> {
+    pub(crate) fn result(&self, plan: &Plan) -> Option<SwarmResult> {
         let swarm = plan.swarm.as_ref()?;
         let (on, off) = swarm
             .families

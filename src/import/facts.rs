@@ -310,7 +310,7 @@ pub struct ExportWarning {
 }
 
 /// The reason of the warning about an unresponsive WINS server, which the final result must repeat.
-pub const NEVER_ANSWERED: &str =
+pub(crate) const NEVER_ANSWERED: &str =
     "this WINS server is taken to run, though it never answered; it may be dead already";
 
 /// The way in which an importer treated a line.

@@ -144,7 +144,7 @@ impl KeyPath {
     ///
     /// Returns a [`PathError`] if the root is missing or different, or the rest of the path is
     /// invalid.
-    pub fn parse_rooted(text: &str) -> Result<KeyPath, PathError> {
+    pub(crate) fn parse_rooted(text: &str) -> Result<KeyPath, PathError> {
         let (first, rest) = text.split_once('\\').map_or((text, None), |(a, b)| (a, Some(b)));
         if !names_equal(first, HKEY_LOCAL_MACHINE) && !names_equal(first, HKLM) {
             reject_other_root(text, first)?;
@@ -230,7 +230,7 @@ impl KeyPath {
     }
 
     /// Returns `true` for HKEY_LOCAL_MACHINE itself.
-    pub fn is_root(&self) -> bool {
+    pub(crate) fn is_root(&self) -> bool {
         self.0.text.is_empty()
     }
 

@@ -23,7 +23,7 @@ pub struct Rights(u8);
 impl Rights {
     pub const NONE: Rights = Rights(0);
     /// The right to query values, enumerate keys and save.
-    pub const READ: Rights = Rights(1);
+    pub(crate) const READ: Rights = Rights(1);
     /// The right to set and delete values and keys, and to restore.
     pub const WRITE: Rights = Rights(2);
     /// The right to change the security descriptor.

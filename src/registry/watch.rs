@@ -24,7 +24,7 @@ impl WatchFilter {
     pub const NAME: WatchFilter = WatchFilter(1);
     /// An attribute of a key, such as its security descriptor, changes
     /// (REG_NOTIFY_CHANGE_ATTRIBUTES).
-    pub const ATTRIBUTES: WatchFilter = WatchFilter(2);
+    pub(crate) const ATTRIBUTES: WatchFilter = WatchFilter(2);
     /// A value is set or deleted (REG_NOTIFY_CHANGE_LAST_SET).
     pub const VALUE: WatchFilter = WatchFilter(4);
     /// A descriptor changes (REG_NOTIFY_CHANGE_SECURITY).

@@ -77,7 +77,7 @@ pub(super) fn escape(text: &str) -> String {
 }
 
 /// Returns the `per_mille` quantile of the ascending `values`, or NaN if there are none.
-pub fn quantile(values: &[f64], per_mille: usize) -> f64 {
+pub(crate) fn quantile(values: &[f64], per_mille: usize) -> f64 {
     let place = (values.len() * per_mille).div_ceil(1000).max(1) - 1;
     values.get(place).copied().unwrap_or(f64::NAN)
 }

@@ -16,7 +16,7 @@ pub(super) struct Markup(pub String);
 
 impl Markup {
     /// Concatenates `parts`.
-    pub fn join(parts: &[Markup]) -> Markup {
+    pub(crate) fn join(parts: &[Markup]) -> Markup {
         Markup(parts.iter().map(|part| part.0.as_str()).collect())
     }
 }
@@ -31,7 +31,7 @@ pub(super) struct Html {
 
 impl Html {
     /// Starts a page with its header: the verdict, what was run, and what is missing from it.
-    pub fn begin(
+    pub(crate) fn begin(
         verdict: Option<Verdict>,
         title: &str,
         facts: &str,
@@ -56,32 +56,32 @@ impl Html {
     }
 
     /// Places the navigation links after the content written so far.
-    pub fn links_here(&mut self) {
+    pub(crate) fn links_here(&mut self) {
         self.top += &std::mem::take(&mut self.body);
     }
 
     /// Appends a line of HTML without escaping it.
-    pub fn markup(&mut self, line: &str) {
+    pub(crate) fn markup(&mut self, line: &str) {
         self.body.extend([line, "\n"]);
     }
 
-    pub fn heading(&mut self, text: &str) {
+    pub(crate) fn heading(&mut self, text: &str) {
         let (id, text) = (slug(text), escape(text));
         self.links += &format!("<a href=\"#{id}\">{text}</a>");
         self.markup(&format!("<h2 id=\"{id}\">{text}</h2>"));
     }
 
-    pub fn paragraph(&mut self, class: &str, text: &str) {
+    pub(crate) fn paragraph(&mut self, class: &str, text: &str) {
         self.markup(&element("p", class, text));
     }
 
     /// Appends preformatted text.
-    pub fn lines(&mut self, text: &str) {
+    pub(crate) fn lines(&mut self, text: &str) {
         self.markup(&format!("<pre>{}</pre>", Vec::from_iter(text.lines().map(escape)).join("\n")));
     }
 
     /// Appends a note on where to find the rest, if only `shown` of `all` items are listed.
-    pub fn more(&mut self, all: usize, shown: usize, rest: &str) {
+    pub(crate) fn more(&mut self, all: usize, shown: usize, rest: &str) {
         if all > shown {
             self.paragraph("soft", &format!("and {} more {rest}", grouped((all - shown) as u64)));
         }
@@ -89,7 +89,11 @@ impl Html {
 
     /// Appends a table of cells made by [`td`], under the column names in `head`, if any. A leading
     /// `#` marks a numeric column.
-    pub fn table(&mut self, head: &[&str], rows: impl Iterator<Item = impl AsRef<[Markup]>>) {
+    pub(crate) fn table(
+        &mut self,
+        head: &[&str],
+        rows: impl Iterator<Item = impl AsRef<[Markup]>>,
+    ) {
         let th = |name: &&str| match name.strip_prefix('#') {
             Some(name) => element("th", "n", name),
             None => element("th", "", name),
@@ -110,7 +114,10 @@ impl Html {
     }
 
     /// Appends a table without a header, with all but the first ten rows collapsed.
-    pub fn long_list(&mut self, mut rows: impl ExactSizeIterator<Item = impl AsRef<[Markup]>>) {
+    pub(crate) fn long_list(
+        &mut self,
+        mut rows: impl ExactSizeIterator<Item = impl AsRef<[Markup]>>,
+    ) {
         const OPEN: usize = 10;
         self.table(&[], rows.by_ref().take(OPEN));
         if rows.len() > 0 {
@@ -120,7 +127,7 @@ impl Html {
         }
     }
 
-    pub fn charts(&mut self, charts: &[Chart]) {
+    pub(crate) fn charts(&mut self, charts: &[Chart]) {
         if !charts.is_empty() {
             self.heading("Charts");
         }
@@ -132,7 +139,7 @@ impl Html {
         }
     }
 
-    pub fn end(self) -> String {
+    pub(crate) fn end(self) -> String {
         format!("{}<nav>{}</nav>\n{}</body>\n</html>\n", self.top, self.links, self.body)
     }
 }

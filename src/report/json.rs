@@ -83,7 +83,7 @@ pub fn json(result: &RunResult, wall_s: Option<f64>) -> String {
 }
 
 /// Returns the summary as indented JSON with a trailing newline, as written to `summary.json`.
-pub fn json_pretty(result: &RunResult, wall_s: Option<f64>) -> String {
+pub(crate) fn json_pretty(result: &RunResult, wall_s: Option<f64>) -> String {
     indented(&summary(result, wall_s))
 }
 

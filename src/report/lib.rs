@@ -37,7 +37,8 @@ pub use command::{
 };
 pub use diagnosis::{diff_json, diff_text, when_files, when_json, when_text, why_json, why_text};
 pub use folder::Folder;
-pub use json::{json, json_pretty};
+pub use json::json;
+pub(crate) use json::json_pretty;
 pub use output::{OutputError, PendingFile, remove, render_all, write_all};
 pub use page::page;
 pub use perfetto::PerfettoWriter;

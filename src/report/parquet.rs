@@ -55,7 +55,7 @@ struct ParquetColumn {
 
 impl ParquetTable {
     /// Creates a table. `fields` is in Parquet's schema language.
-    pub fn new(fields: &str) -> ParquetTable {
+    pub(crate) fn new(fields: &str) -> ParquetTable {
         let schema =
             parse_message_type(&format!("message table {{ {fields} }}")).expect("a schema");
         let properties = WriterProperties::builder()
@@ -74,7 +74,7 @@ impl ParquetTable {
     /// # Panics
     ///
     /// May panic if the cells do not match the schema.
-    pub fn row<'a>(&mut self, cells: impl IntoIterator<Item = ParquetCell<'a>>) {
+    pub(crate) fn row<'a>(&mut self, cells: impl IntoIterator<Item = ParquetCell<'a>>) {
         let mut columns = self.columns.iter_mut();
         let mut next = || columns.next().expect(INFALLIBLE);
         for cell in cells {
@@ -99,7 +99,7 @@ impl ParquetTable {
     }
 
     /// Encodes the remaining rows and returns the bytes of the file.
-    pub fn finish(mut self) -> Vec<u8> {
+    pub(crate) fn finish(mut self) -> Vec<u8> {
         if self.rows > 0 {
             self.encode().expect(INFALLIBLE);
         }

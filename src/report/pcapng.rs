@@ -25,7 +25,7 @@ use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
 /// The maximum TCP payload per segment, as on Ethernet. Longer payloads are split.
 pub const SEGMENT_LEN_MAX: usize = 1460;
 /// The longest UDP payload IPv4 can carry.
-pub const DATAGRAM_LEN_MAX: usize = 65_535 - Ipv4Header::MIN_LEN - UdpHeader::LEN;
+pub(crate) const DATAGRAM_LEN_MAX: usize = 65_535 - Ipv4Header::MIN_LEN - UdpHeader::LEN;
 
 /// Writes a pcapng capture. `W` should be buffered, because every packet causes several small
 /// writes.

@@ -13,7 +13,7 @@ use winstorm_sim::net::Carrier;
 use winstorm_sim::{HostState, StopKind, World, kind};
 
 /// The key under which a fault holds a host that it keeps powered off. See [`ActionContext::hold`].
-pub const DOWN: &str = "down";
+pub(crate) const DOWN: &str = "down";
 
 /// The kernel actors that run the parts of a plan.
 #[derive(Clone, Debug)]

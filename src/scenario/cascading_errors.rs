@@ -78,7 +78,7 @@ struct Outline<'a> {
 
 /// Lowers a document to a plan, reporting each root error once. The plan is complete only if no
 /// error was added.
-pub fn plan_of(
+pub(crate) fn plan_of(
     plugins: &Plugins,
     root: &Table,
     story: Vec<String>,

@@ -19,7 +19,12 @@ const KEYS_LISTED: usize = 16;
 const TABLES_LISTED: usize = 3;
 
 /// Checks the structure of a whole scenario, reading its names in its own code page.
-pub fn check_scenario(vocabulary: &Vocabulary, root: &Table, start: Span, out: &mut Diagnostics) {
+pub(crate) fn check_scenario(
+    vocabulary: &Vocabulary,
+    root: &Table,
+    start: Span,
+    out: &mut Diagnostics,
+) {
     let page = code_page(root).unwrap_or_else(|error| {
         out.add(Diagnostic::new(root.span_or("code_page", start), error.to_string()));
         CodePage::DEFAULT
@@ -90,7 +95,7 @@ fn check_table(
 }
 
 /// Returns `true` if the table has `key`, or an unknown key that was probably meant to be `key`.
-pub fn has_key_or_misspelling(
+pub(crate) fn has_key_or_misspelling(
     vocabulary: &Vocabulary,
     table: &Table,
     key: &str,
@@ -103,7 +108,11 @@ pub fn has_key_or_misspelling(
 }
 
 /// Returns the key of `spec` that the unknown key `word` was most likely meant to be, if any.
-pub fn meant_key(vocabulary: &Vocabulary, word: &str, spec: &'static Spec) -> Option<&'static str> {
+pub(crate) fn meant_key(
+    vocabulary: &Vocabulary,
+    word: &str,
+    spec: &'static Spec,
+) -> Option<&'static str> {
     match resolve_alias(vocabulary, word, spec) {
         Some(AliasTarget::Here(key)) => Some(key.name),
         _ => nearest(word, spec.all_keys(vocabulary).map(|key| key.name)),

@@ -117,7 +117,7 @@ pub fn parse(text: &str, diagnostics: &mut Diagnostics) -> Table {
 
 /// Formats a value for an override, omitting the quotes of a string if that does not change its
 /// meaning.
-pub fn bare_value(node: &Item) -> String {
+pub(crate) fn bare_value(node: &Item) -> String {
     match &node.value {
         Toml::Text(text)
             if matches!(&override_value(0, 0, text).value, Toml::Text(same) if same == text)

@@ -128,7 +128,8 @@ pub use keyword::{
 };
 pub use oracle::{Annotation, CompletedLookup, EventFormatter, Oracle, OracleSink, host_name_at};
 pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
-pub use target::{CONDITION_NODES_HELP, DynamicTarget, HostTarget, NODES_HELP, Selection};
+pub(crate) use target::CONDITION_NODES_HELP;
+pub use target::{DynamicTarget, HostTarget, NODES_HELP, Selection};
 pub use types::{
     BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, HostRef, KbPlan, ParameterOverride,
     StepRef, VaryPlan, VaryValue, WorkloadRef,

@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
 
 /// The maximum size of a scenario file in bytes. Scenarios are written by hand.
-pub const FILE_BYTES_MAX: u64 = 16 << 20;
+pub(crate) const FILE_BYTES_MAX: u64 = 16 << 20;
 /// Loads a scenario from its text.
 ///
 /// `path` is the name used in messages, and `overrides` are `path=value` strings. `read_file` reads

@@ -13,7 +13,7 @@ use winstorm_sim::net::{Carrier, Rule, RuleEffect, RuleId};
 
 /// A counter's values at the start of an occurrence and, once it is over, at its end. `None` if
 /// counting never started.
-pub type CountSpan = Option<(u64, Option<u64>)>;
+pub(crate) type CountSpan = Option<(u64, Option<u64>)>;
 
 /// The run-time state of one occurrence of a fault.
 pub struct Occurrence {

@@ -14,7 +14,7 @@ use crate::grammar::Vocabulary;
 /// # Errors
 ///
 /// Fails if `text` has no `=`, or if its path or alternative does not exist.
-pub fn apply_override(
+pub(crate) fn apply_override(
     vocabulary: &Vocabulary,
     root: &mut Table,
     n: u32,
@@ -33,7 +33,7 @@ pub fn apply_override(
 /// # Errors
 ///
 /// Fails if the path or a value is missing, or if the variation cannot be applied.
-pub fn vary_override(
+pub(crate) fn vary_override(
     vocabulary: &Vocabulary,
     root: &mut Table,
     n: u32,

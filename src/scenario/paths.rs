@@ -14,7 +14,7 @@ type PathSegment = (String, Span);
 /// # Errors
 ///
 /// Returns a diagnostic at `span` if `text` has no `=`.
-pub fn split_assignment(text: &str, span: Span) -> Result<(&str, &str), Diagnostic> {
+pub(crate) fn split_assignment(text: &str, span: Span) -> Result<(&str, &str), Diagnostic> {
     let diagnostic = Diagnostic::new(span, "an override needs a path and a value");
     text.split_once('=').ok_or(diagnostic.hint("write path=value, such as link.wan.loss=1/100"))
 }
@@ -24,7 +24,7 @@ pub fn split_assignment(text: &str, span: Span) -> Result<(&str, &str), Diagnost
 /// # Errors
 ///
 /// Fails if the path cannot be resolved. The document may then be partly modified.
-pub fn put(
+pub(crate) fn put(
     vocabulary: &Vocabulary,
     root: &mut Table,
     path: &str,
@@ -40,13 +40,13 @@ pub fn put(
 /// # Errors
 ///
 /// Fails if there is no value at `path`.
-pub fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagnostic> {
+pub(crate) fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagnostic> {
     let segments = path_at(path, span);
     take_from(root, &segments)
 }
 
 /// Removes the placeholders that [`take`] left in lists.
-pub fn remove_gaps(root: &mut Table) {
+pub(crate) fn remove_gaps(root: &mut Table) {
     fn inside(node: &mut Item) {
         match &mut node.value {
             Toml::List(items) => {
@@ -116,7 +116,7 @@ fn path_at(path: &str, span: Span) -> Vec<PathSegment> {
 }
 
 /// Splits a path such as `host."desk-{1..9}".on` at the dots outside quotes.
-pub fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
+pub(crate) fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
     let mut segments = Vec::new();
     let (mut text, mut start, mut quoted) = (String::new(), 0, false);
     for (i, c) in path.char_indices() {
@@ -159,7 +159,7 @@ fn add_labelled(root: &mut Table, path: &[PathSegment], mut node: Item) -> Resul
 /// # Errors
 ///
 /// Fails if the path cannot be resolved. The document may then be partly modified.
-pub fn set(
+pub(crate) fn set(
     vocabulary: &Vocabulary,
     root: &mut Table,
     path: &[PathSegment],

@@ -165,7 +165,7 @@ fn check<T: Copy>(
 }
 
 /// Collects the keys that the plugins in `list` add to the scenario language.
-pub fn vocabulary_of(list: &[&'static Plugin]) -> Vocabulary {
+pub(crate) fn vocabulary_of(list: &[&'static Plugin]) -> Vocabulary {
     fn keys<T>(list: &[&'static Plugin], of: KeywordSelector<T>) -> Vec<&'static Key> {
         list.iter().flat_map(|plugin| of(plugin)).map(|keyword| &keyword.key).collect()
     }

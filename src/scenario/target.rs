@@ -12,7 +12,7 @@ pub const NODES_HELP: &str =
 
 /// Help text for a key that takes cluster nodes in a condition. No node is evaluated between a
 /// failover and the group's return.
-pub const CONDITION_NODES_HELP: &str = "Which nodes: names, quorum-owner, owner-of GROUP (while the group is online there), \
+pub(crate) const CONDITION_NODES_HELP: &str = "Which nodes: names, quorum-owner, owner-of GROUP (while the group is online there), \
      both-nodes, all but owner-of GROUP.";
 
 /// How hosts are selected from a set.

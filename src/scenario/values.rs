@@ -76,7 +76,7 @@ fn sign(text: &str) -> (i64, &str) {
 /// # Errors
 ///
 /// Returns an error if either end is invalid or the range is reversed.
-pub fn signed_range(text: &str) -> Parsed<(i64, i64)> {
+pub(crate) fn signed_range(text: &str) -> Parsed<(i64, i64)> {
     pair(text, "the range runs backwards", signed)
 }
 
@@ -86,7 +86,7 @@ pub fn signed_range(text: &str) -> Parsed<(i64, i64)> {
 ///
 /// Returns an error if either end is malformed or exceeds 100,000 whole ppm, or the range is
 /// reversed.
-pub fn drift_range(text: &str) -> Parsed<(i64, i64)> {
+pub(crate) fn drift_range(text: &str) -> Parsed<(i64, i64)> {
     pair(text, "the range runs backwards", |text| {
         let text = text.trim();
         let Some(number) = text.strip_suffix("ppm") else {
@@ -242,7 +242,7 @@ pub fn limit(text: &str) -> Parsed<LimitValue> {
 }
 
 /// The bandwidth units, largest first: symbol, bits per second, and common misspellings.
-pub const BANDWIDTHS: [(&str, u64, &[&str]); 4] = [
+pub(crate) const BANDWIDTHS: [(&str, u64, &[&str]); 4] = [
     ("Gbit/s", 1_000_000_000, &["g", "gbit", "gbps", "gb/s", "gbit/s"]),
     ("Mbit/s", 1_000_000, &["m", "mbit", "mbps", "mb/s", "mbit/s"]),
     ("kbit/s", 1_000, &["k", "kbit", "kbps", "kb/s", "kbit/s"]),
@@ -250,7 +250,8 @@ pub const BANDWIDTHS: [(&str, u64, &[&str]); 4] = [
 ];
 
 /// The size units, largest first, each with its number of bytes.
-pub const SIZES: [(&str, u64); 4] = [("GB", 1 << 30), ("MB", 1 << 20), ("KB", 1 << 10), ("B", 1)];
+pub(crate) const SIZES: [(&str, u64); 4] =
+    [("GB", 1 << 30), ("MB", 1 << 20), ("KB", 1 << 10), ("B", 1)];
 
 /// Parses a bandwidth such as `64kbit/s` into bits per second.
 ///
@@ -361,7 +362,7 @@ pub fn cidr(text: &str) -> Parsed<Prefix> {
 ///
 /// Returns an error if the date is invalid or outside 1980 to 2100, or a time other than midnight
 /// is given.
-pub fn calendar(text: &str) -> Parsed<u64> {
+pub(crate) fn calendar(text: &str) -> Parsed<u64> {
     let (date, clock) = text.trim().split_once([' ', 'T']).unwrap_or((text.trim(), "00:00"));
     let fields: Vec<i64> = date.split('-').filter_map(|f| f.parse().ok()).collect();
     let &[year, month, day] = fields.as_slice() else {

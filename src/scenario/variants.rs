@@ -23,7 +23,7 @@ const LARGE_HOST_COUNT: usize = 100_000;
 
 /// Checks the `vary` table of a file with `hosts` hosts. `out` already contains the diagnostics of
 /// the file itself.
-pub fn check_vary(
+pub(crate) fn check_vary(
     plugins: &Plugins,
     root: &Table,
     hosts: usize,
@@ -79,7 +79,7 @@ pub fn check_vary(
 }
 
 /// Checks the small size of a scenario. `out` already contains the diagnostics of the file itself.
-pub fn check_small(
+pub(crate) fn check_small(
     plugins: &Plugins,
     root: &Table,
     start: Span,
@@ -97,7 +97,7 @@ pub fn check_small(
 /// like the other side, and `harm` does the reverse. Each must make an expectation fail, or the
 /// scenario proves nothing. This function checks only that they can be applied and cause no new
 /// diagnostics.
-pub fn check_kb(
+pub(crate) fn check_kb(
     plugins: &Plugins,
     root: &Table,
     start: Span,

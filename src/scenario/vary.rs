@@ -26,7 +26,7 @@ const SMALL: &str = "small";
 pub const SMALL_PICK: &str = "small=true";
 
 /// A dimension of a sweep.
-pub struct Axis {
+pub(crate) struct Axis {
     /// The varied path, or the name of the set of alternatives.
     pub name: String,
     /// The values or alternatives to try.
@@ -35,7 +35,7 @@ pub struct Axis {
 
 /// A single value or alternative of an axis.
 #[derive(Clone)]
-pub struct Variant {
+pub(crate) struct Variant {
     /// The value as written, or the name of the alternative.
     pub name: String,
     /// The override that selects this variant.
@@ -50,7 +50,7 @@ pub struct Variant {
 
 impl Axis {
     /// Converts the axis to its representation in the plan.
-    pub fn plan(&self) -> VaryPlan {
+    pub(crate) fn plan(&self) -> VaryPlan {
         let value = |v: &Variant| {
             let removed = v.removed.iter().map(|(path, _)| format!("without {path}"));
             let set = v.set.iter().map(|(path, _, node)| format!("{path} = {}", write_value(node)));
@@ -62,7 +62,7 @@ impl Axis {
 }
 
 /// Reads the `vary` table and reports structural errors to `out`.
-pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Vec<Axis> {
+pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Vec<Axis> {
     let Some(node) = root.get("vary") else { return Vec::new() };
     let Some(table) = node.table() else {
         let message = "`vary` is a table of paths with lists of values, and of named alternatives";
@@ -184,7 +184,7 @@ fn alternative(
 impl Variant {
     /// Relocates or annotates a diagnostic caused by this variant, so that it points where a reader
     /// would look.
-    pub fn locate(&self, diagnostic: Diagnostic) -> Diagnostic {
+    pub(crate) fn locate(&self, diagnostic: Diagnostic) -> Diagnostic {
         let own = |(_, path, node): &(String, Span, Item)| {
             // An unknown key at the end of a path is reported once, not once per value.
             let within = node.span.start..node.span.end;
@@ -207,7 +207,7 @@ impl Variant {
 /// # Errors
 ///
 /// Returns a diagnostic that points at the path if a path is invalid.
-pub fn apply(
+pub(crate) fn apply(
     vocabulary: &Vocabulary,
     root: &Table,
     variant: &Variant,
@@ -224,7 +224,11 @@ pub fn apply(
 }
 
 /// Reads the scenario's `small` table, if any, and reports structural errors to `out`.
-pub fn small(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Option<Variant> {
+pub(crate) fn small(
+    vocabulary: &Vocabulary,
+    root: &Table,
+    out: &mut Diagnostics,
+) -> Option<Variant> {
     let entry = root.entries.iter().find(|entry| entry.key == SMALL)?;
     let variant = alternative(vocabulary, SMALL, SMALL, entry.key_span, &entry.node, out)?;
     Some(Variant { pick: SMALL_PICK.to_string(), ..variant })
@@ -243,7 +247,7 @@ fn choose_small(vocabulary: &Vocabulary, root: &mut Table, span: Span) -> Result
 
 /// Applies `--set vary.NAME=ALTERNATIVE`: selects the alternative and removes its axis. Returns
 /// `None` if the override is not of this form.
-pub fn choose(
+pub(crate) fn choose(
     vocabulary: &Vocabulary,
     root: &mut Table,
     path: &str,
@@ -286,7 +290,7 @@ fn no_alternative(axis: &Axis, value: &str, span: Span) -> Diagnostic {
 /// # Errors
 ///
 /// Returns a diagnostic if a named alternative does not exist.
-pub fn apply_vary(
+pub(crate) fn apply_vary(
     vocabulary: &Vocabulary,
     root: &mut Table,
     name: &str,
@@ -317,7 +321,7 @@ pub fn apply_vary(
 }
 
 /// Stops varying `path`, because `--set` has fixed its value.
-pub fn pin(root: &mut Table, path: &str) {
+pub(crate) fn pin(root: &mut Table, path: &str) {
     keep_axes(root, |axis| axis.key != path || axis.node.table().is_some());
 }
 
@@ -331,7 +335,7 @@ fn keep_axes(root: &mut Table, stays: impl Fn(&Entry) -> bool) {
 
 /// Reports paths that `--set` and `--vary` specify more than once, where the later option would
 /// silently win. The source indices of `varied` follow those of `overrides`.
-pub fn check_options(overrides: &[String], varied: &[String], out: &mut Diagnostics) {
+pub(crate) fn check_options(overrides: &[String], varied: &[String], out: &mut Diagnostics) {
     let path = |text: &str| {
         let path = text.split_once('=')?.0.trim();
         Some(path.strip_prefix("vary.").unwrap_or(path).to_string())
@@ -373,7 +377,7 @@ fn is_within(path: &str, above: &str) -> bool {
 }
 
 /// Returns the document without `vary`, to which combinations are applied.
-pub fn base(root: &Table) -> Table {
+pub(crate) fn base(root: &Table) -> Table {
     let mut base = root.clone();
     base.entries.retain(|entry| entry.key != "vary");
     base
@@ -388,7 +392,7 @@ pub fn base(root: &Table) -> Table {
 /// # Panics
 ///
 /// Panics if an index in `choice` is out of range.
-pub fn combined(
+pub(crate) fn combined(
     vocabulary: &Vocabulary,
     base: &Table,
     axes: &[Axis],
@@ -400,7 +404,7 @@ pub fn combined(
 
 /// Returns all combinations of variant indices, with the last axis varying fastest. Returns one
 /// empty combination if nothing varies.
-pub fn combinations(axes: &[Axis]) -> Vec<Vec<usize>> {
+pub(crate) fn combinations(axes: &[Axis]) -> Vec<Vec<usize>> {
     let mut all = vec![Vec::new()];
     for axis in axes {
         let longer = |choice: &Vec<usize>| {

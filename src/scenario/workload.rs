@@ -37,7 +37,7 @@ pub struct Workload {
 }
 
 /// Performs one iteration of a workload on a host, and returns when the next one is due.
-pub type Work =
+pub(crate) type Work =
     Box<dyn Fn(HostRef, &mut ActionContext<'_>, &mut RngStream) -> NextWork + Send + Sync>;
 
 /// The schedule that follows an iteration of a workload on one host.

@@ -27,13 +27,13 @@ use winstorm_wire::{NetbiosName, ScopeId};
 
 /// Longest wait that a WACK may request. Samba requests 5 seconds plus 4 for every address it must
 /// challenge, which is 105 seconds for the 25 addresses that a record can hold.
-pub const WACK_MAX: Duration = Duration::from_secs(120);
+pub(crate) const WACK_MAX: Duration = Duration::from_secs(120);
 /// Maximum number of WACKs honored for one request. A server sends one; the limit keeps a peer from
 /// stalling the client forever.
-pub const WACKS_MAX: usize = 8;
+pub(crate) const WACKS_MAX: usize = 8;
 /// Maximum number of datagrams examined for one request. Bounds the work caused by a flood of
 /// unrelated packets.
-pub const DATAGRAMS_MAX: usize = 10_000;
+pub(crate) const DATAGRAMS_MAX: usize = 10_000;
 
 /// The addresses, timeout and retry count for a request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

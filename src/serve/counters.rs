@@ -4,7 +4,7 @@ use winstorm_netbios::wins::{Observation, RequestKind};
 
 /// Outcome counts for one kind of request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct RequestCounts {
+pub(crate) struct RequestCounts {
     /// Requests that received a positive response.
     pub ok: u64,
     /// Requests that received a negative response.
@@ -15,7 +15,7 @@ pub struct RequestCounts {
 
 /// All counters, cumulative since startup.
 #[derive(Clone, Debug, Default)]
-pub struct LiveCounters {
+pub(crate) struct LiveCounters {
     pub registrations: RequestCounts,
     pub refreshes: RequestCounts,
     pub releases: RequestCounts,
@@ -62,7 +62,7 @@ pub struct LiveCounters {
 
 impl LiveCounters {
     /// Updates the counters for one observation of the server.
-    pub fn observe(&mut self, observation: &Observation) {
+    pub(crate) fn observe(&mut self, observation: &Observation) {
         match *observation {
             Observation::Answered { request, positive: true, .. } => {
                 self.counts_for(request).ok += 1

@@ -15,7 +15,7 @@ const SOURCES_MAX: usize = 4096;
 const WAYS: usize = 4;
 /// Default limit in requests per second per address. A site router that hides a thousand hosts
 /// behind one address stays far below it.
-pub const DEFAULT_RATE: u32 = 10_000;
+pub(crate) const DEFAULT_RATE: u32 = 10_000;
 
 /// The token bucket of one source address.
 #[derive(Copy, Clone, Debug, Default)]

@@ -22,7 +22,7 @@ use winstorm_netbios::wire::replication::{
 
 /// Maximum number of owners accepted in an owner-version map. A Windows database held up to 255
 /// until late NT 4.0 (Q219315), and no recommended topology comes near this limit.
-pub const OWNERS_MAX: usize = 4096;
+pub(crate) const OWNERS_MAX: usize = 4096;
 /// Default limit on the number of records, which is more than any WINS server is known to hold.
 pub const RECORDS_MAX: u64 = 4_000_000;
 /// Maximum number of unsolicited messages, such as notifications, before the pull is aborted.

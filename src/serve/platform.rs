@@ -19,7 +19,7 @@ mod system {
     use std::sync::Arc;
     use std::sync::atomic::AtomicBool;
 
-    pub const EMPTY_FILE: &str = "/dev/null";
+    pub(crate) const EMPTY_FILE: &str = "/dev/null";
 
     /// Returns the device and inode number of a file. Hard and symbolic links to one file have the
     /// same pair.
@@ -27,29 +27,29 @@ mod system {
         Some((file.dev(), file.ino()))
     }
 
-    pub fn is_executable(file: &Metadata) -> bool {
+    pub(crate) fn is_executable(file: &Metadata) -> bool {
         file.mode() & 0o111 != 0
     }
 
-    pub fn read_exact_at(file: &File, out: &mut [u8], offset: u64) -> io::Result<()> {
+    pub(crate) fn read_exact_at(file: &File, out: &mut [u8], offset: u64) -> io::Result<()> {
         file.read_exact_at(out, offset)
     }
 
-    pub fn write_all_at(file: &File, data: &[u8], offset: u64) -> io::Result<()> {
+    pub(crate) fn write_all_at(file: &File, data: &[u8], offset: u64) -> io::Result<()> {
         file.write_all_at(data, offset)
     }
 
-    pub fn sync_folder(folder: &Path) -> io::Result<()> {
+    pub(crate) fn sync_folder(folder: &Path) -> io::Result<()> {
         File::open(folder)?.sync_all()
     }
 
     /// Interrupts polling when a signal arrives.
     #[derive(Debug)]
-    pub struct SignalWaker(UnixStream);
+    pub(crate) struct SignalWaker(UnixStream);
 
     impl SignalWaker {
         /// Registers the waker for SIGINT, SIGTERM and SIGUSR1. SIGUSR1 also sets `counters`.
-        pub fn new(
+        pub(crate) fn new(
             registry: &Registry,
             token: Token,
             counters: Arc<AtomicBool>,
@@ -65,7 +65,7 @@ mod system {
             Ok(SignalWaker(wakes))
         }
 
-        pub fn clear(&mut self) {
+        pub(crate) fn clear(&mut self) {
             let mut bytes = [0; 64];
             while self.0.read(&mut bytes).is_ok_and(|count| count > 0) {}
         }
@@ -83,22 +83,22 @@ mod system {
     use std::sync::Arc;
     use std::sync::atomic::AtomicBool;
 
-    pub const EMPTY_FILE: &str = "NUL";
+    pub(crate) const EMPTY_FILE: &str = "NUL";
 
     /// Returns `None`, because stable Rust does not expose the device and file number on Windows.
     pub fn file_number(_: &Metadata) -> Option<(u64, u64)> {
         None
     }
 
-    pub fn is_executable(_: &Metadata) -> bool {
+    pub(crate) fn is_executable(_: &Metadata) -> bool {
         true
     }
 
-    pub fn read_exact_at(file: &File, out: &mut [u8], offset: u64) -> io::Result<()> {
+    pub(crate) fn read_exact_at(file: &File, out: &mut [u8], offset: u64) -> io::Result<()> {
         whole(out.len(), |done| file.seek_read(&mut out[done..], offset + done as u64))
     }
 
-    pub fn write_all_at(file: &File, data: &[u8], offset: u64) -> io::Result<()> {
+    pub(crate) fn write_all_at(file: &File, data: &[u8], offset: u64) -> io::Result<()> {
         whole(data.len(), |done| file.seek_write(&data[done..], offset + done as u64))
     }
 
@@ -117,13 +117,13 @@ mod system {
     }
 
     /// Does nothing, because Windows cannot open a directory as a file.
-    pub fn sync_folder(_: &Path) -> io::Result<()> {
+    pub(crate) fn sync_folder(_: &Path) -> io::Result<()> {
         Ok(())
     }
 
     /// A waker that does nothing. The event loops notice Ctrl-C when they next wake up.
     #[derive(Debug)]
-    pub struct NoWaker;
+    pub(crate) struct NoWaker;
     pub use NoWaker as SignalWaker;
 
     impl NoWaker {

@@ -20,7 +20,8 @@
 
 mod reader;
 
-pub use reader::{Recording, RecordingEntry};
+pub use reader::Recording;
+pub(crate) use reader::RecordingEntry;
 
 use super::input::HostInput;
 use super::settings::Settings;
@@ -79,7 +80,7 @@ pub struct RecordingHeader {
 
 /// The last entry of a complete recording.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct RecordingTrailer {
+pub(crate) struct RecordingTrailer {
     /// The number of recorded inputs.
     pub inputs: u64,
     /// Digest of everything the host did.
@@ -122,7 +123,7 @@ pub enum RecordingError {
 
 /// Returns a digest of `config`. Another version of the program may derive a different
 /// configuration from the same settings.
-pub fn config_digest(config: &WinsConfig) -> u64 {
+pub(crate) fn config_digest(config: &WinsConfig) -> u64 {
     let mut digest = Digest::default();
     digest.fold_bytes(format!("{config:?}").as_bytes());
     digest.value()
@@ -153,7 +154,7 @@ impl RecordingCursor {
 
 /// Writes a recording.
 #[derive(Debug)]
-pub struct Recorder {
+pub(crate) struct Recorder {
     pub(super) path: PathBuf,
     file: File,
     buffer: Vec<u8>,
@@ -168,7 +169,7 @@ impl Recorder {
     /// # Errors
     ///
     /// Returns an error if the file cannot be written or the database cannot be read.
-    pub fn create(
+    pub(crate) fn create(
         path: &Path,
         settings: &Settings,
         config: &WinsConfig,
@@ -205,7 +206,7 @@ impl Recorder {
 
     /// Records an input that the host has processed, with the digest of everything the host has
     /// done so far.
-    pub fn input(&mut self, input: &HostInput<'_>, now: Now, digest: u64) {
+    pub(crate) fn input(&mut self, input: &HostInput<'_>, now: Now, digest: u64) {
         let Recorder { buffer, so_far, .. } = self;
         let begin = buffer.len();
         let offset = now.wall.0.wrapping_sub(now.time.0) as i64;
@@ -238,7 +239,7 @@ impl Recorder {
     /// # Errors
     ///
     /// Returns an error if any part of the recording could not be written.
-    pub fn finish(mut self, digest: u64, store_len: u64, store: u64) -> io::Result<u64> {
+    pub(crate) fn finish(mut self, digest: u64, store_len: u64, store: u64) -> io::Result<u64> {
         let begin = self.buffer.len();
         self.buffer.push(END);
         for number in [self.so_far.inputs, digest, store_len, store] {

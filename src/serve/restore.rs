@@ -70,6 +70,6 @@ pub(super) fn unused_damaged_path(store: &Path) -> PathBuf {
 /// # Errors
 ///
 /// Returns an error if the directory cannot be synced.
-pub fn sync_parent_dir(file: &Path) -> io::Result<()> {
+pub(crate) fn sync_parent_dir(file: &Path) -> io::Result<()> {
     sync_folder(folder_of(file))
 }

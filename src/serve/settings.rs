@@ -113,7 +113,7 @@ pub struct Settings {
 /// Default number of responses waiting for a commit at which burst handling starts. This is the
 /// maximum value of `BurstQueSize` (Q184693). Group commit empties the queue many times per second,
 /// so only a real storm reaches it.
-pub const BURST_QUEUE: u32 = 5000;
+pub(crate) const BURST_QUEUE: u32 = 5000;
 
 impl Settings {
     /// Validates the settings and returns the server's configuration.
@@ -139,7 +139,7 @@ impl Settings {
     }
 
     /// Returns the options for opening the database.
-    pub fn store_options(&self) -> StoreOptions {
+    pub(crate) fn store_options(&self) -> StoreOptions {
         StoreOptions {
             address: Some(self.listen),
             adopt: self.adopt,
@@ -241,7 +241,7 @@ impl Settings {
 }
 
 /// Parses a profile name into a WINS version and a service pack.
-pub fn parse_version(label: &str) -> Option<(WinsVersion, u8)> {
+pub(crate) fn parse_version(label: &str) -> Option<(WinsVersion, u8)> {
     Some(match label {
         "nt35" => (WinsVersion::Nt35, 0),
         "nt351" => (WinsVersion::Nt351, 5),

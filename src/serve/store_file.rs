@@ -133,7 +133,7 @@ impl StoreFile {
     /// # Errors
     ///
     /// Returns an error if the file cannot be read or `take` fails.
-    pub fn read_all(&self, mut take: impl FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
+    pub(crate) fn read_all(&self, mut take: impl FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
         let mut chunk = vec![0; CHUNK_BYTES];
         let length = self.len()?;
         for at in (0..length).step_by(CHUNK_BYTES) {

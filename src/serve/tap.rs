@@ -22,11 +22,14 @@ pub(super) struct ReplayTap<'a> {
 }
 
 impl<'a> ReplayTap<'a> {
-    pub fn new(server: Ipv4Addr, each: &'a mut dyn FnMut(&SniffedPacket<'_>)) -> ReplayTap<'a> {
+    pub(crate) fn new(
+        server: Ipv4Addr,
+        each: &'a mut dyn FnMut(&SniffedPacket<'_>),
+    ) -> ReplayTap<'a> {
         ReplayTap { each, server, time: WallTime(0), packets: 0, streams: BTreeMap::new() }
     }
 
-    pub fn input(&mut self, input: HostInput<'_>, time: WallTime) {
+    pub(crate) fn input(&mut self, input: HostInput<'_>, time: WallTime) {
         self.time = time;
         match input {
             HostInput::Datagram { from, bytes } => self.packet(from, false, None, bytes),
@@ -39,7 +42,7 @@ impl<'a> ReplayTap<'a> {
         }
     }
 
-    pub fn open(&mut self, stream: StreamId, peer: Ipv4Addr) {
+    pub(crate) fn open(&mut self, stream: StreamId, peer: Ipv4Addr) {
         let first = self.packets as u32;
         let peer = SocketAddrV4::new(peer, PEER_PORTS | first as u16);
         self.streams.insert(stream, (peer, [first.wrapping_add(1); 2]));
@@ -48,18 +51,18 @@ impl<'a> ReplayTap<'a> {
         }
     }
 
-    pub fn close(&mut self, stream: StreamId) {
+    pub(crate) fn close(&mut self, stream: StreamId) {
         self.streams.remove(&stream);
     }
 
-    pub fn segment(&mut self, stream: StreamId, is_sent: bool, bytes: &[u8]) {
+    pub(crate) fn segment(&mut self, stream: StreamId, is_sent: bool, bytes: &[u8]) {
         let Some(&mut (peer, ref mut next)) = self.streams.get_mut(&stream) else { return };
         let sequence = next[usize::from(is_sent)];
         next[usize::from(is_sent)] = sequence.wrapping_add(bytes.len() as u32);
         self.packet(peer, is_sent, Some((sequence, false)), bytes);
     }
 
-    pub fn packet(
+    pub(crate) fn packet(
         &mut self,
         peer: SocketAddrV4,
         is_sent: bool,

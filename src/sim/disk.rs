@@ -34,7 +34,7 @@ pub use image::LazyContent;
 pub use lease::{DiskLease, Drive};
 
 /// The smallest unit a disk writes as a whole; a power cut tears writes at its multiples.
-pub const SECTOR_BYTES: usize = 512;
+pub(crate) const SECTOR_BYTES: usize = 512;
 /// The size of the pages in which files are stored. A page that was never written takes no memory.
 pub const PAGE_BYTES: usize = 4096;
 

@@ -78,7 +78,7 @@ pub struct TracedEvent {
 }
 
 /// The default number of events that a [`RunTrace`] stores. 8 million events take less than 500 MB.
-pub const RECORDING_EVENTS_MAX: usize = 8_000_000;
+pub(crate) const RECORDING_EVENTS_MAX: usize = 8_000_000;
 
 impl Default for RunTrace {
     fn default() -> Self {

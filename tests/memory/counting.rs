@@ -7,18 +7,18 @@ use std::alloc::{GlobalAlloc, Layout, System};
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
 /// A counting allocator, to be installed as a program's global allocator.
-pub struct Counting;
+pub(crate) struct Counting;
 
 static LIVE: AtomicI64 = AtomicI64::new(0);
 static ALLOCATIONS: AtomicU64 = AtomicU64::new(0);
 
 /// Returns the number of bytes currently allocated.
-pub fn live() -> i64 {
+pub(crate) fn live() -> i64 {
     LIVE.load(Ordering::Relaxed)
 }
 
 /// Returns the number of allocations so far, including reallocations.
-pub fn allocations() -> u64 {
+pub(crate) fn allocations() -> u64 {
     ALLOCATIONS.load(Ordering::Relaxed)
 }
 

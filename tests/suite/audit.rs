@@ -8,13 +8,13 @@ use winstorm_import::traffic::{SeenTraffic, TrafficDigest};
 use winstorm_wire::CodePage;
 use winstorm_wire::name_service::compose;
 
-pub fn seen(files: &[&[u8]]) -> SeenTraffic {
+pub(crate) fn seen(files: &[&[u8]]) -> SeenTraffic {
     let mut digest = TrafficDigest::default();
     files.iter().for_each(|file| digest.capture("made-up", &mut &file[..]).expect("a capture"));
     digest.finish()
 }
 
-pub fn audit(file: &[u8]) -> Value {
+pub(crate) fn audit(file: &[u8]) -> Value {
     let mut text = String::new();
     WinsAudit::new(&seen(&[file]), false, CodePage::DEFAULT)
         .json(&mut |piece| text.push_str(piece));
@@ -205,7 +205,7 @@ fn an_announcement_identifies_samba_despite_its_windows_7_version() {
 }
 
 /// Returns a capture with every kind of traffic.
-pub fn office() -> SyntheticCapture {
+pub(crate) fn office() -> SyntheticCapture {
     let (mut net, mut bytes) = (SyntheticCapture::default(), Vec::new());
     let mut ack = DhcpMessage::request(MessageType::Inform, 1, HardwareAddress::ethernet([11; 6]))
         .reply(MessageType::Ack);

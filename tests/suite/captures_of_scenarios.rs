@@ -63,7 +63,7 @@ const ORDER: [&str; 3] =
 ///
 /// A routed datagram appears on both subnets and on the link between them. tshark treats a capture
 /// as one wire and would reassemble streams from all three.
-pub fn by_interface(capture: &Path) -> Vec<PathBuf> {
+pub(crate) fn by_interface(capture: &Path) -> Vec<PathBuf> {
     let mut command = Command::new("tshark");
     command.arg("-r").arg(capture).args(["-n", "-T", "fields", "-e", "frame.interface_id"]);
     let output = command.stderr(Stdio::null()).output().expect("tshark runs");
@@ -82,7 +82,7 @@ pub fn by_interface(capture: &Path) -> Vec<PathBuf> {
 }
 
 /// Returns the packet count per protocol stack, and a description of each problem found.
-pub fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
+pub(crate) fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
     let mut command = Command::new("tshark");
     command.arg("-r").arg(capture).args(["-n", "-T", "fields", "-E", "separator=|"]);
     command.args(OTHER_ON_3343);

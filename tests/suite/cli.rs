@@ -11,7 +11,7 @@ use winstorm_test_support::{FULL_SIZE, sample};
 const TWO_HOSTS: &str = "scenarios/basics/two-hosts.toml";
 
 /// Returns a command that runs the program in the repository root.
-pub fn winstorm(arguments: &[&str]) -> Command {
+pub(crate) fn winstorm(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
     command.current_dir(env!("CARGO_MANIFEST_DIR")).args(arguments).stdin(Stdio::null());
     command
@@ -22,7 +22,7 @@ fn run(arguments: &[&str]) -> Output {
 }
 
 /// Runs the program and asserts its exit code.
-pub fn expect_code(code: i32, arguments: &[&str]) -> Output {
+pub(crate) fn expect_code(code: i32, arguments: &[&str]) -> Output {
     let output = run(arguments);
     let said = stderr(&output);
     assert_eq!(output.status.code(), Some(code), "{arguments:?}\n{}{said}", stdout(&output));
@@ -30,11 +30,11 @@ pub fn expect_code(code: i32, arguments: &[&str]) -> Output {
     output
 }
 
-pub fn stdout(output: &Output) -> String {
+pub(crate) fn stdout(output: &Output) -> String {
     String::from_utf8(output.stdout.clone()).expect("text")
 }
 
-pub fn stderr(output: &Output) -> String {
+pub(crate) fn stderr(output: &Output) -> String {
     String::from_utf8(output.stderr.clone()).expect("text")
 }
 
@@ -58,7 +58,7 @@ fn temporary() -> tempfile::TempDir {
     tempfile::tempdir().expect("a temporary folder")
 }
 
-pub fn text(path: &Path) -> &str {
+pub(crate) fn text(path: &Path) -> &str {
     path.to_str().expect("a path in UTF-8")
 }
 

@@ -11,7 +11,7 @@ use winstorm_scenario::metrics::{EventOrigin, ExpectationResult, RunResult, Verd
 
 /// A scenario with two NT 4.0 nodes and one service, whose key `Software\Inventory` has `Limit` =
 /// 1.
-pub const BASE: &str = include_str!("data/cluster_reports_base.toml");
+pub(crate) const BASE: &str = include_str!("data/cluster_reports_base.toml");
 
 const KEY: &str = r"key = 'Software\Inventory'";
 
@@ -35,7 +35,7 @@ fn set(at: &str, on: &str, limit: u32) -> String {
 }
 
 /// Returns the time, in seconds, of the last timeline entry that contains `what`.
-pub fn last_reported(result: &RunResult, what: &str) -> f64 {
+pub(crate) fn last_reported(result: &RunResult, what: &str) -> f64 {
     let last = result.notable.iter().rfind(|moment| moment.what.contains(what));
     last.unwrap_or_else(|| panic!("no `{what}` in\n{}", timeline(result))).at.as_secs_f64()
 }

@@ -14,7 +14,7 @@ use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{CodePage, NetbiosName};
 
 /// The exports that the README imports.
-pub const FACTORY: [&str; 4] = [
+pub(crate) const FACTORY: [&str; 4] = [
     "docs/retire/records.txt",
     "docs/retire/wins.txt",
     "docs/retire/dhcp.txt",
@@ -22,7 +22,7 @@ pub const FACTORY: [&str; 4] = [
 ];
 
 /// Returns the name and text of every sample.
-pub fn samples() -> Vec<(String, String)> {
+pub(crate) fn samples() -> Vec<(String, String)> {
     let folder = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/exports"));
     let named = |file: std::fs::DirEntry| {
         (file.file_name().into_string().unwrap(), std::fs::read_to_string(file.path()).unwrap())
@@ -220,7 +220,7 @@ fn a_database_that_samba_wrote_is_its_ldif_without_what_was_deleted() {
 }
 
 /// Builds a TDB file with one chain of one record, located at offset 176.
-pub fn tdb(next: u32, key: &[u8], value: &[u8]) -> Vec<u8> {
+pub(crate) fn tdb(next: u32, key: &[u8], value: &[u8]) -> Vec<u8> {
     let mut bytes = b"TDB file\n".to_vec();
     bytes.resize(172, 0);
     bytes[36] = 1;
@@ -468,7 +468,7 @@ fn what_cannot_be_read_gets_advice() {
 
 /// Runs `import` and checks the scenario. Returns the temporary directory that holds the scenario,
 /// and the scenario's path.
-pub fn imported(arguments: &[&str]) -> (tempfile::TempDir, String) {
+pub(crate) fn imported(arguments: &[&str]) -> (tempfile::TempDir, String) {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("ours.toml").to_str().unwrap().to_string();
     expect_code(0, &[&["import", "--out", &file], arguments].concat());

@@ -25,20 +25,20 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 const TRIES: u32 = 20;
 
 /// Returns a loopback address that is specific to this test process.
-pub fn address(n: u8) -> Ipv4Addr {
+pub(crate) fn address(n: u8) -> Ipv4Addr {
     let run = std::process::id();
     Ipv4Addr::new(127, 20 + (run / 250 % 200) as u8, 1 + (run % 250) as u8, n)
 }
 
 /// Returns a command that runs the winstorm binary.
-pub fn program(arguments: &[&str]) -> Command {
+pub(crate) fn program(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
     command.args(arguments).stdin(Stdio::null());
     command
 }
 
 /// Runs the program, asserts its exit code and returns its output.
-pub fn expect_exit(code: i32, arguments: &[String]) -> String {
+pub(crate) fn expect_exit(code: i32, arguments: &[String]) -> String {
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let output = program(&arguments).output().expect("the program starts");
     let said = [output.stdout, output.stderr].concat();
@@ -49,7 +49,7 @@ pub fn expect_exit(code: i32, arguments: &[String]) -> String {
 }
 
 /// Polls until `happened` returns `true`. Panics on timeout.
-pub fn wait_for(what: &str, mut happened: impl FnMut() -> bool) {
+pub(crate) fn wait_for(what: &str, mut happened: impl FnMut() -> bool) {
     for _ in 0..POLLS_MAX {
         if happened() {
             return;
@@ -60,28 +60,28 @@ pub fn wait_for(what: &str, mut happened: impl FnMut() -> bool) {
 }
 
 /// A temporary directory for one store.
-pub struct Folder {
+pub(crate) struct Folder {
     folder: tempfile::TempDir,
     store: PathBuf,
 }
 
 impl Folder {
-    pub fn new() -> Folder {
+    pub(crate) fn new() -> Folder {
         let folder = tempfile::tempdir().expect("a folder");
         let store = folder.path().join("wins.db");
         Folder { folder, store }
     }
-    pub fn with_store(store: &Path) -> Folder {
+    pub(crate) fn with_store(store: &Path) -> Folder {
         Folder { store: store.to_owned(), ..Folder::new() }
     }
-    pub fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         self.folder.path()
     }
-    pub fn store(&self) -> PathBuf {
+    pub(crate) fn store(&self) -> PathBuf {
         self.store.clone()
     }
     /// Writes an executable shell script with the body `text` and returns its path.
-    pub fn script(&self, text: &str) -> String {
+    pub(crate) fn script(&self, text: &str) -> String {
         use std::os::unix::fs::PermissionsExt;
         let path = self.path().join("script.sh");
         fs::write(&path, format!("#!/bin/sh\n{text}\n")).expect("written");
@@ -91,14 +91,14 @@ impl Folder {
 }
 
 /// A running server.
-pub struct Server {
+pub(crate) struct Server {
     pub address: Ipv4Addr,
     child: Child,
     log: Arc<Mutex<Vec<String>>>,
 }
 
 impl Server {
-    pub fn arguments(address: Ipv4Addr, store: &Path, options: &[&str]) -> Vec<String> {
+    pub(crate) fn arguments(address: Ipv4Addr, store: &Path, options: &[&str]) -> Vec<String> {
         let mut all: Vec<String> = ["serve", "wins", "--store"].map(String::from).to_vec();
         all.push(store.display().to_string());
         if !options.contains(&"--listen") {
@@ -110,13 +110,13 @@ impl Server {
         all
     }
 
-    pub fn start(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
+    pub(crate) fn start(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
         let options: Vec<String> = options.iter().map(ToString::to_string).collect();
         Server::start_with(address, folder, &options)
     }
 
     /// Starts a server and waits until it is serving.
-    pub fn start_with(address: Ipv4Addr, folder: &Folder, options: &[String]) -> Server {
+    pub(crate) fn start_with(address: Ipv4Addr, folder: &Folder, options: &[String]) -> Server {
         let options: Vec<&str> = options.iter().map(String::as_str).collect();
         let mut server = Server::spawn(address, folder, &options);
         server.wait_for_log("serving as");
@@ -124,7 +124,7 @@ impl Server {
     }
 
     /// Starts a server without waiting for it.
-    pub fn spawn(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
+    pub(crate) fn spawn(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
         let arguments = Server::arguments(address, &folder.store(), options);
         let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
         let mut command = program(&arguments);
@@ -145,7 +145,7 @@ impl Server {
     }
 
     /// Waits until the server's log contains `words`.
-    pub fn wait_for_log(&mut self, words: &str) {
+    pub(crate) fn wait_for_log(&mut self, words: &str) {
         wait_for(words, || {
             let ended = self.child.try_wait().expect("a child").is_some();
             assert!(!ended, "it ended: {:?}", self.log());
@@ -153,15 +153,15 @@ impl Server {
         });
     }
 
-    pub fn names(&self) -> SocketAddrV4 {
+    pub(crate) fn names(&self) -> SocketAddrV4 {
         SocketAddrV4::new(self.address, NAME_PORT)
     }
 
-    pub fn replication(&self) -> SocketAddrV4 {
+    pub(crate) fn replication(&self) -> SocketAddrV4 {
         SocketAddrV4::new(self.address, REPLICATION_PORT)
     }
 
-    pub fn log(&self) -> Vec<String> {
+    pub(crate) fn log(&self) -> Vec<String> {
         self.log.lock().expect("nobody panics").clone()
     }
 
@@ -172,7 +172,7 @@ impl Server {
     }
 
     /// Stops the server with `signal`. Returns its exit code, or `None` if the signal killed it.
-    pub fn stop(mut self, signal: &str) -> Option<i32> {
+    pub(crate) fn stop(mut self, signal: &str) -> Option<i32> {
         self.signal(signal);
         let code = self.child.wait().expect("a child").code();
         assert!(!self.log().iter().any(|line| line.contains("panicked")), "{:?}", self.log());
@@ -181,7 +181,7 @@ impl Server {
 
     /// Requests the server's counters and returns them, or an empty object. The log format must be
     /// JSON.
-    pub fn counters(&self) -> Value {
+    pub(crate) fn counters(&self) -> Value {
         let shown = |log: &[String]| log.iter().filter(|line| line.contains("uptime_s")).count();
         let before = shown(&self.log());
         self.signal("USR1");
@@ -209,19 +209,19 @@ impl Drop for Server {
 }
 
 /// A client of one server.
-pub struct Client {
+pub(crate) struct Client {
     socket: UdpSocket,
     server: SocketAddrV4,
     id: Cell<u16>,
 }
 
 impl Client {
-    pub fn new(address: Ipv4Addr, server: &Server) -> Client {
+    pub(crate) fn new(address: Ipv4Addr, server: &Server) -> Client {
         Client::bound(SocketAddrV4::new(address, 0), server)
     }
 
     /// Creates a client that listens on the name service port, so that it can be challenged.
-    pub fn at_name_port(address: Ipv4Addr, server: &Server) -> Client {
+    pub(crate) fn at_name_port(address: Ipv4Addr, server: &Server) -> Client {
         Client::bound(SocketAddrV4::new(address, NAME_PORT), server)
     }
 
@@ -231,14 +231,14 @@ impl Client {
         Client { socket, server: server.names(), id: Cell::new(1) }
     }
 
-    pub fn address(&self) -> Ipv4Addr {
+    pub(crate) fn address(&self) -> Ipv4Addr {
         match self.socket.local_addr().expect("bound") {
             SocketAddr::V4(at) => *at.ip(),
             SocketAddr::V6(_) => unreachable!("bound to an IPv4 address"),
         }
     }
 
-    pub fn send(&self, bytes: &[u8]) {
+    pub(crate) fn send(&self, bytes: &[u8]) {
         // Ignore errors: a full send buffer only drops the datagram.
         let _ = self.socket.send_to(bytes, self.server);
     }
@@ -288,32 +288,38 @@ impl Client {
         (id, bytes)
     }
 
-    pub fn register(&self, base: &str, suffix: u8) -> Rcode {
+    pub(crate) fn register(&self, base: &str, suffix: u8) -> Rcode {
         let (id, request) = self.claim(base, suffix, compose::registration);
         self.ask(id, &request, |packet| packet.flags.rcode())
     }
 
     /// Sends a registration and returns the first datagram received, even if it is a WACK.
-    pub fn first_answer(&self, base: &str, suffix: u8) -> Vec<u8> {
+    pub(crate) fn first_answer(&self, base: &str, suffix: u8) -> Vec<u8> {
         self.send(&self.claim(base, suffix, compose::registration).1);
         let mut buffer = [0; 2048];
         let length = (0..TRIES).find_map(|_| self.socket.recv(&mut buffer).ok());
         buffer[..length.expect("an answer")].to_vec()
     }
 
-    pub fn refresh(&self, base: &str, suffix: u8) -> Rcode {
+    pub(crate) fn refresh(&self, base: &str, suffix: u8) -> Rcode {
         let (id, request) = self.claim(base, suffix, compose::refresh);
         self.ask(id, &request, |packet| packet.flags.rcode())
     }
 
-    pub fn release(&self, base: &str, suffix: u8) -> Rcode {
+    pub(crate) fn release(&self, base: &str, suffix: u8) -> Rcode {
         let (id, request) = self.claim(base, suffix, compose::release);
         self.ask(id, &request, |packet| packet.flags.rcode())
     }
 
     /// Registers a name that `holder` has registered. The holder answers the challenge positively
     /// if `holds` is set, and negatively otherwise.
-    pub fn register_against(&self, base: &str, suffix: u8, holder: &Client, holds: bool) -> Rcode {
+    pub(crate) fn register_against(
+        &self,
+        base: &str,
+        suffix: u8,
+        holder: &Client,
+        holds: bool,
+    ) -> Rcode {
         let (id, request) = self.claim(base, suffix, compose::registration);
         self.send(&request);
         let mut buffer = [0; 2048];
@@ -358,7 +364,7 @@ impl Client {
     }
 
     /// Returns the addresses that a name resolves to.
-    pub fn query(&self, base: &str, suffix: u8) -> Option<Vec<Ipv4Addr>> {
+    pub(crate) fn query(&self, base: &str, suffix: u8) -> Option<Vec<Ipv4Addr>> {
         let (name, scope, id) = (name(base, suffix), ScopeId::none(), self.new_id());
         let mut request = Vec::new();
         compose::query(id, &name, &scope, false, &mut request);
@@ -369,7 +375,7 @@ impl Client {
     }
 
     /// Returns the names of the server's host, formatted as `NAME<XX>`.
-    pub fn node_status(&self) -> Vec<String> {
+    pub(crate) fn node_status(&self) -> Vec<String> {
         let (id, mut request) = (self.new_id(), Vec::new());
         let (any, scope) = (NetbiosName::ANY, ScopeId::none());
         compose::node_status_request(id, &any, &scope, false, &mut request);

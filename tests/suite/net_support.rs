@@ -12,12 +12,12 @@ use winstorm_sim::net::{
 };
 
 /// A received datagram: the time, the receiver, and the first four bytes as a number.
-pub type Received = (SimTime, ActorId, u32);
+pub(crate) type Received = (SimTime, ActorId, u32);
 
 type Action = Box<dyn FnMut(&mut Network, &mut Kernel)>;
 
 /// The network, the script and the datagrams received so far.
-pub struct Net {
+pub(crate) struct Net {
     pub network: Network,
     pub received: Vec<Received>,
     actions: Vec<Option<Action>>,
@@ -25,14 +25,14 @@ pub struct Net {
 }
 
 /// A world and its event loop.
-pub struct Lab {
+pub(crate) struct Lab {
     pub world: Net,
     pub kernel: Kernel,
 }
 
 /// Two subnets with a router each, joined by a link. The first subnet has three hosts and the
 /// second has two.
-pub struct TwoSites {
+pub(crate) struct TwoSites {
     pub lab: Lab,
     pub subnets: [SubnetId; 2],
     pub routers: [RouterId; 2],
@@ -76,7 +76,7 @@ fn number(payload: &[u8]) -> u32 {
 }
 
 impl Lab {
-    pub fn new(seed: u64) -> Lab {
+    pub(crate) fn new(seed: u64) -> Lab {
         let mut kernel = Kernel::new();
         let driver = kernel.add_actor();
         let network = Network::new(RngFactory::new(seed));
@@ -84,17 +84,17 @@ impl Lab {
         Lab { world, kernel }
     }
 
-    pub fn subnet(&mut self, name: &str, cidr: [u8; 4], config: MediumConfig) -> SubnetId {
+    pub(crate) fn subnet(&mut self, name: &str, cidr: [u8; 4], config: MediumConfig) -> SubnetId {
         let actor = self.kernel.add_actor();
         let prefix = Prefix::new(cidr.into(), 24).unwrap();
         self.world.network.add_subnet(name, actor, prefix, config).unwrap()
     }
 
-    pub fn router(&mut self, name: &str, at: &[(SubnetId, [u8; 4])]) -> RouterId {
+    pub(crate) fn router(&mut self, name: &str, at: &[(SubnetId, [u8; 4])]) -> RouterId {
         self.router_with(name, at, RouterConfig::default())
     }
 
-    pub fn router_with(
+    pub(crate) fn router_with(
         &mut self,
         name: &str,
         at: &[(SubnetId, [u8; 4])],
@@ -105,33 +105,43 @@ impl Lab {
         self.world.network.add_router(name, actor, &at, config).unwrap()
     }
 
-    pub fn link(&mut self, name: &str, a: RouterId, b: RouterId, config: MediumConfig) -> LinkId {
+    pub(crate) fn link(
+        &mut self,
+        name: &str,
+        a: RouterId,
+        b: RouterId,
+        config: MediumConfig,
+    ) -> LinkId {
         self.world.network.add_link(name, a, b, config).unwrap()
     }
 
-    pub fn host(&mut self, subnet: SubnetId, address: [u8; 4]) -> InterfaceId {
+    pub(crate) fn host(&mut self, subnet: SubnetId, address: [u8; 4]) -> InterfaceId {
         let actor = self.kernel.add_actor();
         self.world.network.attach_host(subnet, address.into(), actor).unwrap()
     }
 
-    pub fn start(&mut self) {
+    pub(crate) fn start(&mut self) {
         self.world.network.start(&mut self.kernel);
     }
 
     /// Schedules `action` to run at `at`.
-    pub fn at(&mut self, at: SimTime, action: impl FnMut(&mut Network, &mut Kernel) + 'static) {
+    pub(crate) fn at(
+        &mut self,
+        at: SimTime,
+        action: impl FnMut(&mut Network, &mut Kernel) + 'static,
+    ) {
         let index = self.world.actions.len() as u32;
         self.world.actions.push(Some(Box::new(action)));
         self.kernel.schedule(at, self.world.director, index);
     }
 
     /// Sends a datagram of 50 bytes that starts with `number`.
-    pub fn send(&mut self, at: SimTime, from: InterfaceId, to: Ipv4Addr, number: u32) {
+    pub(crate) fn send(&mut self, at: SimTime, from: InterfaceId, to: Ipv4Addr, number: u32) {
         self.at(at, move |network, kernel| datagram(network, kernel, from, to, number, 50));
     }
 
     /// Sends `count` numbered datagrams, one every `gap`, starting at `begin`.
-    pub fn stream(
+    pub(crate) fn stream(
         &mut self,
         begin: SimTime,
         gap: SimDuration,
@@ -145,7 +155,7 @@ impl Lab {
         }
     }
 
-    pub fn run(&mut self) {
+    pub(crate) fn run(&mut self) {
         self.kernel.run_until(SimTime::MAX, &mut self.world);
         assert_eq!(self.world.network.packets_live(), 0, "no packet leaks");
         let sum = self.world.network.totals();
@@ -154,22 +164,27 @@ impl Lab {
     }
 
     /// Returns the numbers of the datagrams that `host` received, in order.
-    pub fn numbers(&self, host: InterfaceId) -> Vec<u32> {
+    pub(crate) fn numbers(&self, host: InterfaceId) -> Vec<u32> {
         let actor = self.world.network.interface(host).2;
         self.world.received.iter().filter(|h| h.1 == actor).map(|h| h.2).collect()
     }
 
-    pub fn count(&self, host: InterfaceId) -> usize {
+    pub(crate) fn count(&self, host: InterfaceId) -> usize {
         self.numbers(host).len()
     }
 }
 
 impl TwoSites {
-    pub fn new(seed: u64, wan: MediumConfig) -> TwoSites {
+    pub(crate) fn new(seed: u64, wan: MediumConfig) -> TwoSites {
         TwoSites::with(seed, wan, MediumConfig::default(), RouterConfig::default())
     }
 
-    pub fn with(seed: u64, wan: MediumConfig, lan: MediumConfig, router: RouterConfig) -> TwoSites {
+    pub(crate) fn with(
+        seed: u64,
+        wan: MediumConfig,
+        lan: MediumConfig,
+        router: RouterConfig,
+    ) -> TwoSites {
         let mut lab = Lab::new(seed);
         let north = lab.subnet("north", [10, 1, 0, 0], lan);
         let south = lab.subnet("south", [10, 2, 0, 0], lan);
@@ -183,22 +198,22 @@ impl TwoSites {
     }
 
     /// Sends a hundred datagrams from north to south, one per millisecond.
-    pub fn send_hundred(&mut self) {
+    pub(crate) fn send_hundred(&mut self) {
         let (from, to) = (self.hosts[0], self.hosts[3]);
         self.lab.stream(SimTime::ZERO, ms(1), from, to, 100);
     }
 
-    pub fn forward(&self) -> MediumCounters {
+    pub(crate) fn forward(&self) -> MediumCounters {
         self.lab.world.network.link_counters(self.wan)[0]
     }
 
-    pub fn dropped(&self, cause: DropCause) -> u64 {
+    pub(crate) fn dropped(&self, cause: DropCause) -> u64 {
         self.lab.world.network.totals().dropped(cause)
     }
 }
 
 /// Sends a datagram of `length` bytes that starts with `number`.
-pub fn datagram(
+pub(crate) fn datagram(
     network: &mut Network,
     kernel: &mut Kernel,
     from: InterfaceId,
@@ -217,7 +232,7 @@ pub fn datagram(
 
 /// A capture that counts frames and adds up their bytes.
 #[derive(Clone, Default)]
-pub struct Counter(pub Rc<RefCell<(u64, u64)>>);
+pub(crate) struct Counter(pub Rc<RefCell<(u64, u64)>>);
 
 impl Capture for Counter {
     fn frame(&mut self, frame: &Frame<'_>) {
@@ -227,10 +242,10 @@ impl Capture for Counter {
     }
 }
 
-pub fn ms(n: u64) -> SimDuration {
+pub(crate) fn ms(n: u64) -> SimDuration {
     SimDuration::from_millis(n)
 }
 
-pub fn at_ms(n: u64) -> SimTime {
+pub(crate) fn at_ms(n: u64) -> SimTime {
     SimTime::ZERO + ms(n)
 }

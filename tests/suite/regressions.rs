@@ -10,7 +10,7 @@ use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{Plan, load};
 
 /// Returns the fingerprint of the first failure, or `None` if the run passes.
-pub fn failure_of(plan: &Arc<Plan>, seed: u64) -> Option<String> {
+pub(crate) fn failure_of(plan: &Arc<Plan>, seed: u64) -> Option<String> {
     let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
     let result = run("", plan, options).expect("the plan makes a world");
     assert_ne!(result.verdict(), Verdict::Inconclusive, "{}", plan.title);

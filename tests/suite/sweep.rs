@@ -1,7 +1,7 @@
 //! End-to-end tests of sweeps: identical bytes for any threads and parts, reproducible failures,
 //! correct tables and charts, and precise error messages.
 
-pub use crate::cli::{expect_code, stderr, stdout, text, winstorm};
+pub(crate) use crate::cli::{expect_code, stderr, stdout, text, winstorm};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
@@ -39,7 +39,7 @@ two."host.wins2" = { on = "office", wins = true }
 "#;
 
 /// Creates a temporary directory that contains the scenario.
-pub fn folder() -> (tempfile::TempDir, PathBuf) {
+pub(crate) fn folder() -> (tempfile::TempDir, PathBuf) {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("outage.toml");
     fs::write(&path, OUTAGE).expect("a new file");
@@ -47,7 +47,7 @@ pub fn folder() -> (tempfile::TempDir, PathBuf) {
 }
 
 /// Returns the name and contents of every file under `folder`, sorted.
-pub fn contents(folder: &Path) -> Vec<(String, Vec<u8>)> {
+pub(crate) fn contents(folder: &Path) -> Vec<(String, Vec<u8>)> {
     fn walk(root: &Path, folder: &Path, found: &mut Vec<(String, Vec<u8>)>) {
         for entry in fs::read_dir(folder).expect("a folder") {
             let path = entry.expect("an entry").path();

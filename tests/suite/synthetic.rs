@@ -13,9 +13,9 @@ use winstorm_wire::ScopeId;
 use winstorm_wire::name_service::compose::{Claim, Responder};
 use winstorm_wire::name_service::{Flags, NbEntry, NbFlags, NodeType, Rcode, compose};
 
-pub const WINS: u8 = 1;
-pub const DNS: u8 = 2;
-pub const ALL: u8 = 255;
+pub(crate) const WINS: u8 = 1;
+pub(crate) const DNS: u8 = 2;
+pub(crate) const ALL: u8 = 255;
 
 /// A host number and a port.
 type Endpoint = (u8, u16);
@@ -23,28 +23,28 @@ type Endpoint = (u8, u16);
 /// A capture under construction. Its Ethernet frames are a millisecond apart unless `wait` is
 /// called.
 #[derive(Default, Clone)]
-pub struct SyntheticCapture {
+pub(crate) struct SyntheticCapture {
     pub frames: Vec<(Duration, Vec<u8>)>,
     now: Duration,
     id: u16,
 }
 
-pub fn ip(host: u8) -> Ipv4Addr {
+pub(crate) fn ip(host: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, 0, host)
 }
 
 impl SyntheticCapture {
-    pub fn wait(&mut self, millis: u64) -> &mut Self {
+    pub(crate) fn wait(&mut self, millis: u64) -> &mut Self {
         self.now += Duration::from_millis(millis);
         self
     }
 
-    pub fn udp(&mut self, from: Endpoint, to: Endpoint, payload: &[u8]) -> &mut Self {
+    pub(crate) fn udp(&mut self, from: Endpoint, to: Endpoint, payload: &[u8]) -> &mut Self {
         self.frame(from, to, None, payload)
     }
 
     /// Appends a frame: TCP if a sequence number is given, and UDP otherwise.
-    pub fn frame(
+    pub(crate) fn frame(
         &mut self,
         from: Endpoint,
         to: Endpoint,
@@ -67,7 +67,7 @@ impl SyntheticCapture {
     }
 
     /// Appends a request encoded by `how`, which is `compose::registration` or a similar function.
-    pub fn claim(
+    pub(crate) fn claim(
         &mut self,
         how: fn(&Claim<'_>, &mut Vec<u8>),
         from: u8,
@@ -93,11 +93,11 @@ impl SyntheticCapture {
         self.udp((from, 137), (to, 137), &bytes)
     }
 
-    pub fn register(&mut self, host: u8, name: &str) -> &mut Self {
+    pub(crate) fn register(&mut self, host: u8, name: &str) -> &mut Self {
         self.claim(compose::registration, host, WINS, name, false)
     }
 
-    pub fn query(&mut self, from: Endpoint, to: u8, name: &str) -> &mut Self {
+    pub(crate) fn query(&mut self, from: Endpoint, to: u8, name: &str) -> &mut Self {
         let mut bytes = Vec::new();
         self.id = self.id.wrapping_add(1);
         compose::query(
@@ -111,7 +111,7 @@ impl SyntheticCapture {
     }
 
     /// Repeats the last frame.
-    pub fn again(&mut self, after_millis: u64) -> &mut Self {
+    pub(crate) fn again(&mut self, after_millis: u64) -> &mut Self {
         let (_, frame) = self.wait(after_millis).frames.last().expect("a frame").clone();
         self.frames.push((self.now, frame));
         self
@@ -119,7 +119,7 @@ impl SyntheticCapture {
 
     /// Appends the response to the last query, with a server's flags (which Samba hosts also set).
     /// An empty `found` gives a negative response.
-    pub fn answer(&mut self, from: u8, to: Endpoint, name: &str, found: &[u8]) -> &mut Self {
+    pub(crate) fn answer(&mut self, from: u8, to: Endpoint, name: &str, found: &[u8]) -> &mut Self {
         let (name, scope, mut bytes) =
             (&name.parse().expect("a name"), &ScopeId::none(), Vec::new());
         let entries = Vec::from_iter(
@@ -142,12 +142,12 @@ impl SyntheticCapture {
     }
 
     /// Appends a WINS query and its response.
-    pub fn wins(&mut self, client: u8, name: &str, found: &[u8]) -> &mut Self {
+    pub(crate) fn wins(&mut self, client: u8, name: &str, found: &[u8]) -> &mut Self {
         self.query((client, 137), WINS, name).answer(WINS, (client, 137), name, found)
     }
 
     /// Appends a DNS query and its response.
-    pub fn dns(&mut self, client: u8, name: &str, found: &[u8]) -> &mut Self {
+    pub(crate) fn dns(&mut self, client: u8, name: &str, found: &[u8]) -> &mut Self {
         let (client, found) = ((client, 50_000), Vec::from_iter(found.iter().copied().map(ip)));
         self.dns_message(client, (DNS, 53), name, None).dns_message(
             (DNS, 53),
@@ -158,7 +158,7 @@ impl SyntheticCapture {
     }
 
     /// Appends a DNS query, or its response if `found` is given.
-    pub fn dns_message(
+    pub(crate) fn dns_message(
         &mut self,
         from: Endpoint,
         to: Endpoint,
@@ -180,7 +180,7 @@ impl SyntheticCapture {
         self.udp(from, to, &message.to_vec().expect("a message"))
     }
 
-    pub fn pcap(&self) -> Vec<u8> {
+    pub(crate) fn pcap(&self) -> Vec<u8> {
         let mut writer = PcapWriter::new(Vec::new()).expect("a header");
         for (time, frame) in &self.frames {
             writer

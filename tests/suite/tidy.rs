@@ -16,7 +16,7 @@ fn root() -> &'static Path {
 }
 
 /// Files below these folders whose names end so, in order.
-pub fn files(folders: &[&str], ends: &[&str]) -> Vec<PathBuf> {
+pub(crate) fn files(folders: &[&str], ends: &[&str]) -> Vec<PathBuf> {
     fn walk(folder: &Path, ends: &[&str], found: &mut Vec<PathBuf>) {
         let Ok(entries) = fs::read_dir(folder) else { return };
         for entry in entries {
@@ -35,18 +35,18 @@ pub fn files(folders: &[&str], ends: &[&str]) -> Vec<PathBuf> {
     found
 }
 
-pub fn read(path: &Path) -> String {
+pub(crate) fn read(path: &Path) -> String {
     fs::read_to_string(path).unwrap_or_else(|e| panic!("{}: {e}", path.display()))
 }
 
 /// A path as it is shown and listed: relative, with slashes.
-pub fn shown(path: &Path, below: &str) -> String {
+pub(crate) fn shown(path: &Path, below: &str) -> String {
     let base = root().join(below);
     path.strip_prefix(base).expect("below it").display().to_string().replace('\\', "/")
 }
 
 /// A line of code without its comment and without what stands in its string literals.
-pub fn code(line: &str) -> String {
+pub(crate) fn code(line: &str) -> String {
     let mut out = String::new();
     let mut chars = line.chars().peekable();
     let mut quoted = false;

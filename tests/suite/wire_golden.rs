@@ -1,9 +1,9 @@
 //! Golden bytes of every name service and replication message, written by hand from the layouts in
 //! RFC 1002 4.2 and MS-WINSRA 2.2.
 
-pub mod browser;
-pub mod cluster;
-pub mod samples;
+pub(crate) mod browser;
+pub(crate) mod cluster;
+pub(crate) mod samples;
 mod sessions;
 
 use std::collections::BTreeSet;

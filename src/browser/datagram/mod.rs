@@ -53,7 +53,7 @@ impl DatagramService {
     }
 
     /// Sets the header flags and the scope of future datagrams.
-    pub fn set_sender(&mut self, flags: DatagramFlags, scope: ScopeId) {
+    pub(crate) fn set_sender(&mut self, flags: DatagramFlags, scope: ScopeId) {
         (self.sender.profile.flags, self.sender.scope) = (flags, scope);
     }
 

@@ -75,7 +75,7 @@ impl BrowserContext<'_> {
     }
 
     /// Sends the next scheduled announcement and advances the back-off.
-    pub fn announce(&mut self) {
+    pub(crate) fn announce(&mut self) {
         self.own.announced[0] = self.own.announced[0].saturating_add(1);
         let period = self.own_period();
         let high = self.profile.announce_delta.min(period / 2);
@@ -89,7 +89,7 @@ impl BrowserContext<'_> {
     }
 
     /// Sends an announcement without advancing the back-off.
-    pub fn announce_again(&mut self) {
+    pub(crate) fn announce_again(&mut self) {
         let text = self.announcement(self.own_period(), self.profile.comment.as_bytes());
         if self.claims_to_be_master() {
             self.broadcast(
@@ -115,7 +115,7 @@ impl BrowserContext<'_> {
         self.list_itself();
     }
 
-    pub fn list_itself(&mut self) {
+    pub(crate) fn list_itself(&mut self) {
         if (self.is_master() || self.profile.nmbd) && !self.profile.hidden {
             let text = self.announcement(self.own_period(), self.profile.comment.as_bytes());
             self.record_announcement(ListKind::Servers, &text);
@@ -123,7 +123,7 @@ impl BrowserContext<'_> {
     }
 
     /// Announces server type 0, which means that the server is leaving (MS-BRWS 3.2.7; measured).
-    pub fn announce_shutdown(&mut self) {
+    pub(crate) fn announce_shutdown(&mut self) {
         let text = self.announcement(SimDuration::ZERO, self.profile.comment.as_bytes());
         let text = ServerAnnouncement { server_type: ServerType::NONE, ..text };
         if self.is_master() && self.profile.nmbd {
@@ -146,7 +146,7 @@ impl BrowserContext<'_> {
         }
     }
 
-    pub fn announce_domain(&mut self) {
+    pub(crate) fn announce_domain(&mut self) {
         self.own.announced[1] = self.own.announced[1].saturating_add(1);
         self.set(BrowserTimer::AnnounceDomain, self.domain_period());
         self.announce_domain_again();
@@ -169,7 +169,7 @@ impl BrowserContext<'_> {
         self.record_announcement(ListKind::Domains, &text);
     }
 
-    pub fn ask_for_announcements(&mut self, of: NetbiosName) {
+    pub(crate) fn ask_for_announcements(&mut self, of: NetbiosName) {
         let (name, nmbd) = (self.host.name, self.profile.nmbd);
         self.broadcast(
             of,
@@ -182,7 +182,7 @@ impl BrowserContext<'_> {
     }
 
     /// Handles an announcement request addressed to the name `to`.
-    pub fn on_announcement_request(&mut self, to: NetbiosName) {
+    pub(crate) fn on_announcement_request(&mut self, to: NetbiosName) {
         if to == NetbiosName::MSBROWSE {
             if !self.profile.nmbd {
                 self.announce_domain_again();
@@ -200,7 +200,7 @@ impl BrowserContext<'_> {
 
     /// Models Q136935: sends repeated announcements just after the millisecond uptime wraps, then
     /// waits for the next wrap.
-    pub fn storm(&mut self) {
+    pub(crate) fn storm(&mut self) {
         let uptime = self.clock.since(self.host.booted);
         let since_wrap = SimDuration(uptime.0 % UPTIME_WRAP.0);
         if uptime >= UPTIME_WRAP && since_wrap < self.profile.wrap_storm {

@@ -29,7 +29,7 @@ fn servers_of(domain: NetbiosName) -> Vec<ListQuestion> {
 }
 
 impl BrowserContext<'_> {
-    pub fn browse(&mut self, request: u32, domain: NetbiosName) {
+    pub(crate) fn browse(&mut self, request: u32, domain: NetbiosName) {
         if !self.own.is_started || self.own.browses.len() >= BROWSES_MAX {
             return self
                 .out
@@ -124,7 +124,7 @@ impl BrowserContext<'_> {
         Some(self.own.browses.remove(place))
     }
 
-    pub fn browses_due(&mut self) {
+    pub(crate) fn browses_due(&mut self) {
         let now = self.now.time;
         while let Some(browse) =
             self.take_browse(|open| open.until.is_some_and(|until| until <= now))
@@ -139,7 +139,7 @@ impl BrowserContext<'_> {
         }
     }
 
-    pub fn on_backup_list(&mut self, token: u32, names: BackupNames<'_>) {
+    pub(crate) fn on_backup_list(&mut self, token: u32, names: BackupNames<'_>) {
         let (is_far, token) = (token & TO_DOMAIN_MASTER != 0, token & !TO_DOMAIN_MASTER);
         let waits = |open: &OpenBrowse| {
             open.until.is_some() && open.token == token && !(is_far && open.is_served)
@@ -161,7 +161,7 @@ impl BrowserContext<'_> {
         }
     }
 
-    pub fn on_user_fetch_done(
+    pub(crate) fn on_user_fetch_done(
         &mut self,
         request: u32,
         server: NetbiosName,
@@ -187,7 +187,7 @@ impl BrowserContext<'_> {
     }
 
     /// Fails all pending browse requests because the network has become unavailable.
-    pub fn end_browses(&mut self) {
+    pub(crate) fn end_browses(&mut self) {
         for browse in std::mem::take(&mut self.own.browses) {
             self.report_browse_result(&browse, Err(BrowseFailure::NotReady));
         }

@@ -17,7 +17,7 @@ use winstorm_wire::{NetbiosName, Suffix};
 const OWN_REQUEST: u32 = 1 << 31;
 
 /// A browser and its host, borrowed while one input is handled.
-pub struct BrowserContext<'a> {
+pub(crate) struct BrowserContext<'a> {
     pub own: &'a mut Endpoint,
     pub host: &'a mut Computer,
     pub profile: &'a BrowserProfile,
@@ -31,7 +31,7 @@ pub struct BrowserContext<'a> {
 impl Computer {
     /// Returns the topics that a browser can subscribe to, in the bit order of
     /// [`Endpoint::listens`].
-    pub fn topics(&self) -> [NetbiosName; 7] {
+    pub(crate) fn topics(&self) -> [NetbiosName; 7] {
         let of = |suffix| self.domain.with_suffix(suffix);
         [
             self.name,
@@ -46,63 +46,66 @@ impl Computer {
 }
 
 impl BrowserContext<'_> {
-    pub fn is_master(&self) -> bool {
+    pub(crate) fn is_master(&self) -> bool {
         self.own.role == BrowserRole::Master
     }
 
-    pub fn is_browser(&self) -> bool {
+    pub(crate) fn is_browser(&self) -> bool {
         self.own.role != BrowserRole::NonBrowser
     }
 
-    pub fn is_primary(&self) -> bool {
+    pub(crate) fn is_primary(&self) -> bool {
         self.host.role == DomainRole::PrimaryController
     }
 
-    pub fn is_preferred(&self) -> bool {
+    pub(crate) fn is_preferred(&self) -> bool {
         self.profile.preferred_master.unwrap_or(self.is_primary())
     }
 
-    pub fn group(&self, suffix: Suffix) -> NetbiosName {
+    pub(crate) fn group(&self, suffix: Suffix) -> NetbiosName {
         self.host.domain.with_suffix(suffix)
     }
 
-    pub fn set(&mut self, timer: BrowserTimer, after: SimDuration) {
+    pub(crate) fn set(&mut self, timer: BrowserTimer, after: SimDuration) {
         self.own.timers[timer as usize] = Some(self.clock + after);
     }
 
-    pub fn cancel(&mut self, timer: BrowserTimer) {
+    pub(crate) fn cancel(&mut self, timer: BrowserTimer) {
         self.own.timers[timer as usize] = None;
     }
 
-    pub fn is_set(&self, timer: BrowserTimer) -> bool {
+    pub(crate) fn is_set(&self, timer: BrowserTimer) -> bool {
         self.own.timers[timer as usize].is_some()
     }
 
-    pub fn draw<T>(&mut self, draw: impl FnOnce(&mut RngStream) -> T) -> T {
+    pub(crate) fn draw<T>(&mut self, draw: impl FnOnce(&mut RngStream) -> T) -> T {
         self.host.rng.0.draw(&mut self.host.rng.1, draw)
     }
 
-    pub fn random_duration(&mut self, DurationRange { low, high }: DurationRange) -> SimDuration {
+    pub(crate) fn random_duration(
+        &mut self,
+        DurationRange { low, high }: DurationRange,
+    ) -> SimDuration {
         if low >= high { low } else { self.draw(|rng| rng.duration(low, high)) }
     }
 
-    pub fn observe(&mut self, what: BrowserObservation) {
+    pub(crate) fn observe(&mut self, what: BrowserObservation) {
         self.out.push(BrowserOutput::Observed(self.own.adapter, what));
     }
 
-    pub fn log(&mut self, event: BrowserEvent, about: Option<NetbiosName>) {
+    pub(crate) fn log(&mut self, event: BrowserEvent, about: Option<NetbiosName>) {
         if self.profile.nt_family {
             self.observe(BrowserObservation::Event(event, about));
         }
     }
 
-    pub fn servers(&self) -> &BrowseList {
+    pub(crate) fn servers(&self) -> &BrowseList {
         &self.own.lists[ListKind::Servers as usize]
     }
 
     /// Applies `how` to a list and reports the added and removed names. For nmbd the report waits
     /// until `browse.dat` is written.
-    pub fn modify_list(
+    pub(crate) fn modify_list(
         &mut self,
         kind: ListKind,
         how: impl FnOnce(&mut BrowseList) -> ListChanges,
@@ -114,42 +117,42 @@ impl BrowserContext<'_> {
         }
     }
 
-    pub fn report_changes(&mut self, kind: ListKind, changes: ListChanges) {
+    pub(crate) fn report_changes(&mut self, kind: ListKind, changes: ListChanges) {
         if !changes.is_empty() {
             self.observe(BrowserObservation::Listed(kind, changes));
         }
     }
 
-    pub fn call(&mut self, call: NameCall) {
+    pub(crate) fn call(&mut self, call: NameCall) {
         self.out.push(BrowserOutput::Call(call));
     }
 
     /// Records a pending request and returns the ID that its reply will carry.
-    pub fn begin_request(&mut self, pending: PendingRequest) -> u32 {
+    pub(crate) fn begin_request(&mut self, pending: PendingRequest) -> u32 {
         self.host.requests = self.host.requests % (OWN_REQUEST - 1) + 1;
         let request = OWN_REQUEST | self.host.requests;
         self.own.pending.push((request, pending));
         request
     }
 
-    pub fn take_request(&mut self, request: u32) -> Option<PendingRequest> {
+    pub(crate) fn take_request(&mut self, request: u32) -> Option<PendingRequest> {
         let place = self.own.pending.iter().position(|pending| pending.0 == request)?;
         Some(self.own.pending.remove(place).1)
     }
 
-    pub fn resolve(&mut self, name: NetbiosName, pending: PendingRequest) {
+    pub(crate) fn resolve(&mut self, name: NetbiosName, pending: PendingRequest) {
         let request = self.begin_request(pending);
         self.call(NameCall::Resolve { request, name, adapter: self.own.adapter });
     }
 
-    pub fn broadcast(&mut self, to: NetbiosName, frame: BrowseFrame<'_>) {
+    pub(crate) fn broadcast(&mut self, to: NetbiosName, frame: BrowseFrame<'_>) {
         if let Some(nmbd) = &mut self.own.nmbd {
             nmbd.has_broadcast = true;
         }
         self.send(to, DatagramRoute::Subnet, frame);
     }
 
-    pub fn send(&mut self, to: NetbiosName, route: DatagramRoute, frame: BrowseFrame<'_>) {
+    pub(crate) fn send(&mut self, to: NetbiosName, route: DatagramRoute, frame: BrowseFrame<'_>) {
         use FrameKind::*;
         let (style, suffix) = match frame.kind() {
             _ if !self.profile.nt_family => (MailslotStyle::Plain, Suffix::WORKSTATION),
@@ -172,7 +175,10 @@ impl BrowserContext<'_> {
     /// Passes `input` to the datagram service and carries out its sends and lookups.
     ///
     /// Returns the service's outputs, from which the caller takes the delivered messages.
-    pub fn drive_datagram_service(&mut self, input: DatagramInput<'_>) -> Outbox<DatagramOutput> {
+    pub(crate) fn drive_datagram_service(
+        &mut self,
+        input: DatagramInput<'_>,
+    ) -> Outbox<DatagramOutput> {
         let (adapter, mut done) = (self.own.adapter, Outbox::default());
         self.own.datagrams.handle(input, self.now, &mut done);
         for &item in &done.items {
@@ -198,7 +204,7 @@ impl BrowserContext<'_> {
     }
 
     /// Emits a `Listen` output for each topic whose subscription has changed.
-    pub fn update_subscriptions(&mut self) {
+    pub(crate) fn update_subscriptions(&mut self) {
         let election = &self.own.election;
         let votes = self.is_browser() && election.candidacy != Candidacy::Resting;
         let minds_master =

@@ -28,7 +28,7 @@ const REST: SimDuration = SECOND;
 const ROUND_GAP: SimDuration = SimDuration::from_secs(6);
 
 impl BrowserContext<'_> {
-    pub fn criteria(&self) -> Criteria {
+    pub(crate) fn criteria(&self) -> Criteria {
         let (profile, nmbd) = (self.profile, self.own.nmbd.as_deref());
         let keeps_list = profile.maintain_server_list == MaintainServerList::Yes;
         let bits = [
@@ -54,7 +54,7 @@ impl BrowserContext<'_> {
     ///
     /// Compares the election version, the criteria, the uptime and finally the name, where the
     /// lower name wins.
-    pub fn beats(&mut self, uptime_ms: u32, rival: &ElectionRequest<'_>) -> bool {
+    pub(crate) fn beats(&mut self, uptime_ms: u32, rival: &ElectionRequest<'_>) -> bool {
         let name = to_netbios_name(rival.name, Suffix::WORKSTATION);
         let beats = (VERSION, self.criteria(), uptime_ms, Reverse(self.host.name))
             > (rival.version, rival.criteria, rival.uptime_ms, Reverse(name));
@@ -73,7 +73,7 @@ impl BrowserContext<'_> {
         beats
     }
 
-    pub fn send_candidacy(&mut self, criteria: Criteria, uptime_ms: u32) {
+    pub(crate) fn send_candidacy(&mut self, criteria: Criteria, uptime_ms: u32) {
         let name = self.host.name;
         let in_seconds = self.profile.has_injected_bug(BrowserInjectedBug::UptimeInSeconds);
         let uptime_ms = if in_seconds { uptime_ms / 1000 } else { uptime_ms };
@@ -96,7 +96,7 @@ impl BrowserContext<'_> {
     }
 
     /// Returns `true` if, as far as this browser knows, an election is in progress.
-    pub fn is_electing(&self) -> bool {
+    pub(crate) fn is_electing(&self) -> bool {
         let election = &self.own.election;
         election.candidacy != Candidacy::Idle
             || election.claims.is_some()
@@ -113,7 +113,7 @@ impl BrowserContext<'_> {
     }
 
     /// Forces an election in `domain` by broadcasting a frame that cannot win.
-    pub fn force_election(&mut self, domain: NetbiosName, cause: ElectionCause) {
+    pub(crate) fn force_election(&mut self, domain: NetbiosName, cause: ElectionCause) {
         self.observe(match domain == self.host.domain {
             true => BrowserObservation::Election(cause),
             false => BrowserObservation::ForeignElection(domain),
@@ -131,7 +131,7 @@ impl BrowserContext<'_> {
     }
 
     /// Starts an election as a candidate, unless this browser is already in one.
-    pub fn call_election(&mut self, cause: ElectionCause) {
+    pub(crate) fn call_election(&mut self, cause: ElectionCause) {
         if self.own.election.candidacy != Candidacy::Idle {
             return;
         }
@@ -158,7 +158,7 @@ impl BrowserContext<'_> {
         self.set(BrowserTimer::Election, delay);
     }
 
-    pub fn on_election_request(&mut self, rival: &ElectionRequest<'_>) {
+    pub(crate) fn on_election_request(&mut self, rival: &ElectionRequest<'_>) {
         if !self.is_browser() || self.own.election.candidacy == Candidacy::Resting {
             return;
         }
@@ -184,7 +184,7 @@ impl BrowserContext<'_> {
         self.step_down();
     }
 
-    pub fn election_timer(&mut self) {
+    pub(crate) fn election_timer(&mut self) {
         let Candidacy::Running(sent) = std::mem::take(&mut self.own.election.candidacy) else {
             return;
         };
@@ -210,7 +210,7 @@ impl BrowserContext<'_> {
 
     /// Asks the holder of the `<1D>` name to announce itself, or calls an election after
     /// `search_tries` attempts.
-    pub fn search(&mut self) {
+    pub(crate) fn search(&mut self) {
         if self.profile.nmbd {
             return self.nmbd_search();
         }
@@ -223,7 +223,7 @@ impl BrowserContext<'_> {
         self.set(BrowserTimer::Search, self.profile.search_wait);
     }
 
-    pub fn end_search(&mut self) {
+    pub(crate) fn end_search(&mut self) {
         if std::mem::take(&mut self.own.election.searches) > 0 {
             self.cancel(BrowserTimer::Search);
         }

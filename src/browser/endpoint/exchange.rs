@@ -41,7 +41,7 @@ const SCHEDULED_FETCHES_MAX: usize = 1024;
 
 impl BrowserContext<'_> {
     /// Performs the periodic list exchange for the current role.
-    pub fn exchange(&mut self) {
+    pub(crate) fn exchange(&mut self) {
         match self.own.role {
             BrowserRole::Master => self.exchange_as_master(),
             BrowserRole::Backup => self.ask_master(),
@@ -81,7 +81,7 @@ impl BrowserContext<'_> {
     }
 
     /// Handles a local master announcement, from which a backup learns its master.
-    pub fn on_master_announcement(&mut self, master: NetbiosName, period_ms: u32) {
+    pub(crate) fn on_master_announcement(&mut self, master: NetbiosName, period_ms: u32) {
         let kept = SimDuration::from_millis(period_ms.into()) * PERIODS_KEPT;
         self.own.master_until = self.clock + kept.max(self.profile.backup_periodicity);
         if self.own.role == BrowserRole::Backup && self.own.master.replace(master) != Some(master) {
@@ -94,7 +94,7 @@ impl BrowserContext<'_> {
     }
 
     /// Handles the result of a lookup of the domain's `<1B>` or `<1C>` name.
-    pub fn found_controllers(&mut self, name: NetbiosName, addresses: &[Ipv4Addr]) {
+    pub(crate) fn found_controllers(&mut self, name: NetbiosName, addresses: &[Ipv4Addr]) {
         if let Some((master, at)) =
             self.own.domain_master.take().filter(|known| addresses == [known.1])
         {
@@ -114,7 +114,7 @@ impl BrowserContext<'_> {
         }
     }
 
-    pub fn found_domain_master(&mut self, master: NetbiosName, at: Ipv4Addr) {
+    pub(crate) fn found_domain_master(&mut self, master: NetbiosName, at: Ipv4Addr) {
         let (own, route) = (self.host.name, DatagramRoute::Direct(SocketAddrV4::new(at, PORT)));
         self.own.domain_master = Some((master, at));
         self.send(master, route, BrowseFrame::MasterAnnouncement { name: own.base() });
@@ -123,7 +123,7 @@ impl BrowserContext<'_> {
     }
 
     /// Handles the announcement that a local master sends to the domain master.
-    pub fn on_local_master_contact(&mut self, master: NetbiosName, at: Ipv4Addr) {
+    pub(crate) fn on_local_master_contact(&mut self, master: NetbiosName, at: Ipv4Addr) {
         let is_deaf = self.host.was_promoted && self.profile.deaf_after_promotion;
         if self.is_primary() && (self.is_master() || self.profile.nmbd) && !is_deaf {
             let after = if self.profile.nmbd { NMBD_CALLS_BACK } else { SimDuration::ZERO };
@@ -152,7 +152,7 @@ impl BrowserContext<'_> {
         }
     }
 
-    pub fn run_due_fetches(&mut self) {
+    pub(crate) fn run_due_fetches(&mut self) {
         let due = Vec::from_iter(
             self.own.scheduled_fetches.extract_if(.., |visit| visit.0 <= self.clock),
         );
@@ -199,7 +199,7 @@ impl BrowserContext<'_> {
         self.fetch_order().map(question).into()
     }
 
-    pub fn fetch_by_name(
+    pub(crate) fn fetch_by_name(
         &mut self,
         why: FetchPurpose,
         server: NetbiosName,
@@ -211,7 +211,7 @@ impl BrowserContext<'_> {
         );
     }
 
-    pub fn fetch(
+    pub(crate) fn fetch(
         &mut self,
         why: FetchPurpose,
         server: NetbiosName,
@@ -228,7 +228,7 @@ impl BrowserContext<'_> {
         });
     }
 
-    pub fn on_fetch_done(
+    pub(crate) fn on_fetch_done(
         &mut self,
         why: FetchPurpose,
         server: NetbiosName,
@@ -261,7 +261,7 @@ impl BrowserContext<'_> {
         }
     }
 
-    pub fn merge_fetched_lists(&mut self, from: EntrySource, lists: &[FetchedList]) {
+    pub(crate) fn merge_fetched_lists(&mut self, from: EntrySource, lists: &[FetchedList]) {
         for (kind, list) in self.fetch_order().into_iter().zip(lists) {
             self.merge(kind, list.iter(), from);
         }
@@ -286,7 +286,7 @@ impl BrowserContext<'_> {
     }
 
     /// Merges the domains that the domain master has learned from WINS (Q140064).
-    pub fn found_domains(&mut self, masters: &[FoundDomainMaster]) {
+    pub(crate) fn found_domains(&mut self, masters: &[FoundDomainMaster]) {
         let entries = masters.iter().map(|found| ServerEntry {
             name: found.domain.base(),
             os_version: [0; 2],

@@ -15,7 +15,7 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The number of announcement periods after which an entry that is not refreshed expires (Q102878).
-pub const PERIODS_KEPT: u64 = 3;
+pub(crate) const PERIODS_KEPT: u64 = 3;
 /// How long the master waits for a response to a BecomeBackup frame (seen: 43.3 s).
 const DRAFT_WAIT: SimDuration = SimDuration::from_millis(43_300);
 /// The number of permanent backup browsers at which the master promotes no others (NT 4.0 Resource
@@ -24,7 +24,7 @@ const PERMANENT_BACKUPS_ENOUGH: usize = 3;
 
 impl BrowserContext<'_> {
     /// Adds, refreshes or removes the list entry for an announcement.
-    pub fn record_announcement(&mut self, kind: ListKind, text: &ServerAnnouncement<'_>) {
+    pub(crate) fn record_announcement(&mut self, kind: ListKind, text: &ServerAnnouncement<'_>) {
         let ServerAnnouncement { os_version, server_type, comment, .. } = *text;
         let name = text.name.name(Suffix::WORKSTATION);
         let period = SimDuration::from_millis(text.period_ms.into());
@@ -64,7 +64,7 @@ impl BrowserContext<'_> {
     }
 
     /// Removes expired entries from both lists.
-    pub fn expire_entries(&mut self) {
+    pub(crate) fn expire_entries(&mut self) {
         let clock = self.clock;
         for kind in [ListKind::Servers, ListKind::Domains] {
             if self.own.lists[kind as usize].sweep_at().is_some_and(|at| at <= clock) {
@@ -77,7 +77,7 @@ impl BrowserContext<'_> {
     }
 
     /// Handles a server's announcement to this master.
-    pub fn on_server_announcement(
+    pub(crate) fn on_server_announcement(
         &mut self,
         text: &ServerAnnouncement<'_>,
         message: &MailslotMessage,
@@ -117,7 +117,7 @@ impl BrowserContext<'_> {
 
     /// Promotes a potential browser to backup if one is needed, choosing the one most likely to be
     /// alive.
-    pub fn promote_backup(&mut self) {
+    pub(crate) fn promote_backup(&mut self) {
         if !self.is_master()
             || self.profile.nmbd
             || self.is_set(BrowserTimer::Draft)
@@ -143,7 +143,7 @@ impl BrowserContext<'_> {
     }
 
     /// Answers a client's backup list request with this browser's name and those of its backups.
-    pub fn send_backup_list(&mut self, count: u8, token: u32, message: &MailslotMessage) {
+    pub(crate) fn send_backup_list(&mut self, count: u8, token: u32, message: &MailslotMessage) {
         let most =
             if self.servers().local_count() < self.profile.alone_below { 1 } else { count.max(1) };
         let all = std::iter::once(&self.host.name).chain(&self.own.backups).take(most.into());

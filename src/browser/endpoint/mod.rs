@@ -26,7 +26,7 @@ use winstorm_wire::name_service::NodeStatusName;
 use winstorm_wire::{NetbiosName, Suffix};
 
 impl Endpoint {
-    pub fn next_deadline(&self) -> Option<SimTime> {
+    pub(crate) fn next_deadline(&self) -> Option<SimTime> {
         let own = match &self.nmbd {
             Some(nmbd) if nmbd.is_alert => Some(nmbd.wait_ends(self)),
             _ => self.due(),
@@ -36,7 +36,7 @@ impl Endpoint {
     }
 
     /// Returns the topics that this browser is subscribed to.
-    pub fn topics(&self, host: &Computer) -> impl Iterator<Item = NetbiosName> + use<> {
+    pub(crate) fn topics(&self, host: &Computer) -> impl Iterator<Item = NetbiosName> + use<> {
         let listens = self.listens;
         host.topics()
             .into_iter()
@@ -53,7 +53,7 @@ fn computer_name_in(names: &[NodeStatusName]) -> Option<NetbiosName> {
 }
 
 impl BrowserContext<'_> {
-    pub fn on_deadline(&mut self) {
+    pub(crate) fn on_deadline(&mut self) {
         self.own.datagrams.on_deadline(self.now, &mut Outbox::default());
         self.browses_due();
         match &self.own.nmbd {
@@ -85,7 +85,7 @@ impl BrowserContext<'_> {
         self.expire_entries();
     }
 
-    pub fn datagram(&mut self, broadcast: bool, bytes: &[u8]) {
+    pub(crate) fn datagram(&mut self, broadcast: bool, bytes: &[u8]) {
         let own = [self.host.name, self.host.domain, NetbiosName::MSBROWSE];
         let holds =
             |name: NetbiosName| own.iter().any(|own| own.with_suffix(name.suffix()) == name);
@@ -163,7 +163,7 @@ impl BrowserContext<'_> {
     }
 
     /// Handles a reply from NetBT. Replies meant for another adapter's browser are ignored.
-    pub fn name_reply(&mut self, reply: &NameReply) {
+    pub(crate) fn name_reply(&mut self, reply: &NameReply) {
         match *reply {
             NameReply::Held { name, adapter } if adapter == self.own.adapter => {
                 self.name_held(name)

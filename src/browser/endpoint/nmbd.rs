@@ -39,7 +39,7 @@ fn whole_second(time: SimTime) -> SimTime {
 }
 
 impl NmbdLoop {
-    pub fn new(now: SimTime) -> NmbdLoop {
+    pub(crate) fn new(now: SimTime) -> NmbdLoop {
         NmbdLoop {
             waits_since: now,
             elections_at: whole_second(now),
@@ -50,7 +50,7 @@ impl NmbdLoop {
 
     /// Accounts for the idle iterations before `now`, and returns the clock value of the next
     /// iteration.
-    pub fn catch_up(&mut self, now: SimTime) -> SimTime {
+    pub(crate) fn catch_up(&mut self, now: SimTime) -> SimTime {
         let idle_turns = now.since(self.waits_since).0.saturating_sub(1) / IDLE_WAIT.0;
         self.waits_since += IDLE_WAIT * idle_turns;
         whole_second(self.waits_since)
@@ -66,7 +66,7 @@ impl NmbdLoop {
     }
 
     /// Returns the time of the next iteration if no packet arrives.
-    pub fn wait_ends(&self, own: &Endpoint) -> SimTime {
+    pub(crate) fn wait_ends(&self, own: &Endpoint) -> SimTime {
         self.waits_since + if self.is_busy(own) { SECOND } else { IDLE_WAIT }
     }
 }
@@ -74,7 +74,7 @@ impl NmbdLoop {
 impl BrowserContext<'_> {
     /// Finishes the loop iteration after its packet has been handled, then runs the iterations that
     /// nmbd's own broadcasts trigger.
-    pub fn nmbd_iterate(&mut self) {
+    pub(crate) fn nmbd_iterate(&mut self) {
         while self.own.nmbd.is_some() {
             self.nmbd_elect();
             self.act_on_timers();
@@ -93,7 +93,7 @@ impl BrowserContext<'_> {
     }
 
     /// Wakes nmbd for a name service broadcast, which may be its own.
-    pub fn nmbd_woken(&mut self) {
+    pub(crate) fn nmbd_woken(&mut self) {
         (0..1 + u8::from(self.profile.hears_twice)).for_each(|_| self.nmbd_iterate());
     }
 
@@ -110,7 +110,7 @@ impl BrowserContext<'_> {
         fetched.into_iter().for_each(|(from, lists)| self.merge_fetched_lists(from, &lists));
     }
 
-    pub fn nmbd_write_file(&mut self) {
+    pub(crate) fn nmbd_write_file(&mut self) {
         let Some(nmbd) = self.own.nmbd.as_mut().filter(|nmbd| nmbd.is_file_old) else { return };
         nmbd.is_file_old = false;
         let changes = [ListKind::Servers, ListKind::Domains]
@@ -118,14 +118,14 @@ impl BrowserContext<'_> {
         changes.into_iter().for_each(|(kind, changes)| self.report_changes(kind, changes));
     }
 
-    pub fn nmbd_stay_busy(&mut self) {
+    pub(crate) fn nmbd_stay_busy(&mut self) {
         if let Some(nmbd) = &mut self.own.nmbd {
             nmbd.busy_until = Some(whole_second(self.now.time) + BUSY_AFTER_QUERY);
         }
     }
 
     /// Tells the host whether other hosts' packets currently need to wake nmbd.
-    pub fn nmbd_update_sniffing(&mut self) {
+    pub(crate) fn nmbd_update_sniffing(&mut self) {
         let is_due = self.own.due().is_some_and(|due| due <= self.now.time);
         let on = self.own.is_started
             && self.own.nmbd.as_ref().is_some_and(|nmbd| {
@@ -163,7 +163,7 @@ impl BrowserContext<'_> {
     }
 
     /// Resumes an election that a clash between masters interrupted, with one frame left to send.
-    pub fn nmbd_resume_election(&mut self) {
+    pub(crate) fn nmbd_resume_election(&mut self) {
         if self.is_browser() {
             self.own.election.candidacy = Candidacy::Running(FRAMES_TO_WIN - 1);
         }
@@ -171,7 +171,7 @@ impl BrowserContext<'_> {
 
     /// Handles an election frame. A weaker frame does not restart the frame count of a running
     /// candidate.
-    pub fn nmbd_on_election_request(&mut self, rival: &ElectionRequest<'_>) {
+    pub(crate) fn nmbd_on_election_request(&mut self, rival: &ElectionRequest<'_>) {
         let wins = self.beats(self.uptime_ms(self.now.time), rival);
         let Some(nmbd) = &mut self.own.nmbd else { return };
         let name = to_netbios_name(rival.name, Suffix::WORKSTATION);
@@ -188,7 +188,7 @@ impl BrowserContext<'_> {
 
     /// Looks up the `<1D>` name. This periodic check is nmbd's only way to notice that the master
     /// is gone.
-    pub fn nmbd_search(&mut self) {
+    pub(crate) fn nmbd_search(&mut self) {
         self.own.nmbd.iter_mut().for_each(|nmbd| nmbd.rivals.clear());
         self.set(BrowserTimer::Search, self.profile.master_check);
         if !self.is_master() {
@@ -196,7 +196,7 @@ impl BrowserContext<'_> {
         }
     }
 
-    pub fn nmbd_found_no_master(&mut self) {
+    pub(crate) fn nmbd_found_no_master(&mut self) {
         match self.is_browser() {
             true => self.call_election(ElectionCause::NoMaster),
             false => self.force_election(self.host.domain, ElectionCause::NoMaster),

@@ -36,7 +36,7 @@ const ANY_SAMBA: NetbiosName = NetbiosName::from_bytes(*b"__SAMBA__       ");
 
 impl BrowserContext<'_> {
     /// Starts the server and its browser.
-    pub fn start(&mut self) {
+    pub(crate) fn start(&mut self) {
         self.own.is_started = true;
         if self.profile.nmbd {
             self.own.nmbd = Some(Box::new(NmbdLoop::new(self.now.time)));
@@ -91,14 +91,14 @@ impl BrowserContext<'_> {
     }
 
     /// Restarts the browser after the host has moved to another subnet or scope.
-    pub fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         if self.own.is_started {
             self.stop_all(false);
             self.set(BrowserTimer::Start, self.profile.start_delay);
         }
     }
 
-    pub fn shut_down(&mut self) {
+    pub(crate) fn shut_down(&mut self) {
         if self.own.is_started {
             self.announce_shutdown();
         }
@@ -110,7 +110,7 @@ impl BrowserContext<'_> {
     }
 
     /// Starts or stops the browser to match `Computer::runs`, while the server keeps running.
-    pub fn switch_browser(&mut self) {
+    pub(crate) fn switch_browser(&mut self) {
         if self.host.runs {
             return self.start_browser();
         }
@@ -119,7 +119,7 @@ impl BrowserContext<'_> {
     }
 
     /// Switches to `role` and cancels the work that was pending for the previous role.
-    pub fn take_role(&mut self, role: BrowserRole) {
+    pub(crate) fn take_role(&mut self, role: BrowserRole) {
         use BrowserTimer::*;
         [AnnounceDomain, Draft, Exchange, ScheduledFetch]
             .into_iter()
@@ -183,7 +183,7 @@ impl BrowserContext<'_> {
         }
     }
 
-    pub fn win(&mut self) {
+    pub(crate) fn win(&mut self) {
         self.own.election.won_last = true;
         self.observe(BrowserObservation::Contest(ElectionStep::Won));
         let is_stuck =
@@ -195,7 +195,7 @@ impl BrowserContext<'_> {
         }
     }
 
-    pub fn name_held(&mut self, name: NetbiosName) {
+    pub(crate) fn name_held(&mut self, name: NetbiosName) {
         self.nmbd_woken();
         let last = self.master_names()[1];
         match self.own.election.claims.take_if(|claimed| *claimed == name) {
@@ -207,7 +207,7 @@ impl BrowserContext<'_> {
 
     /// Handles a refused master name. Another master exists that missed the election, or whose
     /// frames were lost.
-    pub fn name_refused(&mut self, name: NetbiosName, by: Ipv4Addr) {
+    pub(crate) fn name_refused(&mut self, name: NetbiosName, by: Ipv4Addr) {
         let is_needed = self.is_master() || self.own.election.claims.is_some();
         if !is_needed || !self.master_names().contains(&name) {
             return;
@@ -222,7 +222,7 @@ impl BrowserContext<'_> {
         }
     }
 
-    pub fn log_refusal(&mut self, master: Option<NetbiosName>) {
+    pub(crate) fn log_refusal(&mut self, master: Option<NetbiosName>) {
         if self.own.election.refusals <= REFUSALS_LOGGED {
             self.log(BrowserEvent::PromotionFailed, master);
         }
@@ -264,7 +264,7 @@ impl BrowserContext<'_> {
 
     /// Gives up the master role or the claim to it. A host that always maintains a list becomes a
     /// backup.
-    pub fn step_down(&mut self) {
+    pub(crate) fn step_down(&mut self) {
         if !(self.is_master() && self.profile.has_injected_bug(BrowserInjectedBug::LoserKeepsName))
         {
             self.release_names();
@@ -284,7 +284,11 @@ impl BrowserContext<'_> {
 
     /// Handles an announcement from another master while this browser is master (Q143153;
     /// measured).
-    pub fn on_rival_master(&mut self, text: &ServerAnnouncement<'_>, message: &MailslotMessage) {
+    pub(crate) fn on_rival_master(
+        &mut self,
+        text: &ServerAnnouncement<'_>,
+        message: &MailslotMessage,
+    ) {
         self.log(BrowserEvent::OtherMaster, Some(text.name.name(Suffix::WORKSTATION)));
         let yields = !self.profile.nmbd
             && self.host.role < DomainRole::BackupController
@@ -308,7 +312,7 @@ impl BrowserContext<'_> {
         }
     }
 
-    pub fn on_become_backup(&mut self, by: NetbiosName) {
+    pub(crate) fn on_become_backup(&mut self, by: NetbiosName) {
         if self.is_master() {
             self.log(BrowserEvent::DraftedAsMaster, Some(by));
         } else if self.own.role == BrowserRole::Potential && !self.profile.nmbd {
@@ -318,7 +322,7 @@ impl BrowserContext<'_> {
     }
 
     /// Handles a ResetState frame (MS-BRWS 3.3.5.10; measured).
-    pub fn reset(&mut self, options: u8) {
+    pub(crate) fn reset(&mut self, options: u8) {
         if self.profile.refuse_reset || self.own.role < BrowserRole::Backup {
             return;
         }
@@ -342,7 +346,7 @@ impl BrowserContext<'_> {
 
     /// Handles promotion to or demotion from PDC. A demoted host discards the lists it held as
     /// domain master (MS-BRWS 3.4.4.1).
-    pub fn controller_changed(&mut self) {
+    pub(crate) fn controller_changed(&mut self) {
         if !self.is_browser() {
             return;
         }

@@ -12,7 +12,7 @@ use winstorm_wire::NetbiosName;
 
 /// State shared by all browsers of a host.
 #[derive(Debug)]
-pub struct Computer {
+pub(crate) struct Computer {
     pub config: Arc<BrowserConfig>,
     /// The computer name, with suffix `<00>`.
     pub name: NetbiosName,
@@ -32,7 +32,7 @@ pub struct Computer {
 /// The timers of a browser. Timers that expire at the same instant are handled in declaration
 /// order.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum BrowserTimer {
+pub(crate) enum BrowserTimer {
     Start,
     /// A candidate's next frame, a winner's name registration, or the end of a loser's rest.
     Election,
@@ -50,7 +50,7 @@ pub enum BrowserTimer {
 }
 
 impl BrowserTimer {
-    pub const ALL: [BrowserTimer; 10] = {
+    pub(crate) const ALL: [BrowserTimer; 10] = {
         use BrowserTimer::*;
         [
             Start,
@@ -69,7 +69,7 @@ impl BrowserTimer {
 
 /// A browser's participation in an election.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub enum Candidacy {
+pub(crate) enum Candidacy {
     #[default]
     Idle,
     /// The browser is a candidate and has sent this many frames since it last received one from a
@@ -81,7 +81,7 @@ pub enum Candidacy {
 
 /// The election state of a browser.
 #[derive(Debug, Default)]
-pub struct ElectionState {
+pub(crate) struct ElectionState {
     pub candidacy: Candidacy,
     pub won_last: bool,
     /// The number of frames sent since the browser became a candidate.
@@ -99,7 +99,7 @@ pub struct ElectionState {
 
 /// The state of nmbd's main loop.
 #[derive(Debug, Default)]
-pub struct NmbdLoop {
+pub(crate) struct NmbdLoop {
     /// The start of the current wait.
     pub waits_since: SimTime,
     /// Whether work is due or pending, so that the exact wake-up time matters.
@@ -127,7 +127,7 @@ pub struct NmbdLoop {
 
 /// The purpose of a list fetch.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum FetchPurpose {
+pub(crate) enum FetchPurpose {
     Backup,
     Master,
     /// The domain master fetches from the local master at this address.
@@ -138,7 +138,7 @@ pub enum FetchPurpose {
 
 /// The purpose of an outstanding request to NetBT or to a session.
 #[derive(Debug)]
-pub enum PendingRequest {
+pub(crate) enum PendingRequest {
     /// A lookup of a browser's address, in order to request these lists from it.
     Address(FetchPurpose, NetbiosName, Vec<ListQuestion>),
     Lists(FetchPurpose, NetbiosName),
@@ -155,7 +155,7 @@ pub enum PendingRequest {
 
 /// A pending browse request from a user.
 #[derive(Copy, Clone, Debug)]
-pub struct OpenBrowse {
+pub(crate) struct OpenBrowse {
     pub request: u32,
     pub domain: NetbiosName,
     /// The number of backup list requests sent.
@@ -172,7 +172,7 @@ pub struct OpenBrowse {
 
 /// The browser of one adapter (Q133241).
 #[derive(Debug)]
-pub struct Endpoint {
+pub(crate) struct Endpoint {
     pub adapter: u8,
     pub datagrams: DatagramService,
     pub timers: [Option<SimTime>; BrowserTimer::ALL.len()],
@@ -207,7 +207,7 @@ pub struct Endpoint {
 }
 
 impl Endpoint {
-    pub fn new(adapter: u8, datagrams: DatagramService) -> Endpoint {
+    pub(crate) fn new(adapter: u8, datagrams: DatagramService) -> Endpoint {
         Endpoint {
             adapter,
             datagrams,
@@ -234,12 +234,12 @@ impl Endpoint {
     }
 
     /// Returns a list as it is served to clients. For nmbd this is the copy in `browse.dat`.
-    pub fn served_list(&self, kind: ListKind) -> &BrowseList {
+    pub(crate) fn served_list(&self, kind: ListKind) -> &BrowseList {
         &self.nmbd.as_ref().map_or(&self.lists, |nmbd| &nmbd.file)[kind as usize]
     }
 
     /// Returns the earliest timer deadline or list sweep time.
-    pub fn due(&self) -> Option<SimTime> {
+    pub(crate) fn due(&self) -> Option<SimTime> {
         earliest(&[earliest(&self.timers), self.lists[0].sweep_at(), self.lists[1].sweep_at()])
     }
 }

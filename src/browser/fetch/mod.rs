@@ -11,9 +11,8 @@ mod io;
 mod server;
 
 pub use crate::wire::session::PORT as SESSION_PORT;
-pub use crate::wire::smb::rap::{
-    INTERNAL_ERROR, INVALID_FUNCTION, NO_BROWSERS, NOT_ACCEPTED, ServerEntry,
-};
+pub(crate) use crate::wire::smb::rap::{INTERNAL_ERROR, NO_BROWSERS};
+pub use crate::wire::smb::rap::{INVALID_FUNCTION, NOT_ACCEPTED, ServerEntry};
 pub use io::{
     FIRST_OWN_STREAM, FetchFailure, FetchRequest, FetchedList, ListQuestion, ListSource,
     SessionEvent, SessionOutput, SessionProfile,

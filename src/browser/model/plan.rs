@@ -46,7 +46,7 @@ impl ElectorateFilter {
 }
 
 /// Looks up which hosts of a [`WorldPlan`] take part in browsing, and with which settings.
-pub trait BrowserPlanExt {
+pub(crate) trait BrowserPlanExt {
     fn browser_of(&self, host: HostRef) -> Option<&Arc<BrowserPlan>>;
 
     /// Returns the hosts that run the browser service, in any role.

@@ -1,12 +1,12 @@
 //! A test network: hosts `H0`, `H1`, ... in the group LAB, with links that have no delay and a name
 //! service that answers instantly.
 
-pub use crate::BrowserRole::*;
-pub use crate::BrowserVersion::*;
-pub use crate::DomainRole::*;
-pub use crate::wire::browse::*;
-pub use crate::*;
-pub use winstorm_base::SimDuration;
+pub(super) use crate::BrowserRole::*;
+pub(super) use crate::BrowserVersion::*;
+pub(super) use crate::DomainRole::*;
+pub(super) use crate::wire::browse::*;
+pub(super) use crate::*;
+pub(super) use winstorm_base::SimDuration;
 
 use crate::datagram::*;
 use crate::fetch::{FetchedList, SessionEvent};
@@ -20,7 +20,7 @@ use winstorm_wire::name_service::{NameFlags, NodeStatusName, NodeType};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 #[derive(Default)]
-pub struct Bench {
+pub(super) struct Bench {
     pub seed: u64,
     /// The subnet to which new hosts are added.
     pub subnet: u8,
@@ -38,7 +38,7 @@ pub struct Bench {
     waiting: VecDeque<(usize, Outbox<BrowserOutput>)>,
 }
 
-pub fn name(text: &str, suffix: u8) -> NetbiosName {
+pub(super) fn name(text: &str, suffix: u8) -> NetbiosName {
     to_netbios_name(text.as_bytes(), Suffix(suffix))
 }
 
@@ -47,7 +47,7 @@ fn address(host: usize) -> Ipv4Addr {
 }
 
 /// Returns the announcement of an ordinary server.
-pub fn server(name: &str, period_s: u32) -> ServerAnnouncement<'static> {
+pub(super) fn server(name: &str, period_s: u32) -> ServerAnnouncement<'static> {
     ServerAnnouncement {
         update_count: 0,
         period_ms: period_s * 1000,
@@ -62,7 +62,7 @@ pub fn server(name: &str, period_s: u32) -> ServerAnnouncement<'static> {
 
 impl Bench {
     /// Creates a network with these hosts, started one minute apart.
-    pub fn of(hosts: &[(BrowserVersion, DomainRole)]) -> Bench {
+    pub(super) fn of(hosts: &[(BrowserVersion, DomainRole)]) -> Bench {
         let mut bench = Bench::default();
         for &(version, role) in hosts {
             bench.add(version, role, |_| {}).wait(60);
@@ -70,7 +70,7 @@ impl Bench {
         bench
     }
 
-    pub fn add(
+    pub(super) fn add(
         &mut self,
         version: BrowserVersion,
         role: DomainRole,
@@ -88,24 +88,24 @@ impl Bench {
         self.input(n, BrowserInput::Boot)
     }
 
-    pub fn kill(&mut self, n: usize) -> &mut Bench {
+    pub(super) fn kill(&mut self, n: usize) -> &mut Bench {
         self.hosts[n].1 = None;
         self
     }
 
-    pub fn input(&mut self, n: usize, input: BrowserInput<'_>) -> &mut Bench {
+    pub(super) fn input(&mut self, n: usize, input: BrowserInput<'_>) -> &mut Bench {
         self.deliver(n, input);
         self.wait(0)
     }
 
     /// Broadcasts a frame on subnet 0 from a host outside the test network.
-    pub fn inject(&mut self, to: NetbiosName, frame: BrowseFrame<'_>) -> &mut Bench {
+    pub(crate) fn inject(&mut self, to: NetbiosName, frame: BrowseFrame<'_>) -> &mut Bench {
         let mut data = Vec::new();
         frame.encode(&mut data);
         self.inject_bytes(to, &data)
     }
 
-    pub fn inject_bytes(&mut self, to: NetbiosName, data: &[u8]) -> &mut Bench {
+    pub(crate) fn inject_bytes(&mut self, to: NetbiosName, data: &[u8]) -> &mut Bench {
         let write = MailslotWrite::new(MailslotStyle::Plain, crate::wire::mailslot::BROWSE, data);
         let (mut out, input) = (
             Outbox::default(),
@@ -126,17 +126,17 @@ impl Bench {
         self.wait(0)
     }
 
-    pub fn announce(&mut self, said: ServerAnnouncement<'_>) -> &mut Bench {
+    pub(super) fn announce(&mut self, said: ServerAnnouncement<'_>) -> &mut Bench {
         self.inject(name("LAB", 0x1D), BrowseFrame::HostAnnouncement(said))
     }
 
-    pub fn browse(&mut self, n: usize) -> Result<FetchedList, BrowseFailure> {
+    pub(super) fn browse(&mut self, n: usize) -> Result<FetchedList, BrowseFailure> {
         self.input(n, BrowserInput::Browse { request: 1, domain: name("LAB", 0) }).wait(200);
         assert_eq!(self.shown.len(), 1, "it is answered once");
         self.shown.remove(0)
     }
 
-    pub fn wait(&mut self, seconds: u64) -> &mut Bench {
+    pub(super) fn wait(&mut self, seconds: u64) -> &mut Bench {
         let end = self.now + SimDuration::from_secs(seconds).0;
         loop {
             while let Some((n, out)) = self.waiting.pop_front() {
@@ -151,24 +151,24 @@ impl Bench {
         self
     }
 
-    pub fn with_role(&self, role: BrowserRole) -> Vec<usize> {
+    pub(crate) fn with_role(&self, role: BrowserRole) -> Vec<usize> {
         self.alive().filter(|(_, host)| host.role(0) == role).map(|(n, _)| n).collect()
     }
 
     /// Returns the names in a list, separated by spaces.
-    pub fn list(&self, n: usize, kind: ListKind) -> String {
+    pub(super) fn list(&self, n: usize, kind: ListKind) -> String {
         let list = self.hosts[n].1.as_ref().and_then(|host| host.list(0, kind)).expect("it lives");
         Vec::from_iter(list.entries().iter().map(|entry| entry.name.text())).join(" ")
     }
 
-    pub fn frames(&self, n: usize, kind: FrameKind) -> Vec<BrowseFrame<'_>> {
+    pub(super) fn frames(&self, n: usize, kind: FrameKind) -> Vec<BrowseFrame<'_>> {
         let own =
             self.sent.iter().filter(|sent| sent.0 == n).filter_map(|sent| peek_frame(&sent.1));
         own.map(|(_, frame)| frame).filter(|frame| frame.kind() == kind).collect()
     }
 
     /// Returns the election criteria that host `n` has sent, without repeats.
-    pub fn criteria(&self, n: usize) -> Vec<u32> {
+    pub(super) fn criteria(&self, n: usize) -> Vec<u32> {
         let of = |frame| {
             if let BrowseFrame::RequestElection(said) = frame { said.criteria.0 } else { 0 }
         };
@@ -178,7 +178,7 @@ impl Bench {
         all
     }
 
-    pub fn events(&self, n: usize) -> Vec<u16> {
+    pub(super) fn events(&self, n: usize) -> Vec<u16> {
         let own = self.seen.iter().filter(|seen| seen.0 == n);
         own.filter_map(|seen| {
             if let BrowserObservation::Event(event, _) = seen.1 { Some(event as u16) } else { None }
@@ -186,7 +186,7 @@ impl Bench {
         .collect()
     }
 
-    pub fn has_called(&self, n: usize, cause: ElectionCause) -> bool {
+    pub(crate) fn has_called(&self, n: usize, cause: ElectionCause) -> bool {
         self.seen.contains(&(n, BrowserObservation::Election(cause)))
     }
 

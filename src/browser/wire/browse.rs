@@ -26,7 +26,7 @@ pub const BROWSER_VERSION_95: [u8; 2] = [21, 4];
 /// The constant in the signature field of announcements.
 pub const SIGNATURE: u16 = 0xAA55;
 /// A [`BrowseFrame::ResetState`] option: stop being the master browser.
-pub const RESET_STOP_MASTER: u8 = 0x01;
+pub(crate) const RESET_STOP_MASTER: u8 = 0x01;
 /// A [`BrowseFrame::ResetState`] option: discard all lists.
 pub const RESET_CLEAR_ALL: u8 = 0x02;
 /// A [`BrowseFrame::ResetState`] option: stop the service. Windows ignores this option.

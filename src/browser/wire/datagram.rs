@@ -18,7 +18,7 @@ pub const PORT: u16 = 138;
 /// Length in bytes of the header that precedes the data section.
 pub const HEADER_LEN: usize = 14;
 /// Maximum bytes of user data sent in one datagram (RFC 1001 17.1.2).
-pub const USER_DATA_MAX: usize = 512;
+pub(crate) const USER_DATA_MAX: usize = 512;
 
 /// A datagram service packet: the payload of a UDP packet on port 138.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -165,7 +165,7 @@ impl DatagramFlags {
     }
 
     /// Returns these flags with the fragmentation bits replaced.
-    pub const fn for_fragment(self, is_first: bool, has_more: bool) -> DatagramFlags {
+    pub(crate) const fn for_fragment(self, is_first: bool, has_more: bool) -> DatagramFlags {
         let first = if is_first { DatagramFlags::FIRST } else { 0 };
         let more = if has_more { DatagramFlags::MORE } else { 0 };
         DatagramFlags(self.0 & !(DatagramFlags::FIRST | DatagramFlags::MORE) | first | more)

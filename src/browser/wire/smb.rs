@@ -2,29 +2,29 @@
 //! Unicode or extended security, an anonymous session, `IPC$`, and transactions on `\PIPE\LANMAN`.
 
 pub mod compose;
-pub mod rap;
+pub(crate) mod rap;
 
 use crate::wire::session::write_frame;
 use winstorm_base::{BinaryFormatError, ByteReader};
 
 /// SMB_COM_TRANSACTION.
-pub const TRANSACTION: u8 = 0x25;
+pub(crate) const TRANSACTION: u8 = 0x25;
 /// SMB_COM_TREE_DISCONNECT.
-pub const TREE_DISCONNECT: u8 = 0x71;
+pub(crate) const TREE_DISCONNECT: u8 = 0x71;
 /// SMB_COM_NEGOTIATE.
-pub const NEGOTIATE: u8 = 0x72;
+pub(crate) const NEGOTIATE: u8 = 0x72;
 /// SMB_COM_SESSION_SETUP_ANDX.
-pub const SESSION_SETUP: u8 = 0x73;
+pub(crate) const SESSION_SETUP: u8 = 0x73;
 /// SMB_COM_LOGOFF_ANDX.
-pub const LOGOFF: u8 = 0x74;
+pub(crate) const LOGOFF: u8 = 0x74;
 /// SMB_COM_TREE_CONNECT_ANDX.
-pub const TREE_CONNECT: u8 = 0x75;
+pub(crate) const TREE_CONNECT: u8 = 0x75;
 /// ERRDOS, ERRnoaccess.
 pub const ACCESS_DENIED: u32 = 0x0005_0001;
 /// ERRSRV, ERRnosupport.
-pub const NOT_SUPPORTED: u32 = 0xFFFF_0002;
+pub(crate) const NOT_SUPPORTED: u32 = 0xFFFF_0002;
 /// The dialect index with which a server rejects all offered dialects.
-pub const NO_DIALECT: u16 = 0xFFFF;
+pub(crate) const NO_DIALECT: u16 = 0xFFFF;
 
 const PROTOCOL_ID: &[u8] = b"\xFFSMB";
 const HEADER_LEN: usize = 32;
@@ -78,7 +78,7 @@ pub struct SmbMessage<'a> {
 
 /// A single message of a transaction response, which may span several messages.
 #[derive(Copy, Clone, Debug)]
-pub struct TransactionPart<'a> {
+pub(crate) struct TransactionPart<'a> {
     /// The total lengths in bytes of the parameters and of the data.
     pub totals: [u16; 2],
     /// This message's fragments of the parameters and of the data, each with its displacement.
@@ -164,7 +164,7 @@ impl<'a> SmbMessage<'a> {
     /// # Errors
     ///
     /// Returns [`MalformedSmb`] if the message has too few words.
-    pub fn session_setup(&self) -> Result<(u16, bool), MalformedSmb> {
+    pub(crate) fn session_setup(&self) -> Result<(u16, bool), MalformedSmb> {
         Ok((self.word(2)?, self.word(0)? as u8 == TREE_CONNECT))
     }
 
@@ -183,7 +183,7 @@ impl<'a> SmbMessage<'a> {
     /// # Errors
     ///
     /// Returns [`MalformedSmb`] if a word is missing or a fragment lies outside the message.
-    pub fn transaction_part(&self) -> Result<TransactionPart<'a>, MalformedSmb> {
+    pub(crate) fn transaction_part(&self) -> Result<TransactionPart<'a>, MalformedSmb> {
         let shares =
             [(self.counted_bytes(3)?, self.word(5)?), (self.counted_bytes(6)?, self.word(8)?)];
         Ok(TransactionPart { totals: [self.word(0)?, self.word(1)?], fragments: shares })

@@ -49,7 +49,7 @@ impl Database {
     ///
     /// Returns error 5013 if a group does not exist, or 5002 if a dependency is not in the same
     /// group (Q171791).
-    pub fn create_resources(
+    pub(crate) fn create_resources(
         &self,
         resources: &[ResourceConfig],
         config: &ClusterConfig,
@@ -139,19 +139,19 @@ impl Database {
     }
 
     /// Returns the change that sets a common property of a resource.
-    pub fn set_resource(&self, resource: ResourceId, name: &str, data: DbData) -> DbChange {
+    pub(crate) fn set_resource(&self, resource: ResourceId, name: &str, data: DbData) -> DbChange {
         let key = format!("Resources\\{}", self.resource_guid(resource));
         DbChange::SetValue { key, name: name.into(), data }
     }
 
     /// Returns the change that sets a private property of a resource.
-    pub fn set_parameter(&self, resource: ResourceId, name: &str, data: DbData) -> DbChange {
+    pub(crate) fn set_parameter(&self, resource: ResourceId, name: &str, data: DbData) -> DbChange {
         let key = format!("Resources\\{}\\Parameters", self.resource_guid(resource));
         DbChange::SetValue { key, name: name.into(), data }
     }
 
     /// Returns the change that sets a common property of a group.
-    pub fn set_group(&self, group: GroupId, name: &str, data: DbData) -> DbChange {
+    pub(crate) fn set_group(&self, group: GroupId, name: &str, data: DbData) -> DbChange {
         let key = format!("Groups\\{}", self.group_guid(group));
         DbChange::SetValue { key, name: name.into(), data }
     }
@@ -188,7 +188,7 @@ impl Database {
     /// # Errors
     ///
     /// Returns error 5007 if the resource does not exist, or 2 if the key is not in its list.
-    pub fn delete_checkpoint(
+    pub(crate) fn delete_checkpoint(
         &self,
         resource: ResourceId,
         key: &KeyPath,
@@ -205,7 +205,7 @@ impl Database {
 
     /// Returns the changes that set the maximum size of the quorum log in bytes, as
     /// SetClusterQuorumResource does.
-    pub fn set_quorum_log_max(&self, bytes: u32) -> Vec<DbChange> {
+    pub(crate) fn set_quorum_log_max(&self, bytes: u32) -> Vec<DbChange> {
         vec![DbChange::SetValue {
             key: "Quorum".into(),
             name: "MaxQuorumLogSize".into(),
@@ -219,7 +219,7 @@ impl Database {
     /// # Errors
     ///
     /// Returns error 5042 if the node does not exist.
-    pub fn evict(&self, node: NodeId) -> Result<Vec<DbChange>, ClusterError> {
+    pub(crate) fn evict(&self, node: NodeId) -> Result<Vec<DbChange>, ClusterError> {
         if !self.nodes().contains(node) {
             return Err(errors::NODE_NOT_FOUND);
         }

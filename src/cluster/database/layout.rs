@@ -47,32 +47,32 @@ pub(super) struct KeyWriter {
 }
 
 impl KeyWriter {
-    pub fn new(key: String) -> KeyWriter {
+    pub(super) fn new(key: String) -> KeyWriter {
         KeyWriter { changes: vec![DbChange::CreateKey(key.clone())], key }
     }
 
-    pub fn set(&mut self, name: &str, data: DbData) {
+    pub(super) fn set(&mut self, name: &str, data: DbData) {
         self.changes.push(DbChange::SetValue { key: self.key.clone(), name: name.into(), data });
     }
 
-    pub fn text(&mut self, name: &str, text: &str) {
+    pub(super) fn text(&mut self, name: &str, text: &str) {
         self.set(name, DbData::Text(text.into()));
     }
 
-    pub fn number(&mut self, name: &str, number: u32) {
+    pub(super) fn number(&mut self, name: &str, number: u32) {
         self.set(name, DbData::Number(number));
     }
 
-    pub fn millis(&mut self, name: &str, duration: SimDuration) {
+    pub(super) fn millis(&mut self, name: &str, duration: SimDuration) {
         let millis = duration.nanos() / 1_000_000;
         self.number(name, u32::try_from(millis).unwrap_or(NONE));
     }
 
-    pub fn texts(&mut self, name: &str, texts: Vec<String>) {
+    pub(super) fn texts(&mut self, name: &str, texts: Vec<String>) {
         self.set(name, DbData::Texts(texts));
     }
 
-    pub fn done(self) -> Vec<DbChange> {
+    pub(super) fn done(self) -> Vec<DbChange> {
         self.changes
     }
 }

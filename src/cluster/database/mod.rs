@@ -93,7 +93,7 @@ impl Database {
     /// it.
     ///
     /// The cluster's identity, its nodes and the location of its quorum are protected.
-    pub fn is_protected(key: &str, value: Option<&str>) -> bool {
+    pub(crate) fn is_protected(key: &str, value: Option<&str>) -> bool {
         let is_any = |names: &[&str]| {
             value.is_some_and(|value| names.iter().any(|name| names_equal(name, value)))
         };
@@ -120,7 +120,7 @@ impl Database {
     /// # Errors
     ///
     /// Returns an error if the bytes are not a cluster hive, or have damage that `checks` detects.
-    pub fn load_with(bytes: &[u8], checks: Checks) -> Result<Database, RegistryError> {
+    pub(crate) fn load_with(bytes: &[u8], checks: Checks) -> Result<Database, RegistryError> {
         let mut database = Database { sequence: 0, hive: Registry::new() };
         let how = RestoreOptions { checks, ..RestoreOptions::new(CALLER) };
         database.hive.restore(&hive_path(), bytes, &how)?;

@@ -21,13 +21,13 @@ impl Database {
     }
 
     /// Returns the GUID of a group.
-    pub fn group_guid(&self, group: GroupId) -> String {
+    pub(crate) fn group_guid(&self, group: GroupId) -> String {
         guid::guid(self.instance(), GuidKind::Group, group.0)
     }
 
     /// Returns the GUID of a resource, which names its key below `Resources` and its folder on the
     /// quorum resource.
-    pub fn resource_guid(&self, resource: ResourceId) -> String {
+    pub(crate) fn resource_guid(&self, resource: ResourceId) -> String {
         guid::guid(self.instance(), GuidKind::Resource, resource.0)
     }
 
@@ -66,7 +66,7 @@ impl Database {
 
     /// Returns a resource, or `None` if it is missing or belongs to no group. Disks and networks
     /// are resolved against `config`.
-    pub fn resource_config(
+    pub(crate) fn resource_config(
         &self,
         resource: ResourceId,
         config: &ClusterConfig,
@@ -87,7 +87,7 @@ impl Database {
     }
 
     /// Returns the DLL file name recorded for a resource type.
-    pub fn dll_of_type(&self, kind: &ResourceKind) -> Option<&str> {
+    pub(crate) fn dll_of_type(&self, kind: &ResourceKind) -> Option<&str> {
         let key = self.key("ResourceTypes")?.key(super::layout::type_name(kind))?;
         text(key, "DllName")
     }
@@ -105,7 +105,7 @@ impl Database {
 
     /// Returns whether the resource was individually set online (`true`) or offline (`false`), or
     /// `None` if it follows its group.
-    pub fn persistent_state(&self, resource: ResourceId) -> Option<bool> {
+    pub(crate) fn persistent_state(&self, resource: ResourceId) -> Option<bool> {
         let key = self.resource_key(resource)?;
         number(key, "PersistentState").map(|state| state != 0)
     }
@@ -122,12 +122,12 @@ impl Database {
     }
 
     /// Returns the maximum size of the quorum log, in bytes.
-    pub fn quorum_log_max(&self) -> Option<u32> {
+    pub(crate) fn quorum_log_max(&self) -> Option<u32> {
         number(self.key("Quorum")?, "MaxQuorumLogSize")
     }
 
     /// Returns the quorum resource, or `None` if the quorum is not a resource.
-    pub fn quorum_resource(&self) -> Option<ResourceId> {
+    pub(crate) fn quorum_resource(&self) -> Option<ResourceId> {
         guid::resource(self.instance(), text(self.key("Quorum")?, "Resource")?)
     }
 

@@ -50,7 +50,7 @@ pub(super) struct Group {
 }
 
 impl Group {
-    pub fn new(config: GroupConfig) -> Group {
+    pub(super) fn new(config: GroupConfig) -> Group {
         Group {
             config,
             guid: String::new(),

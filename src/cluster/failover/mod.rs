@@ -96,7 +96,7 @@ impl Failover {
     ///
     /// New resources start offline, deleted ones are dropped, and changed properties apply from
     /// their next use.
-    pub fn load(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
+    pub(crate) fn load(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
         let quorum = database.quorum_resource();
         let mut gone: BTreeSet<ResourceId> = self.resources.keys().copied().collect();
         for (id, config) in database.resources(step.config) {
@@ -199,7 +199,7 @@ impl Failover {
 
     /// Takes ownership of every group after this node has formed the cluster, and starts the
     /// resources that it can.
-    pub fn formed(&mut self, step: &mut ClusterContext<'_>) {
+    pub(crate) fn formed(&mut self, step: &mut ClusterContext<'_>) {
         self.members = NodeSet::only(step.me);
         let ids: Vec<GroupId> = self.groups.keys().copied().collect();
         for id in ids {
@@ -215,36 +215,36 @@ impl Failover {
     }
 
     /// Returns a resource's configuration as loaded from the database.
-    pub fn resource_config(&self, resource: ResourceId) -> Option<&ResourceConfig> {
+    pub(crate) fn resource_config(&self, resource: ResourceId) -> Option<&ResourceConfig> {
         self.resources.get(&resource).map(|resource| &resource.config)
     }
 
     /// Returns the resources of a group.
-    pub fn resources_of(&self, group: GroupId) -> impl Iterator<Item = ResourceId> + '_ {
+    pub(crate) fn resources_of(&self, group: GroupId) -> impl Iterator<Item = ResourceId> + '_ {
         let inside = self.resources.iter().filter(move |(_, r)| r.config.group == group);
         inside.map(|(&id, _)| id)
     }
 
     /// Returns the state of a resource on this node, or `None` if it does not exist. A resource in
     /// another node's group is offline here.
-    pub fn state(&self, resource: ResourceId) -> Option<ResourceState> {
+    pub(crate) fn state(&self, resource: ResourceId) -> Option<ResourceState> {
         self.resources.get(&resource).map(Resource::state)
     }
 
     /// Returns the node that owns a resource's group as far as this node knows, or `None` if the
     /// group is vacant or the resource is unknown.
-    pub fn owner_of_resource(&self, resource: ResourceId) -> Option<NodeId> {
+    pub(crate) fn owner_of_resource(&self, resource: ResourceId) -> Option<NodeId> {
         let group = self.groups.get(&self.resources.get(&resource)?.config.group)?;
         group.owner.filter(|_| !self.is_vacant(group))
     }
 
     /// Returns `true` if the node is paused and takes no groups.
-    pub fn is_paused(&self, node: NodeId) -> bool {
+    pub(crate) fn is_paused(&self, node: NodeId) -> bool {
         self.paused.contains(node)
     }
 
     /// Serializes the ownership table for a joining node.
-    pub fn snapshot(&self) -> Vec<u8> {
+    pub(crate) fn snapshot(&self) -> Vec<u8> {
         let row = |(&id, group): (&GroupId, &Group)| {
             let Group { owner, generation, vacant, .. } = *group;
             (id, OwnerRow { owner, generation, vacant, failovers: group.failovers.clone().into() })
@@ -256,7 +256,7 @@ impl Failover {
 
     /// Loads the sponsor's snapshot, which precedes this node's `NodeUp` update, and then applies
     /// that update.
-    pub fn joined(&mut self, snapshot: &[u8], step: &mut ClusterContext<'_>) {
+    pub(crate) fn joined(&mut self, snapshot: &[u8], step: &mut ClusterContext<'_>) {
         // If the snapshot cannot be decoded, every group is left without an owner until its next
         // owner change corrects the table.
         if let Ok(table) = OwnerTable::decode(snapshot) {
@@ -276,7 +276,7 @@ impl Failover {
 
     /// Handles a membership change by finding owners for the groups of the nodes that left.
     /// `quorum_owner` takes the Cluster Group.
-    pub fn members_changed(
+    pub(crate) fn members_changed(
         &mut self,
         members: NodeSet,
         left: NodeSet,
@@ -307,7 +307,7 @@ impl Failover {
     /// Every member calls this at the same point in the update order; the joining node does so
     /// through `joined`. Groups that the node owned before it died become vacant, and groups that
     /// prefer it may fail back.
-    pub fn node_up(&mut self, node: NodeId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn node_up(&mut self, node: NodeId, step: &mut ClusterContext<'_>) {
         self.members.insert(node);
         self.paused.remove(node);
         self.stopping.remove(node);
@@ -324,7 +324,7 @@ impl Failover {
     }
 
     /// Applies a global update that concerns group ownership or paused nodes.
-    pub fn apply(&mut self, update: &Update, step: &mut ClusterContext<'_>) {
+    pub(crate) fn apply(&mut self, update: &Update, step: &mut ClusterContext<'_>) {
         match *update {
             Update::GroupOwner { group, node, generation, reason } => {
                 self.owner_changed(group, node, generation, reason, step);
@@ -342,7 +342,7 @@ impl Failover {
 
     /// Handles the result of a proposal by the failover manager: it has been applied on all
     /// members, or never will be.
-    pub fn proposed(
+    pub(crate) fn proposed(
         &mut self,
         number: u32,
         result: Result<(), ClusterError>,
@@ -358,7 +358,7 @@ impl Failover {
     }
 
     /// Handles an event from a resource DLL.
-    pub fn resource(
+    pub(crate) fn resource(
         &mut self,
         id: ResourceId,
         event: ResourceEvent,
@@ -391,25 +391,30 @@ impl Failover {
     /// necessary.
     ///
     /// `ClusterOutput::Answer` is emitted immediately, or once the owner has accepted the request.
-    pub fn control(&mut self, request: u32, control: &Control, step: &mut ClusterContext<'_>) {
+    pub(crate) fn control(
+        &mut self,
+        request: u32,
+        control: &Control,
+        step: &mut ClusterContext<'_>,
+    ) {
         self.carry_out(Requester::Local { request }, control, step);
         self.settle(step);
     }
 
     /// Handles the completed restore of a resource's keys, after which the resource may start.
-    pub fn restored(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn restored(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         self.keys_restored(id, step);
         self.settle(step);
     }
 
     /// Handles the completed save of a resource's keys.
-    pub fn saved(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn saved(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         self.keys_saved(id, step);
         self.settle(step);
     }
 
     /// Handles the result of an attempt to mount a disk on this node.
-    pub fn disk_online(&mut self, disk: DiskId, ok: bool, step: &mut ClusterContext<'_>) {
+    pub(crate) fn disk_online(&mut self, disk: DiskId, ok: bool, step: &mut ClusterContext<'_>) {
         let Some(id) = self.with_disk(disk, ResourcePhase::Starting) else { return };
         match ok {
             true if self.resources[&id].abort => self.give_disk(id, step),
@@ -421,7 +426,7 @@ impl Failover {
     }
 
     /// Handles the completed release of a disk.
-    pub fn disk_offline(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn disk_offline(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
         let closed = self.stop.as_ref().is_some_and(|stop| stop.done);
         let phase = if closed { ResourcePhase::Online } else { ResourcePhase::ReleasingDisk };
         let Some(id) = self.with_disk(disk, phase) else { return };
@@ -430,7 +435,7 @@ impl Failover {
     }
 
     /// Fails the resource of a disk whose reservation was lost.
-    pub fn disk_lost(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn disk_lost(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
         let Some(id) = self.with_disk(disk, ResourcePhase::Online) else { return };
         self.failed(id, step);
         self.settle(step);
@@ -443,7 +448,7 @@ impl Failover {
     }
 
     /// Handles a message from another node's failover manager.
-    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
+    pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
         match FailoverMessage::decode(body) {
             Ok(FailoverMessage::Request { request, what }) => {
                 let Some(control) = controls::control_of(what) else { return };
@@ -463,7 +468,7 @@ impl Failover {
     }
 
     /// Handles all expired timers.
-    pub fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
+    pub(crate) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         while let Some(timer) = self.timers.pop_due(step.now.time) {
             match timer {
                 Timer::Pending(id) => self.on_pending_timeout(id, step),
@@ -482,7 +487,7 @@ impl Failover {
     }
 
     /// Returns the earliest timer deadline.
-    pub fn next_deadline(&self) -> Option<SimTime> {
+    pub(crate) fn next_deadline(&self) -> Option<SimTime> {
         self.timers.next()
     }
 

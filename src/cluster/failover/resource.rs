@@ -66,7 +66,7 @@ pub(super) struct Resource {
 }
 
 impl Resource {
-    pub fn new(config: ResourceConfig) -> Resource {
+    pub(super) fn new(config: ResourceConfig) -> Resource {
         Resource {
             config,
             guid: String::new(),
@@ -86,7 +86,7 @@ impl Resource {
     }
 
     /// Returns the externally visible state.
-    pub fn state(&self) -> ResourceState {
+    pub(super) fn state(&self) -> ResourceState {
         match self.phase {
             ResourcePhase::Restoring | ResourcePhase::Starting => ResourceState::OnlinePending,
             ResourcePhase::Online => ResourceState::Online,
@@ -99,12 +99,12 @@ impl Resource {
     }
 
     /// Returns `true` if the resource is going online or offline.
-    pub fn is_pending(&self) -> bool {
+    pub(crate) fn is_pending(&self) -> bool {
         !matches!(self.phase, ResourcePhase::Idle | ResourcePhase::Online)
     }
 
     /// Returns the disk if this is a physical disk resource.
-    pub fn disk(&self) -> Option<DiskId> {
+    pub(super) fn disk(&self) -> Option<DiskId> {
         match self.config.kind {
             ResourceKind::PhysicalDisk { disk, .. } => Some(disk),
             _ => None,
@@ -112,7 +112,7 @@ impl Resource {
     }
 
     /// Returns `true` if the node is a possible owner of the resource.
-    pub fn can_run_on(&self, node: NodeId) -> bool {
+    pub(crate) fn can_run_on(&self, node: NodeId) -> bool {
         let owners = &self.config.possible_owners;
         owners.is_empty() || owners.contains(&node)
     }

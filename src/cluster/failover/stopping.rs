@@ -17,7 +17,7 @@ impl Failover {
     ///
     /// During system shutdown there is a time limit, after which the remaining resources are forced
     /// to stop (Q252974).
-    pub fn stop(&mut self, shutting_down: bool, step: &mut ClusterContext<'_>) {
+    pub(crate) fn stop(&mut self, shutting_down: bool, step: &mut ClusterContext<'_>) {
         match &mut self.stop {
             Some(stop) => stop.shutting_down |= shutting_down,
             None => {
@@ -126,7 +126,7 @@ impl Failover {
 
     /// Terminates all resources immediately and resets all state. The disk driver gives up the
     /// disks.
-    pub fn halt(&mut self, step: &mut ClusterContext<'_>) {
+    pub(crate) fn halt(&mut self, step: &mut ClusterContext<'_>) {
         for (&id, resource) in &self.resources {
             if resource.phase != ResourcePhase::Idle && resource.disk().is_none() {
                 let call = ResourceCall::Terminate;

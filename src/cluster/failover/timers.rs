@@ -36,35 +36,35 @@ pub(super) struct Timers {
 
 impl Timers {
     /// Sets a timer, replacing its previous deadline.
-    pub fn set(&mut self, timer: Timer, at: SimTime) {
+    pub(super) fn set(&mut self, timer: Timer, at: SimTime) {
         self.clear(timer);
         self.at.insert(timer, at);
         self.queue.insert((at, timer));
     }
 
-    pub fn clear(&mut self, timer: Timer) {
+    pub(super) fn clear(&mut self, timer: Timer) {
         if let Some(at) = self.at.remove(&timer) {
             self.queue.remove(&(at, timer));
         }
     }
 
-    pub fn is_set(&self, timer: Timer) -> bool {
+    pub(super) fn is_set(&self, timer: Timer) -> bool {
         self.at.contains_key(&timer)
     }
 
     /// Cancels all timers of a resource.
-    pub fn clear_resource(&mut self, id: ResourceId) {
+    pub(crate) fn clear_resource(&mut self, id: ResourceId) {
         for timer in [Timer::Pending, Timer::Poll, Timer::Restart, Timer::Retry, Timer::Kill] {
             self.clear(timer(id));
         }
     }
 
-    pub fn next(&self) -> Option<SimTime> {
+    pub(super) fn next(&self) -> Option<SimTime> {
         self.queue.first().map(|(at, _)| *at)
     }
 
     /// Removes and returns the earliest timer if it has expired.
-    pub fn pop_due(&mut self, now: SimTime) -> Option<Timer> {
+    pub(crate) fn pop_due(&mut self, now: SimTime) -> Option<Timer> {
         let &(at, timer) = self.queue.first().filter(|(at, _)| *at <= now)?;
         self.queue.remove(&(at, timer));
         self.at.remove(&timer);

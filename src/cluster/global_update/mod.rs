@@ -94,17 +94,17 @@ pub(super) struct GlobalUpdates {
 
 impl GlobalUpdates {
     /// Creates the state for the `start`th start of the service.
-    pub fn new(start: u32) -> GlobalUpdates {
+    pub(crate) fn new(start: u32) -> GlobalUpdates {
         GlobalUpdates { start, ..GlobalUpdates::default() }
     }
 
     /// Returns the sequence number of the last update applied on this node.
-    pub fn sequence(&self) -> u64 {
+    pub(crate) fn sequence(&self) -> u64 {
         self.sequence
     }
 
     /// Initializes the state after this node has formed a cluster whose last update is `sequence`.
-    pub fn formed(&mut self, sequence: u64, step: &mut ClusterContext<'_>) {
+    pub(crate) fn formed(&mut self, sequence: u64, step: &mut ClusterContext<'_>) {
         self.members = NodeSet::only(step.me);
         self.locker = Some(step.me);
         self.sequence = sequence;
@@ -113,7 +113,7 @@ impl GlobalUpdates {
 
     /// Serializes the state that a joining node needs: the locker, the last sequence number, and
     /// the newest update from each node.
-    pub fn snapshot(&self) -> Vec<u8> {
+    pub(crate) fn snapshot(&self) -> Vec<u8> {
         let seen = self.seen.values().copied().collect();
         UpdateOrder { locker: self.locker, sequence: self.sequence, seen }.to_bytes()
     }
@@ -123,7 +123,7 @@ impl GlobalUpdates {
     /// # Errors
     ///
     /// Returns an error if `snapshot` cannot be decoded.
-    pub fn load(&mut self, members: NodeSet, snapshot: &[u8]) -> DecodeResult<()> {
+    pub(crate) fn load(&mut self, members: NodeSet, snapshot: &[u8]) -> DecodeResult<()> {
         let order = UpdateOrder::decode(snapshot)?;
         (self.members, self.locker, self.sequence) = (members, order.locker, order.sequence);
         self.seen = order.seen.into_iter().map(|origin| (origin.node, origin)).collect();
@@ -131,7 +131,11 @@ impl GlobalUpdates {
     }
 
     /// Sets the node that holds the quorum, through which all database changes are sent.
-    pub fn set_quorum_owner(&mut self, owner: Option<NodeId>, step: &mut ClusterContext<'_>) {
+    pub(crate) fn set_quorum_owner(
+        &mut self,
+        owner: Option<NodeId>,
+        step: &mut ClusterContext<'_>,
+    ) {
         if self.quorum_owner != owner {
             self.quorum_owner = owner;
             if owner.is_some_and(|owner| owner != step.me) {
@@ -145,7 +149,12 @@ impl GlobalUpdates {
     }
 
     /// Queues an update for proposal. Completes with a `Proposed` notice.
-    pub fn propose(&mut self, asker: Proposer, update: Update, step: &mut ClusterContext<'_>) {
+    pub(crate) fn propose(
+        &mut self,
+        asker: Proposer,
+        update: Update,
+        step: &mut ClusterContext<'_>,
+    ) {
         if self.proposals.len() >= PROPOSALS_MAX {
             let result = Err(errors::BUSY);
             return step.notice(Notice::Proposed { asker, result });
@@ -157,7 +166,7 @@ impl GlobalUpdates {
 
     /// Returns `true` if this node has no proposal queued or in progress.
     #[cfg(test)]
-    pub fn is_idle(&self) -> bool {
+    pub(crate) fn is_idle(&self) -> bool {
         self.proposals.is_empty() && self.sending == Sending::No
     }
 
@@ -261,7 +270,7 @@ impl GlobalUpdates {
     }
 
     /// Handles the result of writing the change to the quorum log.
-    pub fn logged(
+    pub(crate) fn logged(
         &mut self,
         sequence: u64,
         logged: Result<(), ClusterError>,
@@ -401,7 +410,7 @@ impl GlobalUpdates {
     }
 
     /// Handles a global update message from another node. Undecodable messages are ignored.
-    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
+    pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
         // Only a damaged or foreign node sends undecodable messages.
         let Ok(message) = UpdateMessage::decode(body) else { return };
         match message {

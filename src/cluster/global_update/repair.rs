@@ -10,7 +10,12 @@ impl GlobalUpdates {
     ///
     /// `epoch` distinguishes this repair from the previous one, which may have had the same
     /// members.
-    pub fn members_changed(&mut self, members: NodeSet, epoch: u64, step: &mut ClusterContext<'_>) {
+    pub(crate) fn members_changed(
+        &mut self,
+        members: NodeSet,
+        epoch: u64,
+        step: &mut ClusterContext<'_>,
+    ) {
         let was_locker = self.locker;
         self.members = members;
         self.epoch = epoch;

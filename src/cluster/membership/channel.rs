@@ -58,7 +58,7 @@ struct MessagePiece {
 
 impl Channel {
     /// Queues a message. Returns `false`, and drops the message, if the queue is full.
-    pub fn push(&mut self, kind: u8, body: Vec<u8>) -> bool {
+    pub(super) fn push(&mut self, kind: u8, body: Vec<u8>) -> bool {
         if self.queued + body.len() > QUEUE_MAX {
             return false;
         }
@@ -68,13 +68,13 @@ impl Channel {
     }
 
     /// Returns the time of the next retransmission or acknowledgement.
-    pub fn next_deadline(&self) -> Option<SimTime> {
+    pub(super) fn next_deadline(&self) -> Option<SimTime> {
         let unacked = self.unacked.iter().filter(|piece| !piece.acked).map(|piece| piece.due);
         unacked.chain(self.ack_due).min()
     }
 
     /// Passes each segment or acknowledgement that is due to `send`.
-    pub fn poll(
+    pub(super) fn poll(
         &mut self,
         now: SimTime,
         profile: &ClusterProfile,
@@ -101,7 +101,7 @@ impl Channel {
     }
 
     /// Handles a received segment and appends the messages that it completes to `complete`.
-    pub fn receive(
+    pub(super) fn receive(
         &mut self,
         segment: &Segment<'_>,
         now: SimTime,

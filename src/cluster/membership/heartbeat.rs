@@ -79,7 +79,7 @@ impl Membership {
 
     /// Sends this node's heartbeats and returns the members that have been silent for too long. The
     /// network driver does this even while the service hangs.
-    pub fn send_heartbeats(&mut self, step: &mut ClusterContext<'_>) -> NodeSet {
+    pub(crate) fn send_heartbeats(&mut self, step: &mut ClusterContext<'_>) -> NodeSet {
         self.schedule_heartbeat(step);
         let (config, now) = (step.config, step.now.time);
         let profile = &config.profile;
@@ -114,7 +114,7 @@ impl Membership {
     }
 
     /// Handles a datagram while the service hangs. The network driver still records heartbeats.
-    pub fn driver_datagram(
+    pub(crate) fn driver_datagram(
         &mut self,
         network: NetworkId,
         from: Ipv4Addr,
@@ -134,7 +134,7 @@ impl Membership {
     }
 
     /// Returns the time at which the network driver next sends heartbeats.
-    pub fn driver_deadline(&self) -> Option<SimTime> {
+    pub(crate) fn driver_deadline(&self) -> Option<SimTime> {
         self.heartbeat_due
     }
 

@@ -81,7 +81,7 @@ pub(super) struct PendingJoin {
 
 impl Joining {
     /// Returns the sponsor, or `None` if none has been chosen yet.
-    pub fn sponsor(&self) -> Option<NodeId> {
+    pub(super) fn sponsor(&self) -> Option<NodeId> {
         match self.phase {
             JoinPhase::Asked(sponsor)
             | JoinPhase::Loading { sponsor, .. }
@@ -97,7 +97,7 @@ impl Membership {
     ///
     /// The outcome is a `SnapshotArrived`, `NoSponsor` or `JoinRefused` notice. `SnapshotArrived`
     /// is raised again if the attempt fails later and is retried.
-    pub fn join(&mut self, step: &mut ClusterContext<'_>) {
+    pub(crate) fn join(&mut self, step: &mut ClusterContext<'_>) {
         self.seek(0, step);
     }
 
@@ -118,7 +118,7 @@ impl Membership {
 
     /// Reports to the sponsor that the snapshot is loaded, so that it can propose `NodeUp` for this
     /// node.
-    pub fn on_snapshot_loaded(&mut self, sequence: u64, step: &mut ClusterContext<'_>) {
+    pub(crate) fn on_snapshot_loaded(&mut self, sequence: u64, step: &mut ClusterContext<'_>) {
         let Some(joining) = &mut self.joining else { return };
         let JoinPhase::Loading { sponsor, sequence: arrived } = joining.phase else { return };
         if arrived == sequence {
@@ -394,7 +394,7 @@ impl Membership {
     }
 
     /// Sends the snapshot to `joiner`, unless this node has stopped sponsoring it.
-    pub fn send_snapshot(
+    pub(crate) fn send_snapshot(
         &mut self,
         joiner: NodeId,
         sequence: u64,
@@ -415,7 +415,7 @@ impl Membership {
 
     /// Ends the join that this node sponsors because its update failed (error 5083). The joiner
     /// must start over.
-    pub fn join_failed(
+    pub(crate) fn join_failed(
         &mut self,
         joiner: NodeId,
         error: ClusterError,
@@ -450,7 +450,7 @@ impl Membership {
     ///
     /// If `node` is this node, it starts expecting heartbeats from the members in the snapshot.
     /// Does nothing if a regroup has ended the join in the meantime.
-    pub fn admit(&mut self, node: NodeId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn admit(&mut self, node: NodeId, step: &mut ClusterContext<'_>) {
         if node == step.me {
             let Some(joining) = self.joining.take() else { return };
             self.mode = MemberMode::Member;

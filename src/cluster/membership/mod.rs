@@ -99,22 +99,22 @@ struct LastReceived {
 
 impl Membership {
     /// Returns the members as this node sees them. Empty until it has joined or formed a cluster.
-    pub fn members(&self) -> NodeSet {
+    pub(crate) fn members(&self) -> NodeSet {
         self.members
     }
 
     /// Returns the epoch of the last completed regroup, or the cluster's initial epoch.
-    pub fn epoch(&self) -> u64 {
+    pub(crate) fn epoch(&self) -> u64 {
         self.epoch
     }
 
     /// Returns `true` if a regroup is in progress.
-    pub fn is_in_regroup(&self) -> bool {
+    pub(crate) fn is_in_regroup(&self) -> bool {
         self.regroup.is_some()
     }
 
     /// Makes this node the only member and the quorum owner of a cluster that it has formed.
-    pub fn formed(&mut self, epoch: u64, step: &mut ClusterContext<'_>) {
+    pub(crate) fn formed(&mut self, epoch: u64, step: &mut ClusterContext<'_>) {
         self.begin(step);
         self.mode = MemberMode::Member;
         self.members = NodeSet::only(step.me);
@@ -127,30 +127,30 @@ impl Membership {
     /// Sets the owner of the quorum resource, which every node knows from the global updates.
     ///
     /// A partition prefers to keep the owner, which defends the quorum on its behalf.
-    pub fn set_quorum_owner(&mut self, owner: Option<NodeId>) {
+    pub(crate) fn set_quorum_owner(&mut self, owner: Option<NodeId>) {
         self.quorum_owner = owner;
     }
 
     /// Sets the nodes that count in a majority node set, or `None` for all (the `forcequorum` list,
     /// KB 258078).
-    pub fn set_voters(&mut self, voters: Option<NodeSet>) {
+    pub(crate) fn set_voters(&mut self, voters: Option<NodeSet>) {
         self.voters = voters;
     }
 
     /// Records that `node` was evicted and can no longer join (Q171451).
-    pub fn evict(&mut self, node: NodeId) {
+    pub(crate) fn evict(&mut self, node: NodeId) {
         self.evicted.insert(node);
     }
 
     /// Sets the value that identifies the service account's token at startup. A sponsor refuses
     /// nodes with a different one (Q317232).
-    pub fn set_account(&mut self, token: u32) {
+    pub(crate) fn set_account(&mut self, token: u32) {
         self.account = token;
     }
 
     /// Tells all members that this node's system is shutting down, so that they need not wait for
     /// it in an arbitration (KB 309186).
-    pub fn announce_shutdown(&mut self, step: &mut ClusterContext<'_>) {
+    pub(crate) fn announce_shutdown(&mut self, step: &mut ClusterContext<'_>) {
         for node in self.members.without(NodeSet::only(step.me)).iter() {
             self.send_everywhere(node, ClusterBody::ShutsDown { epoch: self.epoch }, step);
         }
@@ -158,7 +158,7 @@ impl Membership {
 
     /// Stops the heartbeats because the system is shutting down (Q252974). The other nodes will
     /// remove this one.
-    pub fn stop_heartbeats(&mut self) {
+    pub(crate) fn stop_heartbeats(&mut self) {
         self.silenced = true;
         self.heartbeat_due = None;
         self.regroup = None;
@@ -166,7 +166,7 @@ impl Membership {
 
     /// Tells all members that this node is leaving, and resets the state without waiting for
     /// replies.
-    pub fn leave(&mut self, step: &mut ClusterContext<'_>) {
+    pub(crate) fn leave(&mut self, step: &mut ClusterContext<'_>) {
         let sponsor = self.joining.as_ref().and_then(Joining::sponsor);
         let reported = self.members.union(sponsor.into_iter().collect());
         for node in reported.without(NodeSet::only(step.me)).iter() {
@@ -176,7 +176,12 @@ impl Membership {
     }
 
     /// Records an adapter's link state, if this version can detect it.
-    pub fn interface(&mut self, network: NetworkId, works: bool, step: &mut ClusterContext<'_>) {
+    pub(crate) fn interface(
+        &mut self,
+        network: NetworkId,
+        works: bool,
+        step: &mut ClusterContext<'_>,
+    ) {
         if !step.config.profile.detects_link_failure {
             // NT 4.0 checks only its own stack, which does not notice a pulled cable (Q257925).
             return;
@@ -189,7 +194,7 @@ impl Membership {
 
     /// Sends a message reliably and in order to a member or a joining node. Messages to other nodes
     /// are dropped.
-    pub fn send(
+    pub(crate) fn send(
         &mut self,
         to: NodeId,
         kind: RpcKind,
@@ -213,7 +218,7 @@ impl Membership {
     }
 
     /// Handles a received datagram.
-    pub fn datagram(
+    pub(crate) fn datagram(
         &mut self,
         network: NetworkId,
         from: Ipv4Addr,
@@ -278,7 +283,7 @@ impl Membership {
     }
 
     /// Runs the heartbeat, regroup, retransmission and join timers that are due.
-    pub fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
+    pub(crate) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let now = step.now.time;
         if self.heartbeat_due.is_some_and(|due| due <= now) {
             self.heartbeat_tick(step);
@@ -300,7 +305,7 @@ impl Membership {
     }
 
     /// Returns the earliest timer deadline.
-    pub fn next_deadline(&self) -> Option<SimTime> {
+    pub(crate) fn next_deadline(&self) -> Option<SimTime> {
         let regroup = self.regroup.as_ref().map(|regroup| regroup.next_tick);
         let timers = [self.heartbeat_due, self.rpc_due, regroup, self.next_join_deadline()];
         timers.into_iter().flatten().min()

@@ -85,7 +85,7 @@ pub(super) enum SurvivalVerdict {
 
 impl Membership {
     /// Handles the result of the arbitration that the regroup requested.
-    pub fn arbitrated(&mut self, won: bool, step: &mut ClusterContext<'_>) {
+    pub(crate) fn arbitrated(&mut self, won: bool, step: &mut ClusterContext<'_>) {
         if self.arbitration != RegroupArbitration::Pending {
             return;
         }
@@ -107,7 +107,7 @@ impl Membership {
 
     /// Returns the members that the current regroup proposes to keep, or all members if there is no
     /// proposal.
-    pub fn partition(&self) -> NodeSet {
+    pub(crate) fn partition(&self) -> NodeSet {
         let proposal = self.regroup.as_ref().and_then(|regroup| regroup.proposal);
         proposal.map_or(self.members, |proposal| NodeSet::from_bits(proposal.set))
     }

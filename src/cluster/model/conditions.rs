@@ -32,7 +32,7 @@ use winstorm_sim::{HostEventKind, HostId, HostState, World};
 const LOSSES_MAX: usize = 3;
 
 /// The cluster condition keywords, most commonly used first.
-pub static CONDITIONS: &[Keyword<Condition>] = &[
+pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key("group_online", Either(ONLINE), ONLINE_DOC),
         "The application that users need is there, on whichever node.",
@@ -210,7 +210,7 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
 ];
 
 /// The documented faults that a scenario expects to violate a cluster's invariants.
-pub struct ExpectedQuirks(pub ClusterRef, pub Vec<String>);
+pub(crate) struct ExpectedQuirks(pub ClusterRef, pub Vec<String>);
 
 const ONLINE_DOC: &str = "Groups are online: they have resources, and all of them are.";
 const CHECKPOINT_DOC: &str = "Checkpoints are as their owner has them.";

@@ -50,13 +50,13 @@ pub fn owner_of(id: ResourceId, site: &ClusterSite, world: &World) -> Option<Nod
 }
 
 /// Returns a resource's state as seen by the owner of its group.
-pub fn state_of(id: ResourceId, site: &ClusterSite, world: &World) -> Option<ResourceState> {
+pub(crate) fn state_of(id: ResourceId, site: &ClusterSite, world: &World) -> Option<ResourceState> {
     let owner = owner_of(id, site, world).and_then(|owner| site.host(owner))?;
     Some(world.host(owner).cluster()?.state(id))
 }
 
 /// Returns a resource's state as seen by `node`, or offline if there is no such node.
-pub fn state_at(
+pub(crate) fn state_at(
     node: Option<NodeId>,
     id: ResourceId,
     site: &ClusterSite,
@@ -75,7 +75,7 @@ fn quorum_owner(site: &ClusterSite, world: &World) -> Option<NodeId> {
 }
 
 /// Returns the host that currently owns `group`, or the quorum if `group` is `None`.
-pub fn owner_now(cluster: usize, group: Option<GroupId>, world: &World) -> Option<HostId> {
+pub(crate) fn owner_now(cluster: usize, group: Option<GroupId>, world: &World) -> Option<HostId> {
     let site = &world.clusters()[cluster];
     let owner = group.map_or_else(|| quorum_owner(site, world), |group| site.owner(group));
     site.host(owner?)
@@ -83,7 +83,7 @@ pub fn owner_now(cluster: usize, group: Option<GroupId>, world: &World) -> Optio
 
 /// Returns `true` if `group` is online on its owner or, when `group` is `None`, if the quorum has
 /// an owner.
-pub fn is_owned(cluster: usize, group: Option<GroupId>, world: &World) -> bool {
+pub(crate) fn is_owned(cluster: usize, group: Option<GroupId>, world: &World) -> bool {
     let online = |group| group_online(group, &world.clusters()[cluster], world);
     group.map_or_else(|| owner_now(cluster, None, world).is_some(), online)
 }

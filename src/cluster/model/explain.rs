@@ -168,7 +168,7 @@ fn kind(config: &ClusterConfig, kind: &ResourceKind) -> String {
 }
 
 /// Returns the name of a node's host.
-pub fn describe_node<'a>(
+pub(crate) fn describe_node<'a>(
     describer: &'a Describer<'_>,
     cluster: &ClusterPlan,
     node: NodeId,
@@ -177,18 +177,26 @@ pub fn describe_node<'a>(
     cluster.hosts.get(place).map_or("?", |host| describer.host(*host))
 }
 
-pub fn describe_nodes(describer: &Describer<'_>, cluster: &ClusterPlan, ids: &[NodeId]) -> String {
+pub(crate) fn describe_nodes(
+    describer: &Describer<'_>,
+    cluster: &ClusterPlan,
+    ids: &[NodeId],
+) -> String {
     Vec::from_iter(ids.iter().map(|id| describe_node(describer, cluster, *id))).join(", ")
 }
 
-pub fn describe_quorum_of(describer: &Describer<'_>, cluster: ClusterRef) -> String {
+pub(crate) fn describe_quorum_of(describer: &Describer<'_>, cluster: ClusterRef) -> String {
     match describer.plan.clusters().len() {
         1 => "the quorum".to_string(),
         _ => format!("the quorum of {}", describer.plan.cluster(cluster).name),
     }
 }
 
-pub fn describe_group(describer: &Describer<'_>, cluster: ClusterRef, group: GroupId) -> String {
+pub(crate) fn describe_group(
+    describer: &Describer<'_>,
+    cluster: ClusterRef,
+    group: GroupId,
+) -> String {
     let groups = &describer.plan.cluster(cluster).config.groups;
     let name = groups.get(usize::from(group.0)).map_or("?", |g| g.name.as_str());
     match name {
@@ -197,7 +205,7 @@ pub fn describe_group(describer: &Describer<'_>, cluster: ClusterRef, group: Gro
     }
 }
 
-pub fn describe_resource(
+pub(crate) fn describe_resource(
     describer: &Describer<'_>,
     cluster: ClusterRef,
     resource: ResourceId,
@@ -207,14 +215,18 @@ pub fn describe_resource(
     format!("resource {name}")
 }
 
-pub fn describe_disks(describer: &Describer<'_>, cluster: ClusterRef, disks: &[DiskId]) -> String {
+pub(crate) fn describe_disks(
+    describer: &Describer<'_>,
+    cluster: ClusterRef,
+    disks: &[DiskId],
+) -> String {
     let all = &describer.plan.cluster(cluster).config.disks;
     let name = |d: &DiskId| all.get(usize::from(d.0)).map_or("?", |d| d.name.as_str());
     let names: Vec<&str> = disks.iter().map(name).collect();
     format!("disk {}", names.join(", "))
 }
 
-pub fn start_switches(switches: &StartSwitches) -> String {
+pub(crate) fn start_switches(switches: &StartSwitches) -> String {
     let on = [switches.fix_quorum, switches.no_quorum_logging, switches.reset_quorum_log];
     let alone = SWITCHES.into_iter().zip(on).filter_map(|(word, on)| on.then_some(word));
     Vec::from_iter(alone.chain(switches.force_quorum.map(|_| "forcequorum"))).join(", ")

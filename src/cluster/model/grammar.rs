@@ -10,12 +10,12 @@ use winstorm_scenario::language::DISK_PARAMETERS;
 use winstorm_scenario::parameters::EnumKind;
 
 /// The names of the Windows versions that a cluster can emulate.
-pub const CLUSTER_PROFILES: &[&str] = &[
+pub(crate) const CLUSTER_PROFILES: &[&str] = &[
     "nt40", "nt40-sp3", "nt40-sp4", "nt40-sp5", "nt40-sp6", "w2k", "w2k-sp0", "w2k-sp1", "w2k-sp2",
     "w2k-sp3", "w2k-sp4", "w2k3", "w2k3-sp0", "w2k3-sp1", "w2k3-sp2",
 ];
 /// The cluster service's start switches that take no argument (KB 258078).
-pub const SWITCHES: [&str; 3] = ["fixquorum", "noquorumlogging", "resetquorumlog"];
+pub(crate) const SWITCHES: [&str; 3] = ["fixquorum", "noquorumlogging", "resetquorumlog"];
 /// The resource types. `dns` is listed only so that it can be rejected with an explanation.
 const TYPES: &[&str] = &[
     "physical-disk",
@@ -124,7 +124,7 @@ static GROUP: Spec = spec(
 );
 
 /// The keys that every resource accepts.
-pub const RESOURCE_KEYS: &[Key] = &[
+pub(crate) const RESOURCE_KEYS: &[Key] = &[
     required_key("type", Keyword(TYPES), "What it is."),
     key("depends_on", List(&Ref("resource")), "Resources of its group that come before it."),
     key("possible_owners", Hosts, "Nodes that can run it. Default: all."),
@@ -139,7 +139,7 @@ pub const RESOURCE_KEYS: &[Key] = &[
 ];
 
 /// The keys that only some resource types accept.
-pub const RESOURCE_PROPERTIES: &[Key] = &[
+pub(crate) const RESOURCE_PROPERTIES: &[Key] = &[
     key("disk", Ref("disk"), "The disk of a physical-disk."),
     key("skip_chkdsk", Switch, "Whether a dirty volume is not checked. Default false."),
     key("conditional_mount", Switch, "Whether only a clean volume is mounted. Default false."),

@@ -24,7 +24,7 @@ macro_rules! rules {
         }
 
         /// The names of all cluster invariants.
-        pub const RULES: &[&str] = &[$(rule::$rule),*];
+        pub(crate) const RULES: &[&str] = &[$(rule::$rule),*];
     };
 }
 

@@ -29,7 +29,8 @@ mod storage;
 
 pub use admin::{ClusterWorld, ClusteredHost};
 pub use events::{ClusterProtocolEvent, KeyEvent, key_number};
-pub use service::{CLUSTER_KEY, ClusterHost};
+pub(crate) use service::CLUSTER_KEY;
+pub use service::ClusterHost;
 pub use site::{ClusterSite, ClusterSpec};
 
 use crate::model::lowering::servers::check_ineffective_cluster_settings;

@@ -80,14 +80,14 @@ impl ClusterPlanExt for WorldPlan {
 
 impl ClusterPlan {
     /// Returns the WINS resource, if any. A cluster has at most one.
-    pub fn wins_resource(&self) -> Option<ResourceId> {
+    pub(crate) fn wins_resource(&self) -> Option<ResourceId> {
         let is_wins = |r: &ResourceConfig| matches!(r.kind, ResourceKind::Wins { .. });
         let place = self.config.resources.iter().position(is_wins);
         place.map(|place| ResourceId(place as u16))
     }
 
     /// Returns `resource` and all of its transitive dependencies, in configuration order.
-    pub fn dependency_closure(&self, resource: ResourceId) -> Vec<ResourceId> {
+    pub(crate) fn dependency_closure(&self, resource: ResourceId) -> Vec<ResourceId> {
         let (mut below, mut next) = (Vec::new(), vec![resource]);
         while let Some(id) = next.pop() {
             let Some(config) = self.config.resources.get(usize::from(id.0)) else { continue };
@@ -101,12 +101,12 @@ impl ClusterPlan {
     }
 
     /// Returns the address of the WINS server: the first IP Address that its resource depends on.
-    pub fn wins_address(&self) -> Option<Ipv4Addr> {
+    pub(crate) fn wins_address(&self) -> Option<Ipv4Addr> {
         self.address_below(self.wins_resource()?)
     }
 
     /// Returns the first IP Address that `resource` depends on.
-    pub fn address_below(&self, resource: ResourceId) -> Option<Ipv4Addr> {
+    pub(crate) fn address_below(&self, resource: ResourceId) -> Option<Ipv4Addr> {
         self.dependency_closure(resource).into_iter().find_map(|id| match self.kind(id) {
             ResourceKind::IpAddress { address, .. } => Some(*address),
             _ => None,
@@ -115,14 +115,14 @@ impl ClusterPlan {
 
     /// Returns the name of the WINS server: the network name it depends on, or else the name of its
     /// resource.
-    pub fn wins_name(&self) -> String {
+    pub(crate) fn wins_name(&self) -> String {
         let Some(resource) = self.wins_resource() else { return self.name.clone() };
         let name = self.name_below(resource).map(str::to_lowercase);
         name.unwrap_or_else(|| self.config.resources[usize::from(resource.0)].name.clone())
     }
 
     /// Returns the first Network Name that `resource` depends on.
-    pub fn name_below(&self, resource: ResourceId) -> Option<&str> {
+    pub(crate) fn name_below(&self, resource: ResourceId) -> Option<&str> {
         self.dependency_closure(resource).into_iter().find_map(|id| match self.kind(id) {
             ResourceKind::NetworkName { name } => Some(name.as_str()),
             _ => None,
@@ -130,7 +130,9 @@ impl ClusterPlan {
     }
 
     /// Returns each network name with its resource and address.
-    pub fn network_names(&self) -> impl Iterator<Item = (NetbiosName, ResourceId, Ipv4Addr)> + '_ {
+    pub(crate) fn network_names(
+        &self,
+    ) -> impl Iterator<Item = (NetbiosName, ResourceId, Ipv4Addr)> + '_ {
         let numbered = (0u16..).map(ResourceId).zip(&self.config.resources);
         numbered.filter_map(|(id, config)| {
             let ResourceKind::NetworkName { name } = &config.kind else { return None };

@@ -24,7 +24,7 @@ use winstorm_sim::World;
 use winstorm_sim::shared::{SharedBus, SharedDiskSpec, Signature};
 
 /// The repair step keywords, most commonly used first.
-pub static STEPS: &[Keyword<Step>] = &[
+pub(super) static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("stop_cluster_service", Hosts, "Stops the cluster service."),
         "Somebody types `net stop clussvc`: the node hands over what it owns, and leaves.",

@@ -27,7 +27,7 @@ use winstorm_wire::NetbiosName;
 use winstorm_wire::name_notices::{VirtualNameChange, VirtualNameStatus};
 
 /// The name of the registry hive that holds the cluster database.
-pub const CLUSTER_KEY: &str = "Cluster";
+pub(crate) const CLUSTER_KEY: &str = "Cluster";
 /// The request number used for cluster-aware programs. Administrators' requests are numbered by the
 /// scenario driver.
 pub(super) const OWN_REQUEST: u32 = u32::MAX;
@@ -129,13 +129,13 @@ impl ClusterHost {
     }
 
     /// Returns `true` if the service is running and not hung.
-    pub fn is_awake(&self) -> bool {
+    pub(crate) fn is_awake(&self) -> bool {
         self.machine.is_some() && !self.hung
     }
 
     /// Returns the time at which the service last resumed from a hang or a host pause. Until it
     /// learns what happened in the meantime, the service acts on stale state.
-    pub fn resumed_at(&self) -> Option<SimTime> {
+    pub(crate) fn resumed_at(&self) -> Option<SimTime> {
         self.resumed_at
     }
 
@@ -150,7 +150,7 @@ impl ClusterHost {
     }
 
     /// Returns the number of resources of `group` that this node's service last reported as online.
-    pub fn online_in(&self, group: GroupId) -> usize {
+    pub(crate) fn online_in(&self, group: GroupId) -> usize {
         let all = self.dlls.iter().zip(&self.states);
         all.filter(|(dll, state)| dll.config.group == group && **state == ResourceState::Online)
             .count()
@@ -158,12 +158,12 @@ impl ClusterHost {
 
     /// Returns a resource's configuration as of its last start on this node. Property changes take
     /// effect at the next start.
-    pub fn config_at_start(&self, resource: ResourceId) -> Option<&ResourceConfig> {
+    pub(crate) fn config_at_start(&self, resource: ResourceId) -> Option<&ResourceConfig> {
         self.dlls.get(usize::from(resource.0)).map(|dll| &dll.config)
     }
 
     /// Returns the first resource of `group` whose code is running on this node.
-    pub fn running_resource_of(&self, group: GroupId) -> Option<ResourceId> {
+    pub(crate) fn running_resource_of(&self, group: GroupId) -> Option<ResourceId> {
         let runs = |dll: &Dll| dll.config.group == group && dll.runs();
         self.dlls.iter().position(runs).map(|place| ResourceId(place as u16))
     }

@@ -23,7 +23,7 @@ use winstorm_scenario::{
 use winstorm_sim::{HostId, World};
 
 /// The cluster step keywords, most commonly used first.
-pub static STEPS: &[Keyword<Step>] = &[
+pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("move_group", Table(&MOVE_GROUP), "Moves a group to another node."),
         "Before a node is repaired, an administrator moves what it runs to the other one.",
@@ -419,7 +419,7 @@ fn checkpoint(
 
 /// Reads a key that `resource` checkpoints. Returns `Some(None)`, meaning all keys, if none is
 /// given, and `None` after reporting an error.
-pub fn checkpointed_key(
+pub(crate) fn checkpointed_key(
     builder: &mut PlanBuilder<'_>,
     cluster: ClusterRef,
     resource: ResourceId,

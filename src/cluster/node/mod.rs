@@ -158,7 +158,7 @@ impl ClusterNode {
     }
 
     /// Returns the resources of `group` according to this node's database, in ID order.
-    pub fn resources_of(&self, group: GroupId) -> impl Iterator<Item = ResourceId> + '_ {
+    pub(crate) fn resources_of(&self, group: GroupId) -> impl Iterator<Item = ResourceId> + '_ {
         self.service.failover.resources_of(group)
     }
 

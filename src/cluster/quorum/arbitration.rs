@@ -68,13 +68,13 @@ enum ArbitrationPhase {
 
 impl Arbitration {
     /// Returns `true` if an arbitration is in progress.
-    pub fn is_running(&self) -> bool {
+    pub(super) fn is_running(&self) -> bool {
         self.phase != ArbitrationPhase::Idle
     }
 
     /// Starts an arbitration, whose outcome is an `Arbitrated` notice. Does nothing if one is in
     /// progress, since its result answers both requests.
-    pub fn begin(
+    pub(super) fn begin(
         &mut self,
         manner: ArbitrationStrategy,
         disk: DiskId,
@@ -110,7 +110,7 @@ impl Arbitration {
     }
 
     /// Handles the completion of one of the arbitration's SCSI commands.
-    pub fn scsi(
+    pub(super) fn scsi(
         &mut self,
         ticket: Ticket,
         result: ScsiResult,
@@ -171,7 +171,7 @@ impl Arbitration {
     }
 
     /// Advances the arbitration if its timer has expired.
-    pub fn on_deadline(
+    pub(super) fn on_deadline(
         &mut self,
         disk: DiskId,
         disks: &mut DiskDriver,
@@ -218,7 +218,7 @@ impl Arbitration {
     }
 
     /// Returns the time at which the current phase ends, or `None` if idle.
-    pub fn next_deadline(&self) -> Option<SimTime> {
+    pub(super) fn next_deadline(&self) -> Option<SimTime> {
         match self.phase {
             ArbitrationPhase::Defending { until }
             | ArbitrationPhase::Settling { until }

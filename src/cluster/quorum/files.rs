@@ -64,7 +64,7 @@ pub(super) struct FileTask {
 
 impl Files {
     /// Queues a request from a component on this node.
-    pub fn enqueue(
+    pub(super) fn enqueue(
         &mut self,
         ticket: Ticket,
         path: String,
@@ -83,7 +83,7 @@ impl Files {
 
     /// Sends the pending requests to the owner, or returns them as tasks if the files are on this
     /// node (`is_here`).
-    pub fn send(
+    pub(super) fn send(
         &mut self,
         is_here: bool,
         owner: Option<NodeId>,
@@ -121,19 +121,19 @@ impl Files {
 
     /// Marks the requests sent to `node` for resending, because it has left or no longer has the
     /// files.
-    pub fn owner_gone(&mut self, node: NodeId) {
+    pub(crate) fn owner_gone(&mut self, node: NodeId) {
         for request in self.local.values_mut().filter(|r| r.sent_to == Some(node)) {
             request.sent_to = None;
         }
     }
 
     /// Drops the queued requests of a node that has left.
-    pub fn forget_node(&mut self, node: NodeId) {
+    pub(crate) fn forget_node(&mut self, node: NodeId) {
         self.remote.retain(|(from, ..)| *from != node);
     }
 
     /// Handles a message from another node.
-    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
+    pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
         match FileMessage::decode(body) {
             Ok(FileMessage::Request { number, path, operation }) => {
                 if self.remote.len() < REQUESTS_MAX {
@@ -161,7 +161,7 @@ impl Files {
 
     /// Returns the queued remote requests to their senders, because this node does not own the
     /// quorum.
-    pub fn send_back(&mut self, step: &mut ClusterContext<'_>) {
+    pub(crate) fn send_back(&mut self, step: &mut ClusterContext<'_>) {
         for (node, number, ..) in std::mem::take(&mut self.remote) {
             step.send(node, RpcKind::QuorumFile, &FileMessage::NotHere { number });
         }
@@ -169,7 +169,7 @@ impl Files {
 
     /// Handles the completion of a local file operation. If `again` is set because the volume is
     /// going away, a failed request of this node is retried with the next owner.
-    pub fn ended(
+    pub(super) fn ended(
         &mut self,
         purpose: FileRequester,
         outcome: FileResult,
@@ -197,7 +197,7 @@ impl Files {
     }
 
     /// Fails the requests that have timed out, and releases those whose retry delay has passed.
-    pub fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
+    pub(super) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let now = step.now.time;
         while let Some((number, request)) = self.local.first_key_value() {
             if request.until > now {
@@ -211,7 +211,7 @@ impl Files {
     }
 
     /// Returns the time of the next timeout or retry.
-    pub fn next_deadline(&self) -> Option<SimTime> {
+    pub(super) fn next_deadline(&self) -> Option<SimTime> {
         let oldest = self.local.first_key_value().map(|(_, request)| request.until);
         self.local.values().filter_map(|request| request.retry_at).chain(oldest).min()
     }

@@ -129,7 +129,7 @@ pub(super) enum JournalEvent {
 
 impl QuorumJournal {
     /// Returns `true` if the log is open.
-    pub fn is_open(&self) -> bool {
+    pub(super) fn is_open(&self) -> bool {
         self.is_open
     }
 
@@ -137,7 +137,7 @@ impl QuorumJournal {
     ///
     /// `number` is the number of the last checkpoint, and `old` lists obsolete checkpoint files.
     /// `logging` is whether the log is complete up to its end.
-    pub fn open(
+    pub(super) fn open(
         &mut self,
         number: u32,
         length: usize,
@@ -154,7 +154,7 @@ impl QuorumJournal {
     }
 
     /// Sets the maximum size of the log in bytes.
-    pub fn set_max(&mut self, bytes: u32) {
+    pub(crate) fn set_max(&mut self, bytes: u32) {
         self.max = Some(bytes);
     }
 
@@ -163,17 +163,17 @@ impl QuorumJournal {
     }
 
     /// Queues a checkpoint ahead of all other jobs. Used while the log is being opened.
-    pub fn checkpoint_first(&mut self, why: CheckpointReason) {
+    pub(crate) fn checkpoint_first(&mut self, why: CheckpointReason) {
         self.jobs.push_front(JournalJob::Checkpoint(why));
     }
 
     /// Queues a record of the new owner ahead of all other jobs.
-    pub fn owner_first(&mut self) {
+    pub(crate) fn owner_first(&mut self) {
         self.jobs.push_front(JournalJob::Owner);
     }
 
     /// Queues a change to be logged.
-    pub fn change(&mut self, sequence: u64, body: Vec<u8>, step: &mut ClusterContext<'_>) {
+    pub(super) fn change(&mut self, sequence: u64, body: Vec<u8>, step: &mut ClusterContext<'_>) {
         if self.jobs.len() >= JOBS_MAX {
             return step.notice(Notice::Logged { sequence, result: Err(errors::NOT_ENOUGH_SPACE) });
         }
@@ -182,7 +182,7 @@ impl QuorumJournal {
 
     /// Records a change that need not be logged here. It is remembered until it is applied, because
     /// a checkpoint made in the meantime lacks it.
-    pub fn skip_change(&mut self, sequence: u64, body: Vec<u8>, database: &Database) {
+    pub(crate) fn skip_change(&mut self, sequence: u64, body: Vec<u8>, database: &Database) {
         self.forget_saved(database);
         self.recent.retain(|(other, _)| *other < sequence);
         self.recent.push((sequence, body));
@@ -200,12 +200,12 @@ impl QuorumJournal {
     }
 
     /// Returns `true` if every skipped or logged change has been applied.
-    pub fn is_settled(&self, database: &Database) -> bool {
+    pub(super) fn is_settled(&self, database: &Database) -> bool {
         self.recent.iter().all(|(sequence, _)| *sequence <= database.sequence)
     }
 
     /// Switches logging on or off after a membership change. `gone` is whether any node has left.
-    pub fn nodes_changed(&mut self, wanted: bool, gone: bool, step: &ClusterContext<'_>) {
+    pub(crate) fn nodes_changed(&mut self, wanted: bool, gone: bool, step: &ClusterContext<'_>) {
         self.logging_wanted = wanted;
         if !self.is_open {
             return;
@@ -222,18 +222,18 @@ impl QuorumJournal {
     }
 
     /// Queues the closing of the log when the service stops.
-    pub fn close(&mut self) {
+    pub(super) fn close(&mut self) {
         self.jobs.push_back(JournalJob::Close);
     }
 
     /// Queues the release of the disk. `last` means that no other node is there to take it.
-    pub fn release(&mut self, disk: DiskId, orderly: bool, last: bool) {
+    pub(super) fn release(&mut self, disk: DiskId, orderly: bool, last: bool) {
         self.jobs.push_back(JournalJob::Release { disk, orderly, last });
     }
 
     /// Resets the journal when this node loses the quorum. Pending changes are reported as logged,
     /// since they need not be logged here.
-    pub fn forget(&mut self, step: &mut ClusterContext<'_>) {
+    pub(super) fn forget(&mut self, step: &mut ClusterContext<'_>) {
         let done = self.activity.take();
         let jobs = std::mem::take(&mut self.jobs);
         if let Some(
@@ -279,12 +279,12 @@ impl QuorumJournal {
     }
 
     /// Returns the time of the next periodic checkpoint.
-    pub fn next_deadline(&self) -> Option<SimTime> {
+    pub(super) fn next_deadline(&self) -> Option<SimTime> {
         self.timer
     }
 
     /// Queues the periodic checkpoint if it is due.
-    pub fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
+    pub(super) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let profile = &step.config.profile;
         if self.timer.is_some_and(|at| at <= step.now.time) {
             self.timer = Some(step.now.time + profile.hive_checkpoint_interval);
@@ -296,7 +296,7 @@ impl QuorumJournal {
     }
 
     /// Runs queued jobs until one has to wait for the disk.
-    pub fn run_jobs(&mut self, on: &mut JournalContext<'_, '_>) -> Option<JournalEvent> {
+    pub(crate) fn run_jobs(&mut self, on: &mut JournalContext<'_, '_>) -> Option<JournalEvent> {
         self.forget_saved(on.database);
         let mut reported = None;
         while self.is_open && self.activity.is_none() {
@@ -394,7 +394,7 @@ impl QuorumJournal {
     }
 
     /// Handles the completion of the journal's file operation.
-    pub fn ended(
+    pub(super) fn ended(
         &mut self,
         outcome: &FileResult,
         on: &mut JournalContext<'_, '_>,

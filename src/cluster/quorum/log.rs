@@ -242,7 +242,7 @@ pub(super) fn replay(log: Log, keeps_earlier: bool) -> Replay {
 impl Replay {
     /// Returns the number since the checkpoint of the last change up to `sequence`, or 0 if there
     /// is none.
-    pub fn applied(&self, sequence: u64) -> u64 {
+    pub(super) fn applied(&self, sequence: u64) -> u64 {
         let both = self.changes.iter().zip(&self.numbers);
         both.filter(|((s, _), _)| *s <= sequence).map(|(_, number)| *number).max().unwrap_or(0)
     }
@@ -317,4 +317,4 @@ fn read_record(bytes: &[u8]) -> Option<(SequencedRecord, usize)> {
 }
 
 /// The path of the quorum log.
-pub const LOG: &str = r"MSCS\quolog.log";
+pub(crate) const LOG: &str = r"MSCS\quolog.log";

@@ -82,7 +82,7 @@ enum FilePurpose {
 
 impl Quorum {
     /// Records the switches with which the service starts.
-    pub fn start(&mut self, switches: StartSwitches) {
+    pub(crate) fn start(&mut self, switches: StartSwitches) {
         self.switches = switches;
     }
 
@@ -90,7 +90,7 @@ impl Quorum {
     ///
     /// `members` are the nodes of this partition. Only one of them arbitrates: the quorum owner, if
     /// it is among them. `epoch` is the epoch of the previous membership.
-    pub fn arbitrate(
+    pub(crate) fn arbitrate(
         &mut self,
         (members, epoch): (NodeSet, u64),
         disks: &mut DiskDriver,
@@ -158,7 +158,7 @@ impl Quorum {
     }
 
     /// Records whether the adapter on `network` works, as far as this Windows version can detect.
-    pub fn interface(&mut self, network: NetworkId, works: bool) {
+    pub(crate) fn interface(&mut self, network: NetworkId, works: bool) {
         self.failed_networks.retain(|dead| *dead != network);
         if !works {
             self.failed_networks.push(network);
@@ -166,13 +166,13 @@ impl Quorum {
     }
 
     /// Records that `node` has announced a system shutdown.
-    pub fn announced_shutdown(&mut self, node: NodeId) {
+    pub(crate) fn announced_shutdown(&mut self, node: NodeId) {
         self.announced.insert(node);
     }
 
     /// Mounts the quorum and replays its log over `database`, after this node has won arbitration
     /// while forming. The outcome is a `DatabaseReady` or `CannotForm` notice.
-    pub fn form(
+    pub(crate) fn form(
         &mut self,
         database: &Database,
         disks: &mut DiskDriver,
@@ -196,23 +196,23 @@ impl Quorum {
     }
 
     /// Returns the node that owns the quorum resource, as far as this node knows.
-    pub fn owner(&self) -> Option<NodeId> {
+    pub(crate) fn owner(&self) -> Option<NodeId> {
         self.owner
     }
 
     /// Sets the maximum size of the quorum log in bytes (`SetClusterQuorumResource`).
-    pub fn set_log_max(&mut self, bytes: u32) {
+    pub(crate) fn set_log_max(&mut self, bytes: u32) {
         self.journal.set_max(bytes);
     }
 
     /// Sets whether this node's registry is failing, in which case no hive can be saved (Q238173).
     #[cfg_attr(not(test), expect(dead_code, reason = "no fault makes the registry fail yet"))]
-    pub fn set_registry_fails(&mut self, fails: bool) {
+    pub(crate) fn set_registry_fails(&mut self, fails: bool) {
         self.journal.registry_fails = fails;
     }
 
     /// Records the new quorum owner, which may be this node.
-    pub fn set_owner(&mut self, owner: Option<NodeId>, step: &mut ClusterContext<'_>) {
+    pub(crate) fn set_owner(&mut self, owner: Option<NodeId>, step: &mut ClusterContext<'_>) {
         if self.owner == owner {
             return;
         }
@@ -234,7 +234,7 @@ impl Quorum {
     }
 
     /// Opens the log if the disk that came online on this node is the quorum disk.
-    pub fn disk_online(
+    pub(crate) fn disk_online(
         &mut self,
         disk: DiskId,
         database: &Database,
@@ -255,7 +255,7 @@ impl Quorum {
     }
 
     /// Handles a disk that failed to come online on this node.
-    pub fn disk_failed(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn disk_failed(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
         let is_quorum = step.config.quorum_disk() == Some(disk);
         if is_quorum && let Some(opening) = self.opening.take() {
             if opening.forms {
@@ -269,7 +269,7 @@ impl Quorum {
     /// Prepares for the release of a disk, and returns `true` if it can be released now.
     ///
     /// Otherwise the log is closed first, and the `GiveDisk` notice is raised again afterwards.
-    pub fn prepare_release(
+    pub(crate) fn prepare_release(
         &mut self,
         disk: DiskId,
         orderly: bool,
@@ -294,7 +294,7 @@ impl Quorum {
 
     /// Records the members as of the regroup or start with the given epoch. The set of running
     /// nodes determines whether changes are logged (Q217147).
-    pub fn members_changed(
+    pub(crate) fn members_changed(
         &mut self,
         (members, epoch): (NodeSet, u64),
         database: &Database,
@@ -349,7 +349,7 @@ impl Quorum {
 
     /// Logs a change if this node owns the quorum and logging is on. The outcome is a `Logged`
     /// notice.
-    pub fn log(
+    pub(crate) fn log(
         &mut self,
         sequence: u64,
         changes: &[DbChange],
@@ -374,7 +374,7 @@ impl Quorum {
 
     /// Performs an operation on a file of the quorum resource, through the owner if that is another
     /// node.
-    pub fn file_request(
+    pub(crate) fn file_request(
         &mut self,
         ticket: Ticket,
         path: String,
@@ -386,14 +386,14 @@ impl Quorum {
     }
 
     /// Handles another node's message about files of the quorum resource.
-    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
+    pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
         self.files.rpc(from, body, step);
         self.dispatch_file_requests(step);
     }
 
     /// Writes a final checkpoint and closes the files when the service stops. The outcome is a
     /// `QuorumClosed` notice.
-    pub fn close(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
+    pub(crate) fn close(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
         self.is_closed = true;
         if self.journal.is_open() {
             self.journal.close();
@@ -404,7 +404,7 @@ impl Quorum {
     }
 
     /// Handles the completion of one of this component's SCSI commands.
-    pub fn scsi(
+    pub(crate) fn scsi(
         &mut self,
         ticket: Ticket,
         result: ScsiResult,
@@ -436,7 +436,7 @@ impl Quorum {
     }
 
     /// Handles the completion of one of this component's file operations.
-    pub fn file(
+    pub(crate) fn file(
         &mut self,
         ticket: Ticket,
         result: FileResult,
@@ -483,7 +483,7 @@ impl Quorum {
     }
 
     /// Runs the timers that have expired.
-    pub fn on_deadline(
+    pub(crate) fn on_deadline(
         &mut self,
         database: &Database,
         disks: &mut DiskDriver,
@@ -502,7 +502,7 @@ impl Quorum {
     }
 
     /// Returns the time of the earliest pending timer.
-    pub fn next_deadline(&self) -> Option<SimTime> {
+    pub(crate) fn next_deadline(&self) -> Option<SimTime> {
         let deadlines = [
             self.arbitration.next_deadline(),
             self.votes.next_deadline(),

@@ -72,23 +72,23 @@ pub(super) enum FoundLog {
 
 impl QuorumOpening {
     /// Creates the state for a quorum whose disk has yet to be mounted.
-    pub fn new(forms: bool) -> QuorumOpening {
+    pub(super) fn new(forms: bool) -> QuorumOpening {
         QuorumOpening { forms, phase: OpeningPhase::Mounting, names: Vec::new() }
     }
 
     /// Returns the highest number of any checkpoint file.
-    pub fn newest_checkpoint(&self) -> Option<u32> {
+    pub(crate) fn newest_checkpoint(&self) -> Option<u32> {
         self.names.iter().filter_map(|name| log::checkpoint_number(name)).max()
     }
 
     /// Returns the numbers of all checkpoint files except `number`.
-    pub fn other_checkpoints(&self, number: u32) -> Vec<u32> {
+    pub(crate) fn other_checkpoints(&self, number: u32) -> Vec<u32> {
         let numbers = self.names.iter().filter_map(|name| log::checkpoint_number(name));
         numbers.filter(|n| *n != number).collect()
     }
 
     /// Classifies the log from its contents. `bytes` is `None` if the file is missing.
-    pub fn classify_log(&self, bytes: Option<&[u8]>) -> FoundLog {
+    pub(crate) fn classify_log(&self, bytes: Option<&[u8]>) -> FoundLog {
         let has = |path: &str| self.names.iter().any(|name| name.eq_ignore_ascii_case(path));
         if has(TOMBSTONE) {
             return FoundLog::Missing;
@@ -110,7 +110,7 @@ impl QuorumOpening {
     }
 
     /// Decides how the forming node recovers the database from the log that was found.
-    pub fn choose_remedy(
+    pub(crate) fn choose_remedy(
         &self,
         found: FoundLog,
         own_sequence: u64,

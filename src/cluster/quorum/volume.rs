@@ -87,17 +87,17 @@ impl<P> Default for QuorumVolume<P> {
 
 impl<P> QuorumVolume<P> {
     /// Returns `true` if the files are reachable from this node.
-    pub fn is_open(&self) -> bool {
+    pub(super) fn is_open(&self) -> bool {
         !self.places.is_empty()
     }
 
     /// Opens the volume at a single location.
-    pub fn open(&mut self, place: FileLocation) {
+    pub(super) fn open(&mut self, place: FileLocation) {
         self.places = vec![place];
     }
 
     /// Opens the volume as the coordinator of the replicas on `nodes`.
-    pub fn open_replicas(&mut self, nodes: NodeSet, step: &mut ClusterContext<'_>) {
+    pub(crate) fn open_replicas(&mut self, nodes: NodeSet, step: &mut ClusterContext<'_>) {
         self.places = nodes.iter().map(FileLocation::Replica).collect();
         let (log, waiting) = (Vec::new(), Vec::new());
         self.replicas = Some(Replicas { epoch: None, version: 0, log, waiting });
@@ -105,7 +105,7 @@ impl<P> QuorumVolume<P> {
     }
 
     /// Closes the volume and abandons all unfinished operations, returning their purposes.
-    pub fn close(&mut self) -> Vec<P> {
+    pub(super) fn close(&mut self) -> Vec<P> {
         self.places.clear();
         self.tickets.clear();
         let waiting = self.replicas.take().map_or(Vec::new(), |replicas| replicas.waiting);
@@ -119,7 +119,7 @@ impl<P> QuorumVolume<P> {
     }
 
     /// Starts a file operation. Does nothing if the volume is not open.
-    pub fn begin(
+    pub(super) fn begin(
         &mut self,
         purpose: P,
         path: &str,
@@ -173,7 +173,7 @@ impl<P> QuorumVolume<P> {
 
     /// Handles the completion of a request. Returns the purpose and result of each operation that
     /// it finishes.
-    pub fn ended(
+    pub(super) fn ended(
         &mut self,
         ticket: Ticket,
         result: FileResult,

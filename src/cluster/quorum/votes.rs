@@ -54,7 +54,7 @@ enum VotePhase {
 
 impl Votes {
     /// Starts collecting votes in order to form. The outcome is an `Arbitrated` notice.
-    pub fn begin(&mut self, voters: NodeSet, step: &mut ClusterContext<'_>) {
+    pub(super) fn begin(&mut self, voters: NodeSet, step: &mut ClusterContext<'_>) {
         let (now, profile) = (step.now.time, &step.config.profile);
         self.phase = VotePhase::Voting {
             earliest: now + profile.arbitration_min,
@@ -65,14 +65,14 @@ impl Votes {
     }
 
     /// Acquires or renews the locks as the coordinator of a running cluster.
-    pub fn hold(&mut self, voters: NodeSet, step: &mut ClusterContext<'_>) {
+    pub(super) fn hold(&mut self, voters: NodeSet, step: &mut ClusterContext<'_>) {
         self.voters = voters;
         self.phase = VotePhase::Holding { next: step.now.time + ROUND };
         self.ask(step);
     }
 
     /// Releases the locks so that another node can coordinate.
-    pub fn release(&mut self, step: &mut ClusterContext<'_>) {
+    pub(super) fn release(&mut self, step: &mut ClusterContext<'_>) {
         if self.phase != VotePhase::Idle {
             self.phase = VotePhase::Idle;
             for node in self.granted.iter() {
@@ -109,7 +109,7 @@ impl Votes {
     }
 
     /// Brings the next renewal forward, because a folder was unreachable and its lock may be lost.
-    pub fn renew_soon(&mut self, step: &ClusterContext<'_>) {
+    pub(crate) fn renew_soon(&mut self, step: &ClusterContext<'_>) {
         if let VotePhase::Holding { next } = &mut self.phase {
             *next = (*next).min(step.now.time + SHORT_ROUND);
         }
@@ -120,7 +120,7 @@ impl Votes {
     ///
     /// There is no time to verify the locks first, because another node can win the quorum within
     /// the minimum arbitration time.
-    pub fn failed(&self, members: NodeSet, step: &mut ClusterContext<'_>) {
+    pub(super) fn failed(&self, members: NodeSet, step: &mut ClusterContext<'_>) {
         let is_holding = matches!(self.phase, VotePhase::Holding { .. });
         if is_holding && members.intersection(self.voters).len() < self.majority() {
             step.notice(Notice::Halt(HaltReason::LostQuorum));
@@ -128,7 +128,7 @@ impl Votes {
     }
 
     /// Handles the completion of a lock request. `members` are the current cluster members.
-    pub fn ended(
+    pub(super) fn ended(
         &mut self,
         ticket: Ticket,
         result: FileResult,
@@ -172,7 +172,7 @@ impl Votes {
     }
 
     /// Decides the vote or renews the locks if the timer has expired.
-    pub fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
+    pub(super) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let now = step.now.time;
         match self.phase {
             VotePhase::Voting { earliest, .. }
@@ -187,7 +187,7 @@ impl Votes {
     }
 
     /// Returns the time of the next decision or renewal, or `None` if idle.
-    pub fn next_deadline(&self) -> Option<SimTime> {
+    pub(super) fn next_deadline(&self) -> Option<SimTime> {
         match self.phase {
             VotePhase::Idle => None,
             VotePhase::Voting { earliest, .. } if self.granted.len() >= self.majority() => {

@@ -7,11 +7,11 @@ use winstorm_registry::{
     Caller, Checks, KeyPath, Registry, RestoreOptions, Value, WatchFilter, WatchId,
 };
 
-pub const ME: Caller<'static> = Caller { process: "clussvc", account: "cluster" };
+pub(crate) const ME: Caller<'static> = Caller { process: "clussvc", account: "cluster" };
 
 /// The part of a write that survives a power cut.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Tear {
+pub(crate) enum Tear {
     Nothing,
     Half,
     Whole,
@@ -19,7 +19,7 @@ pub enum Tear {
 
 /// The shared bus, and the files of the quorum disk and of every node.
 #[derive(Default)]
-pub struct Storage {
+pub(crate) struct Storage {
     pub reserved: BTreeMap<u16, usize>,
     pub mounted: BTreeMap<u16, usize>,
     /// The number of resets that each node has caused or been notified of.
@@ -40,12 +40,12 @@ pub struct Storage {
 
 impl Storage {
     /// Handles a power cut on a node. Its reservations remain.
-    pub fn node_gone(&mut self, node: usize) {
+    pub(crate) fn node_gone(&mut self, node: usize) {
         self.mounted.retain(|_, owner| *owner != node);
         self.locks.retain(|_, by| *by != node);
     }
 
-    pub fn command(
+    pub(crate) fn command(
         &mut self,
         node: usize,
         DiskId(disk): DiskId,
@@ -83,7 +83,7 @@ impl Storage {
     }
 
     /// Performs a file operation on behalf of a node.
-    pub fn operate(
+    pub(crate) fn operate(
         &mut self,
         node: usize,
         place: FileLocation,
@@ -196,12 +196,12 @@ impl Storage {
     }
 }
 
-pub fn path(text: &str) -> KeyPath {
+pub(crate) fn path(text: &str) -> KeyPath {
     KeyPath::parse(text).expect("a path")
 }
 
 /// A node's registry and the watches that its service has set there.
-pub struct NodeKeys {
+pub(crate) struct NodeKeys {
     pub registry: Registry,
     pub watches: BTreeMap<WatchId, Ticket>,
 }
@@ -214,7 +214,7 @@ impl Default for NodeKeys {
 
 impl NodeKeys {
     /// Performs a registry action for the service, and returns the reply if there is one.
-    pub fn act(&mut self, ticket: Ticket, action: &RegistryAction) -> Option<RegistryReply> {
+    pub(crate) fn act(&mut self, ticket: Ticket, action: &RegistryAction) -> Option<RegistryReply> {
         match action {
             RegistryAction::Save(key) => {
                 return Some(RegistryReply::Saved(self.registry.save(key, ME)));
@@ -240,17 +240,17 @@ impl NodeKeys {
     }
 
     /// Returns the tickets of the watches that have seen a change.
-    pub fn signals(&mut self) -> Vec<Ticket> {
+    pub(crate) fn signals(&mut self) -> Vec<Ticket> {
         let signals = self.registry.take_signals();
         signals.iter().filter_map(|watch| self.watches.get(watch).copied()).collect()
     }
 
     /// Sets the value `v` of a key.
-    pub fn set(&mut self, key: &str, value: u32) {
+    pub(crate) fn set(&mut self, key: &str, value: u32) {
         self.registry.set(&path(key), "v", Value::Dword(value)).expect("a value");
     }
 
-    pub fn get(&self, key: &str) -> Option<u32> {
+    pub(crate) fn get(&self, key: &str) -> Option<u32> {
         self.registry.get(&path(key), "v").map(|value| value.as_dword().expect("a number"))
     }
 }

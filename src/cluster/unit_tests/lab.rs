@@ -15,7 +15,7 @@ use std::sync::Arc;
 use winstorm_base::{Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, WallTime};
 
 /// The code under test on every node, together with the stubs around it.
-pub trait Harness: Sized {
+pub(crate) trait Harness: Sized {
     /// The type of scheduled events.
     type Event: Debug;
 
@@ -29,7 +29,7 @@ pub trait Harness: Sized {
 }
 
 /// The test bench. Dereferences to its harness.
-pub struct Lab<A: Harness> {
+pub(crate) struct Lab<A: Harness> {
     pub harness: A,
     pub config: Arc<ClusterConfig>,
     pub now: SimTime,
@@ -42,7 +42,7 @@ pub struct Lab<A: Harness> {
 }
 
 impl<A: Harness> Lab<A> {
-    pub fn with_harness(around: A, config: ClusterConfig, seed: u64) -> Lab<A> {
+    pub(crate) fn with_harness(around: A, config: ClusterConfig, seed: u64) -> Lab<A> {
         Lab {
             harness: around,
             config: Arc::new(config),
@@ -56,12 +56,12 @@ impl<A: Harness> Lab<A> {
     }
 
     /// Returns the configuration for modification.
-    pub fn configure(&mut self) -> &mut ClusterConfig {
+    pub(crate) fn configure(&mut self) -> &mut ClusterConfig {
         Arc::make_mut(&mut self.config)
     }
 
     /// Runs `act` as node `me`, and returns its outputs and its notices to other components.
-    pub fn turn(
+    pub(crate) fn turn(
         &mut self,
         me: NodeId,
         act: impl FnOnce(&mut A, &mut ClusterContext<'_>),
@@ -82,18 +82,18 @@ impl<A: Harness> Lab<A> {
         (out, notices)
     }
 
-    pub fn at(&mut self, time: SimTime, what: A::Event) {
+    pub(crate) fn at(&mut self, time: SimTime, what: A::Event) {
         self.queued += 1;
         self.queue.insert((time, self.queued), what);
     }
 
-    pub fn after(&mut self, wait: SimDuration, what: A::Event) {
+    pub(crate) fn after(&mut self, wait: SimDuration, what: A::Event) {
         self.at(self.now + wait, what);
     }
 
     /// Processes one event; on a tie, queued events precede the deadline. Returns `false` if
     /// nothing is due by `end`.
-    pub fn step(&mut self, end: SimTime) -> bool {
+    pub(crate) fn step(&mut self, end: SimTime) -> bool {
         let deadline = self.harness.deadline().filter(|(at, _)| *at <= end);
         let end = deadline.as_ref().map_or(end, |(at, _)| *at);
         let queued = self.queue.first_entry().filter(|first| first.key().0 <= end);
@@ -107,12 +107,12 @@ impl<A: Harness> Lab<A> {
         true
     }
 
-    pub fn run(&mut self, span: SimDuration) {
+    pub(crate) fn run(&mut self, span: SimDuration) {
         self.run_until(span, |_| false);
     }
 
     /// Runs until `holds` is true or `span` has passed, and returns whether it holds.
-    pub fn run_until(&mut self, span: SimDuration, holds: impl Fn(&Self) -> bool) -> bool {
+    pub(crate) fn run_until(&mut self, span: SimDuration, holds: impl Fn(&Self) -> bool) -> bool {
         let end = self.now + span;
         while !holds(self) {
             if !self.step(end) {
@@ -124,13 +124,13 @@ impl<A: Harness> Lab<A> {
     }
 
     /// Returns the events that a node has logged, with their times.
-    pub fn logged(&self, node: u8) -> Vec<(SimTime, ClusterEvent)> {
+    pub(crate) fn logged(&self, node: u8) -> Vec<(SimTime, ClusterEvent)> {
         let its = self.log.iter().filter(|(_, by, _)| by.0 == node);
         its.map(|(at, _, event)| (*at, event.clone())).collect()
     }
 
     /// Returns the IDs of the events that all nodes have logged.
-    pub fn event_ids(&self) -> Vec<u16> {
+    pub(crate) fn event_ids(&self) -> Vec<u16> {
         self.log.iter().map(|(.., event)| event.id()).collect()
     }
 }
@@ -148,21 +148,26 @@ impl<A: Harness> DerefMut for Lab<A> {
     }
 }
 
-pub fn secs(n: u64) -> SimDuration {
+pub(crate) fn secs(n: u64) -> SimDuration {
     SimDuration::from_secs(n)
 }
 
-pub fn millis(n: u64) -> SimDuration {
+pub(crate) fn millis(n: u64) -> SimDuration {
     SimDuration::from_millis(n)
 }
 
-pub fn address(node: NodeId, network: u8) -> Ipv4Addr {
+pub(crate) fn address(node: NodeId, network: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, network, 0, node.0)
 }
 
 /// Returns a configuration with the given numbers of nodes, all-purpose networks and disks. The
 /// quorum is resource 0, which the caller must add.
-pub fn cluster(nodes: u8, networks: u8, disks: u8, profile: ClusterProfile) -> ClusterConfig {
+pub(crate) fn cluster(
+    nodes: u8,
+    networks: u8,
+    disks: u8,
+    profile: ClusterProfile,
+) -> ClusterConfig {
     let node = |n| NodeConfig {
         name: format!("node-{n}"),
         addresses: (0..networks).map(|network| Some(address(NodeId(n), network))).collect(),
@@ -186,13 +191,13 @@ pub fn cluster(nodes: u8, networks: u8, disks: u8, profile: ClusterProfile) -> C
 }
 
 /// Returns the configuration of a generic service resource.
-pub fn resource(name: &str, group: u16, depends_on: &[u16]) -> ResourceConfig {
+pub(crate) fn resource(name: &str, group: u16, depends_on: &[u16]) -> ResourceConfig {
     let kind = ResourceKind::GenericService { service: name.into(), use_network_name: false };
     let depends_on = depends_on.iter().copied().map(ResourceId).collect();
     ResourceConfig::new(name, kind, GroupId(group), depends_on)
 }
 
-pub fn disk(number: u16, group: u16) -> ResourceConfig {
+pub(crate) fn disk(number: u16, group: u16) -> ResourceConfig {
     let disk = DiskId(number);
     let kind = ResourceKind::PhysicalDisk { disk, skip_chkdsk: false, conditional_mount: false };
     ResourceConfig { kind, ..resource("disk", group, &[]) }

@@ -1,7 +1,7 @@
 //! Tests of whole clusters on the harness: join, form, move, failover and the invariants.
 
-pub mod devices;
-pub mod lab;
+pub(crate) mod devices;
+pub(crate) mod lab;
 mod whole;
 
 use crate::{ClusterProfile, Control, GroupId, NetworkId, NodeId, NodeSet};

@@ -12,7 +12,7 @@ use winstorm_base::{Machine, Outbox, SimDuration};
 
 /// A scheduled event.
 #[derive(Clone, Debug)]
-pub enum WholeLabEvent {
+pub(crate) enum WholeLabEvent {
     Deadline,
     Start,
     Datagram {
@@ -42,7 +42,7 @@ pub enum WholeLabEvent {
 }
 
 /// A node and its host.
-pub struct Host {
+pub(crate) struct Host {
     pub node: ClusterNode,
     pub up: bool,
     pub paused: bool,
@@ -54,10 +54,10 @@ pub struct Host {
     waiting: Vec<(u32, WholeLabEvent)>,
 }
 
-pub type WholeLab = Lab<WholeHarness>;
+pub(super) type WholeLab = Lab<WholeHarness>;
 
 #[derive(Default)]
-pub struct WholeHarness {
+pub(crate) struct WholeHarness {
     pub hosts: Vec<Host>,
     /// The network directions that are cut.
     pub cut: BTreeSet<(NetworkId, usize, usize)>,
@@ -87,7 +87,7 @@ impl Harness for WholeHarness {
 
 /// A cluster with two networks, a quorum disk in the Cluster Group, and some groups with a data disk, an
 /// address, a name, and a service with a checkpointed key.
-pub fn config(nodes: usize, groups: usize, profile: ClusterProfile) -> ClusterConfig {
+pub(super) fn config(nodes: usize, groups: usize, profile: ClusterProfile) -> ClusterConfig {
     let mut config = cluster(nodes as u8, 2, groups as u8 + 1, profile);
     config.networks[1].role = NetworkRole::Internal;
     let mut resources = vec![disk(0, 0)];
@@ -109,12 +109,12 @@ pub fn config(nodes: usize, groups: usize, profile: ClusterProfile) -> ClusterCo
     ClusterConfig { groups: all_groups, resources, ..config }
 }
 
-pub fn key_of(group: u16) -> String {
+pub(super) fn key_of(group: u16) -> String {
     format!("Software\\Service{group}")
 }
 
 impl WholeLab {
-    pub fn new(config: ClusterConfig, seed: u64) -> WholeLab {
+    pub(crate) fn new(config: ClusterConfig, seed: u64) -> WholeLab {
         let host = |i: usize| Host {
             node: ClusterNode::new(Arc::new(config.clone()), NodeId(i as u8 + 1)),
             up: false,
@@ -148,7 +148,7 @@ impl WholeLab {
         SimDuration::from_millis(self.chance.between(low, high))
     }
 
-    pub fn boot(&mut self, host: usize) {
+    pub(crate) fn boot(&mut self, host: usize) {
         if self.hosts[host].up {
             return;
         }
@@ -159,7 +159,7 @@ impl WholeLab {
     }
 
     /// Stops the host immediately. Its pending disk requests are not carried out.
-    pub fn crash(&mut self, host: usize) {
+    pub(crate) fn crash(&mut self, host: usize) {
         if !self.hosts[host].up {
             return;
         }
@@ -181,11 +181,11 @@ impl WholeLab {
         self.hosts[host].keys.watches.clear();
     }
 
-    pub fn pause(&mut self, host: usize) {
+    pub(crate) fn pause(&mut self, host: usize) {
         self.hosts[host].paused = self.hosts[host].up;
     }
 
-    pub fn resume(&mut self, host: usize) {
+    pub(crate) fn resume(&mut self, host: usize) {
         if std::mem::take(&mut self.harness.hosts[host].paused) {
             for (life, what) in std::mem::take(&mut self.harness.hosts[host].waiting) {
                 if life == self.hosts[host].generation {
@@ -196,22 +196,22 @@ impl WholeLab {
         }
     }
 
-    pub fn bus_reset(&mut self) {
+    pub(crate) fn bus_reset(&mut self) {
         self.storage.reserved.clear();
     }
 
-    pub fn control(&mut self, host: usize, control: Control) -> u32 {
+    pub(crate) fn control(&mut self, host: usize, control: Control) -> u32 {
         self.requests += 1;
         let request = self.requests;
         self.input(host, ClusterInput::Control { request, control: &control });
         request
     }
 
-    pub fn stop_service(&mut self, host: usize, shutting_down: bool) {
+    pub(crate) fn stop_service(&mut self, host: usize, shutting_down: bool) {
         self.input(host, ClusterInput::Stop { shutting_down });
     }
 
-    pub fn start_service(&mut self, host: usize) {
+    pub(crate) fn start_service(&mut self, host: usize) {
         self.later(SimDuration::ZERO, host, WholeLabEvent::Start);
     }
 
@@ -280,14 +280,14 @@ impl WholeLab {
         self.later(after, host, WholeLabEvent::Write { resource });
     }
 
-    pub fn set(&mut self, host: usize, key: &str, value: u32) {
+    pub(crate) fn set(&mut self, host: usize, key: &str, value: u32) {
         self.hosts[host].keys.set(key, value);
         for ticket in self.hosts[host].keys.signals() {
             self.input(host, ClusterInput::Registry { ticket, reply: RegistryReply::Changed });
         }
     }
 
-    pub fn get(&self, host: usize, key: &str) -> Option<u32> {
+    pub(crate) fn get(&self, host: usize, key: &str) -> Option<u32> {
         self.hosts[host].keys.get(key)
     }
 
@@ -400,14 +400,14 @@ impl WholeLab {
     }
 
     /// Returns the nodes on which a resource is online.
-    pub fn online_at(&self, resource: u16) -> Vec<usize> {
+    pub(crate) fn online_at(&self, resource: u16) -> Vec<usize> {
         let there = |i: &usize| self.hosts[*i].online.contains(&ResourceId(resource));
         (0..self.hosts.len()).filter(there).collect()
     }
 
     /// Checks that every resource with a DLL is online on exactly one node, and that the databases
     /// of all members agree.
-    pub fn check_converged(&self) -> Result<(), String> {
+    pub(crate) fn check_converged(&self) -> Result<(), String> {
         for (r, resource) in self.config.resources.iter().enumerate() {
             let disk = matches!(resource.kind, ResourceKind::PhysicalDisk { .. });
             if !disk && self.online_at(r as u16).len() != 1 {

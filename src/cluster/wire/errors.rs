@@ -20,7 +20,7 @@ impl Wire<'_> for Result<(), ClusterError> {
 }
 
 /// Error 87: the cluster database cannot accept the change.
-pub const INVALID_PARAMETER: ClusterError = ClusterError(87);
+pub(crate) const INVALID_PARAMETER: ClusterError = ClusterError(87);
 
 macro_rules! errors {
     ($($number:literal $name:ident $words:literal)*) => {

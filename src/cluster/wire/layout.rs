@@ -220,7 +220,7 @@ impl<'a, A: Wire<'a>, B: Wire<'a>> Wire<'a> for (A, B) {
 }
 
 /// Appends `list` in the encoding of a `Vec`.
-pub fn encode_list<'a>(list: &[impl Wire<'a>], out: &mut Vec<u8>) {
+pub(crate) fn encode_list<'a>(list: &[impl Wire<'a>], out: &mut Vec<u8>) {
     (list.len() as u32).encode(out);
     list.iter().for_each(|entry| entry.encode(out));
 }
@@ -241,11 +241,11 @@ impl<'a, T: Wire<'a>> Wire<'a> for Vec<T> {
 pub(super) struct ShortList;
 
 impl ShortList {
-    pub fn encode<'a>(list: &[impl Wire<'a>], out: &mut Vec<u8>) {
+    pub(super) fn encode<'a>(list: &[impl Wire<'a>], out: &mut Vec<u8>) {
         out.push(u8::try_from(list.len()).expect("no more entries than a cluster has nodes"));
         list.iter().for_each(|entry| entry.encode(out));
     }
-    pub fn read<'a, T: Wire<'a>>(reader: &mut ClusterReader<'a>) -> DecodeResult<Vec<T>> {
+    pub(super) fn read<'a, T: Wire<'a>>(reader: &mut ClusterReader<'a>) -> DecodeResult<Vec<T>> {
         (0..reader.u8()?).map(|_| T::read(reader)).collect()
     }
 }
@@ -254,11 +254,11 @@ impl ShortList {
 pub(super) struct Counted;
 
 impl Counted {
-    pub fn encode(bytes: &[u8], out: &mut Vec<u8>) {
+    pub(super) fn encode(bytes: &[u8], out: &mut Vec<u8>) {
         (bytes.len() as u32).encode(out);
         out.extend_from_slice(bytes);
     }
-    pub fn read<'a, T: From<&'a [u8]>>(reader: &mut ClusterReader<'a>) -> DecodeResult<T> {
+    pub(super) fn read<'a, T: From<&'a [u8]>>(reader: &mut ClusterReader<'a>) -> DecodeResult<T> {
         let length = reader.u32()?;
         reader.take(length as usize).map(T::from)
     }
@@ -268,10 +268,10 @@ impl Counted {
 pub(super) struct Enclosed;
 
 impl Enclosed {
-    pub fn encode<'a>(value: &impl Wire<'a>, out: &mut Vec<u8>) {
+    pub(super) fn encode<'a>(value: &impl Wire<'a>, out: &mut Vec<u8>) {
         Counted::encode(&value.to_bytes(), out);
     }
-    pub fn read<'a, T: Wire<'a>>(reader: &mut ClusterReader<'a>) -> DecodeResult<T> {
+    pub(super) fn read<'a, T: Wire<'a>>(reader: &mut ClusterReader<'a>) -> DecodeResult<T> {
         T::decode(Counted::read(reader)?)
     }
 }
@@ -280,10 +280,10 @@ impl Enclosed {
 pub(super) struct Rest;
 
 impl Rest {
-    pub fn encode(bytes: &[u8], out: &mut Vec<u8>) {
+    pub(super) fn encode(bytes: &[u8], out: &mut Vec<u8>) {
         out.extend_from_slice(bytes);
     }
-    pub fn read<'a, T: From<&'a [u8]>>(reader: &mut ClusterReader<'a>) -> DecodeResult<T> {
+    pub(super) fn read<'a, T: From<&'a [u8]>>(reader: &mut ClusterReader<'a>) -> DecodeResult<T> {
         Ok(reader.rest().into())
     }
 }

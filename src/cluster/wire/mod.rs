@@ -47,9 +47,11 @@ pub use files::{CheckpointMessage, FileMessage, QuorumFileOperation, QuorumFileR
 pub use global_update::{RepairReport, SequencedUpdate, UpdateMessage, UpdateOrder, UpdateOrigin};
 pub use ids::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 pub use join::{JoinMessage, Snapshot};
-pub use layout::{ClusterReader, ClusterWireError, DecodeResult, Wire, encode_list};
+pub(crate) use layout::encode_list;
+pub use layout::{ClusterReader, ClusterWireError, DecodeResult, Wire};
 pub use regroup::{Proposal, Regroup, RegroupStage};
-pub use segment::{FRAGMENT_MAX, Segment};
+pub(crate) use segment::FRAGMENT_MAX;
+pub use segment::Segment;
 pub use update::{DbChange, DbData, OwnerChange, Update};
 
 use layout::*;
@@ -66,9 +68,9 @@ pub const HEARTBEAT_LEN: usize = 106;
 /// Offer state: the sponsor can accept the joining node.
 pub const OFFER_READY: u8 = 1;
 /// Offer state: the cluster exists but is busy, so the joining node should retry.
-pub const OFFER_BUSY: u8 = 2;
+pub(crate) const OFFER_BUSY: u8 = 2;
 /// The reliable message kind that the membership layer uses for its own [`JoinMessage`]s.
-pub const KIND_JOIN: u8 = 128;
+pub(crate) const KIND_JOIN: u8 = 128;
 
 /// The component of the cluster service to which a reliable message is addressed.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

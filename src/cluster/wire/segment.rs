@@ -13,7 +13,7 @@
 use super::layout::*;
 
 /// Maximum payload of a segment in bytes, so that it fits in an Ethernet frame with all headers.
-pub const FRAGMENT_MAX: usize = 1400;
+pub(crate) const FRAGMENT_MAX: usize = 1400;
 
 /// A fragment of a reliable message, with a piggybacked acknowledgement.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

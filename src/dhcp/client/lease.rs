@@ -78,7 +78,7 @@ impl SharedOptions {
 
 impl Lease {
     /// The duration of an infinite lease (RFC 2131 3.3).
-    pub const INFINITE: u32 = u32::MAX;
+    pub(crate) const INFINITE: u32 = u32::MAX;
 
     /// Extracts the lease from a DHCPACK. Returns `None` if the server, the address or a non-zero
     /// lease time is missing.

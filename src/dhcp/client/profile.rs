@@ -118,7 +118,7 @@ impl ClientProfile {
     }
 
     /// Returns the profile of Windows NT 4.0 with the given service pack.
-    pub fn nt40_sp(service_pack: u8) -> ClientProfile {
+    pub(crate) fn nt40_sp(service_pack: u8) -> ClientProfile {
         match service_pack {
             2 | 3 => ClientProfile { declines_max: Some(2), ..ClientProfile::nt40_sp(1) },
             0 | 1 => ClientProfile {

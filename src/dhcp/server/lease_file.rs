@@ -81,7 +81,7 @@ impl LeaseFile {
 }
 
 /// Appends a record of the new state of `address` to `out`. `None` means that the address is free.
-pub fn append(address: Ipv4Addr, lease: Option<&StoredLease>, out: &mut Vec<u8>) {
+pub(super) fn append(address: Ipv4Addr, lease: Option<&StoredLease>, out: &mut Vec<u8>) {
     let start = out.len();
     out.extend_from_slice(&[MARK, 0, 0]);
     let holder = lease.and_then(|lease| lease.holder.as_ref());

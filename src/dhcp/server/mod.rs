@@ -144,7 +144,7 @@ impl DhcpServer {
     }
 
     /// Returns the lease for `address`, even if it has expired.
-    pub fn lease_at(&self, address: Ipv4Addr) -> Option<&StoredLease> {
+    pub(crate) fn lease_at(&self, address: Ipv4Addr) -> Option<&StoredLease> {
         self.pools[self.scope_of(address)?].lease(address)
     }
 

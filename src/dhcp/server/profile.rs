@@ -69,7 +69,7 @@ impl DhcpProfile {
     }
 
     /// Returns the profile of Windows NT 4.0 with the given service pack.
-    pub fn nt40_sp(service_pack: u8) -> DhcpProfile {
+    pub(crate) fn nt40_sp(service_pack: u8) -> DhcpProfile {
         DhcpProfile {
             refuses_other_subnets: service_pack == 2,
             ignores_old_decline: service_pack >= 4,

@@ -11,25 +11,25 @@ use winstorm_base::{
     Machine, Now, Outbox, RngFactory, SimDuration, SimTime, SuspendedRngStream, WallTime,
 };
 
-pub const SERVER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
-pub const RELAY: Ipv4Addr = Ipv4Addr::new(10, 0, 1, 1);
+pub(super) const SERVER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
+pub(super) const RELAY: Ipv4Addr = Ipv4Addr::new(10, 0, 1, 1);
 const BEGIN: u64 = 1_000_000_000;
 
-pub fn near(last: u8) -> Ipv4Addr {
+pub(super) fn near(last: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, 0, last)
 }
 
-pub fn far(last: u8) -> Ipv4Addr {
+pub(super) fn far(last: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, 1, last)
 }
 
-pub fn mac(n: u8) -> [u8; 6] {
+pub(super) fn mac(n: u8) -> [u8; 6] {
     [2, 0, 0, 0, 0, n]
 }
 
 /// Returns a configuration that leases addresses 100 to 109 on both subnets, with server-wide WINS
 /// servers and node type.
-pub fn config(profile: DhcpProfile) -> DhcpConfig {
+pub(super) fn config(profile: DhcpProfile) -> DhcpConfig {
     let scope = |address: fn(u8) -> Ipv4Addr| {
         let range = AddressRange::new(address(100), address(109));
         let mut scope = ScopeConfig::new(ScopeSubnet::new(address(0), 24), range, &profile);
@@ -44,7 +44,7 @@ pub fn config(profile: DhcpProfile) -> DhcpConfig {
     DhcpConfig { profile, options, scopes }
 }
 
-pub struct Host {
+pub(super) struct Host {
     pub client: DhcpClient,
     pub is_far: bool,
     pub disk: Option<Lease>,
@@ -58,7 +58,7 @@ enum Frame {
     Clients { are_far: bool, bytes: Vec<u8> },
 }
 
-pub struct Bench {
+pub(super) struct Bench {
     pub now: Now,
     pub server: Option<DhcpServer>,
     pub relay: RelayAgent,
@@ -77,7 +77,7 @@ pub struct Bench {
 }
 
 impl Bench {
-    pub fn new(config: DhcpConfig) -> Bench {
+    pub(super) fn new(config: DhcpConfig) -> Bench {
         let now = Now { time: SimTime::ZERO, wall: WallTime(BEGIN * 1_000_000_000) };
         let server = DhcpServer::new(config, LeaseFile::default(), now).expect("no mistakes");
         Bench {
@@ -97,7 +97,7 @@ impl Bench {
     }
 
     /// Adds and starts a client with `profile`. Returns its index.
-    pub fn boot(&mut self, profile: ClientProfile, is_far: bool) -> usize {
+    pub(super) fn boot(&mut self, profile: ClientProfile, is_far: bool) -> usize {
         let n = self.hosts.len();
         let rng = SuspendedRngStream::new(&format!("host/{n}/dhcp"));
         let name = format!("DESK-{n}");
@@ -109,19 +109,19 @@ impl Bench {
     }
 
     /// Restarts host `n` with the lease stored on its disk.
-    pub fn restart(&mut self, n: usize) {
+    pub(super) fn restart(&mut self, n: usize) {
         let remembered = self.hosts[n].disk.clone();
         self.client_input(n, ClientInput::Start { remembered });
     }
 
-    pub fn client_input(&mut self, n: usize, input: ClientInput<'_>) {
+    pub(crate) fn client_input(&mut self, n: usize, input: ClientInput<'_>) {
         let mut out = Outbox::default();
         self.hosts[n].client.handle(input, self.now, &mut out);
         self.handle_client_outputs(n, out);
         self.settle();
     }
 
-    pub fn server_input(&mut self, input: ServerInput<'_>) {
+    pub(crate) fn server_input(&mut self, input: ServerInput<'_>) {
         let mut out = Outbox::default();
         if let Some(server) = &mut self.server {
             server.handle(input, self.now, &mut out);
@@ -131,28 +131,28 @@ impl Bench {
     }
 
     /// Cuts the server's power and restarts it from the lease file on disk.
-    pub fn restart_server(&mut self, config: DhcpConfig) {
+    pub(crate) fn restart_server(&mut self, config: DhcpConfig) {
         let file = LeaseFile::open(&self.disk);
         self.server = Some(DhcpServer::new(config, file, self.now).expect("no mistakes"));
     }
 
-    pub fn address(&self, n: usize) -> Option<Ipv4Addr> {
+    pub(super) fn address(&self, n: usize) -> Option<Ipv4Addr> {
         self.hosts[n].client.address()
     }
 
     /// Returns the last message of type `kind`.
-    pub fn last(&self, kind: MessageType) -> &DhcpMessage {
+    pub(super) fn last(&self, kind: MessageType) -> &DhcpMessage {
         let found = self.messages.iter().rev().find(|(_, message)| message.kind == kind);
         &found.unwrap_or_else(|| panic!("no {kind:?}")).1
     }
 
     /// Returns the times at which messages of type `kind` were sent, in whole seconds.
-    pub fn times(&self, kind: MessageType) -> Vec<u64> {
+    pub(super) fn times(&self, kind: MessageType) -> Vec<u64> {
         let sent = self.messages.iter().filter(|(_, message)| message.kind == kind);
         sent.map(|(time, _)| time.since(SimTime::ZERO).secs()).collect()
     }
 
-    pub fn run(&mut self, duration: SimDuration) {
+    pub(super) fn run(&mut self, duration: SimDuration) {
         let end = self.now.time + duration;
         loop {
             let clients = self.hosts.iter().filter_map(|host| host.client.next_deadline());

@@ -66,7 +66,7 @@ impl Resolver {
 
     /// Returns the ports on which the resolver answers link-local queries, each with the host's
     /// name for that protocol.
-    pub fn names_on_link(&self) -> impl Iterator<Item = (u16, DnsName)> + use<> {
+    pub(crate) fn names_on_link(&self) -> impl Iterator<Item = (u16, DnsName)> + use<> {
         let (profile, name) = (&self.station.config.profile, self.station.name.as_ref());
         let llmnr = name.filter(|_| profile.llmnr).map(|name| (LLMNR_PORT, name.clone()));
         llmnr

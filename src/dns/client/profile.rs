@@ -207,7 +207,7 @@ impl ResolverProfile {
 
     /// Returns the profile of Samba 4.17 on glibc 2.36, as measured with `hosts: files dns wins`,
     /// winbind, and smbclient's default `name resolve order`.
-    pub fn glibc() -> ResolverProfile {
+    pub(crate) fn glibc() -> ResolverProfile {
         ResolverProfile {
             order: in_turn(&[HostsFile, Dns, Netbios]),
             smb_order: in_turn(&[Wins, Sockets, Broadcast]),

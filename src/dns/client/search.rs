@@ -50,7 +50,7 @@ pub(super) struct NameSearch {
 }
 
 impl NameSearch {
-    pub fn new(
+    pub(super) fn new(
         request: u32,
         asked: NetbiosName,
         by: CallerKind,
@@ -106,14 +106,14 @@ impl NameSearch {
         }
     }
 
-    pub fn next_deadline(&self) -> SimTime {
+    pub(super) fn next_deadline(&self) -> SimTime {
         self.open.iter().map(|query| query.due).fold(self.next_stage_at, SimTime::min)
     }
 
     /// Retransmits the queries that are due and starts the next stages.
     ///
     /// Returns `false` once the lookup has finished and its result has been emitted.
-    pub fn advance(&mut self, turn: &mut SearchContext<'_>) -> bool {
+    pub(super) fn advance(&mut self, turn: &mut SearchContext<'_>) -> bool {
         while self.found.is_empty() {
             let is_idle = self.open.is_empty() && self.pending_netbios == 0;
             if let Some(place) = self.open.iter().position(|query| query.due <= turn.now) {
@@ -134,7 +134,7 @@ impl NameSearch {
     }
 
     /// Takes the addresses found so far and returns them as the result of the lookup.
-    pub fn finish(&mut self) -> ResolverOutput {
+    pub(super) fn finish(&mut self) -> ResolverOutput {
         let addresses = std::mem::take(&mut self.found);
         ResolverOutput::Resolved {
             request: self.request,
@@ -188,7 +188,7 @@ impl NameSearch {
         turn.out.push(ResolverOutput::AskNetbios(self.request, self.netbios_name, part));
     }
 
-    pub fn on_netbios_result(&mut self, addresses: &[Ipv4Addr], way: LookupOutcome) {
+    pub(crate) fn on_netbios_result(&mut self, addresses: &[Ipv4Addr], way: LookupOutcome) {
         self.pending_netbios = self.pending_netbios.saturating_sub(1);
         self.accept_addresses(addresses, way);
     }
@@ -244,7 +244,7 @@ impl NameSearch {
     }
 
     /// Handles a response. Ignores it unless it matches an open query of this lookup.
-    pub fn on_answer(
+    pub(crate) fn on_answer(
         &mut self,
         from: SocketAddrV4,
         (id, name): (u16, &DnsName),

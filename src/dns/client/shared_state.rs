@@ -21,16 +21,16 @@ pub(super) struct ResolverState {
 }
 
 impl ResolverState {
-    pub fn new_id(&mut self) -> u16 {
+    pub(super) fn new_id(&mut self) -> u16 {
         self.last_id = self.last_id.wrapping_add(1);
         self.last_id
     }
 
-    pub fn servers(&self) -> &[Ipv4Addr] {
+    pub(super) fn servers(&self) -> &[Ipv4Addr] {
         if self.config.servers.is_empty() { &self.leased_servers } else { &self.config.servers }
     }
 
-    pub fn domain(&self) -> Option<&DnsName> {
+    pub(super) fn domain(&self) -> Option<&DnsName> {
         self.config.domain.as_ref().or(self.leased_domain.as_ref())
     }
 
@@ -38,7 +38,7 @@ impl ResolverState {
     ///
     /// If none is configured, returns the primary suffix, the suffix from the DHCP lease, and the
     /// parents of the primary suffix.
-    pub fn suffixes(&self) -> Vec<DnsName> {
+    pub(super) fn suffixes(&self) -> Vec<DnsName> {
         let ResolverConfig { search, domain, profile, .. } = &*self.config;
         if !search.is_empty() {
             return search.clone();
@@ -52,7 +52,7 @@ impl ResolverState {
     }
 
     /// Returns the names to query, in order, to resolve `name`.
-    pub fn candidates(&self, name: &DnsName) -> Vec<DnsName> {
+    pub(super) fn candidates(&self, name: &DnsName) -> Vec<DnsName> {
         let mut all =
             Vec::from_iter(self.suffixes().iter().filter_map(|suffix| name.with_suffix(suffix)));
         match name.is_short() {

@@ -20,11 +20,11 @@ pub(super) struct DynamicUpdate {
 }
 
 impl DynamicUpdate {
-    pub fn at(due: SimTime) -> DynamicUpdate {
+    pub(super) fn at(due: SimTime) -> DynamicUpdate {
         DynamicUpdate { due: Some(due), ..DynamicUpdate::default() }
     }
 
-    pub fn advance(
+    pub(super) fn advance(
         &mut self,
         station: &mut ResolverState,
         now: SimTime,
@@ -49,7 +49,7 @@ impl DynamicUpdate {
         }
     }
 
-    pub fn on_answer(&mut self, id: u16, status: DnsStatus, now: SimTime) {
+    pub(crate) fn on_answer(&mut self, id: u16, status: DnsStatus, now: SimTime) {
         if self.sent > 0 && id == self.id && status != DnsStatus::Failed {
             *self = DynamicUpdate::at(now + REFRESH);
         }

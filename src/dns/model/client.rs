@@ -19,7 +19,7 @@ use winstorm_wire::name_calls::{NameCall, NameReply};
 use winstorm_wire::name_notices::NetworkSettings;
 
 #[derive(Debug)]
-pub struct ResolverService {
+pub(crate) struct ResolverService {
     config: Arc<ResolverConfig>,
     computer: Box<str>,
     /// The resolver state machine. It exists before the host has an address so that it can be
@@ -58,11 +58,11 @@ impl ResolverService {
     }
 
     /// Returns the primary DNS suffix, or else the suffix from the DHCP lease.
-    pub fn domain(&self) -> Option<&DnsName> {
+    pub(super) fn domain(&self) -> Option<&DnsName> {
         self.machine.domain()
     }
 
-    pub fn handle_input(&mut self, input: ResolverInput<'_>, cx: &mut HostContext<'_>) {
+    pub(super) fn handle_input(&mut self, input: ResolverInput<'_>, cx: &mut HostContext<'_>) {
         self.drive(cx, |machine, now, out| machine.handle(input, now, out));
     }
 

@@ -12,8 +12,6 @@ mod setup;
 mod state;
 mod zones;
 
-pub use client::ResolverService;
-
 use crate::{CLIENT_PORT, LLMNR_PORT, MDNS_PORT, PORT};
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};

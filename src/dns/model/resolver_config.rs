@@ -9,7 +9,7 @@ use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::parameters::Setting;
 use winstorm_scenario::{HostProfile, HostRef, PlanBuilder};
 
-pub fn dns_name(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Option<DnsName> {
+pub(super) fn dns_name(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Option<DnsName> {
     text.parse::<DnsName>().map_err(|why| builder.report_error(span, why.to_string())).ok()
 }
 

@@ -20,7 +20,7 @@ pub(super) struct DnsService {
 }
 
 impl DnsService {
-    pub fn new(config: DnsServerConfig) -> DnsService {
+    pub(super) fn new(config: DnsServerConfig) -> DnsService {
         DnsService { machine: DnsServer::new(config.clone()), installed: config }
     }
 }

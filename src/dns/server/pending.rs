@@ -42,7 +42,7 @@ pub(super) struct PendingUpstreamRequest {
 impl PendingUpstreamRequest {
     /// Returns the destination and encoded bytes of the next request, or `None` if no server is
     /// left.
-    pub fn request(&self, id: u16) -> Option<(SocketAddrV4, Vec<u8>)> {
+    pub(super) fn request(&self, id: u16) -> Option<(SocketAddrV4, Vec<u8>)> {
         let (port, bytes) = match &self.kind {
             UpstreamKind::Forward(body) => {
                 (PORT, DnsMessage { id, name: self.name.clone(), body: body.clone() }.encode(false))

@@ -18,16 +18,16 @@ pub(super) struct ReplicaBacklog {
 }
 
 impl ReplicaBacklog {
-    pub fn add(&mut self, name: &DnsName, update: &DnsBody) {
+    pub(super) fn add(&mut self, name: &DnsName, update: &DnsBody) {
         self.waiting.insert(name.clone(), update.clone());
     }
 
-    pub fn acknowledge(&mut self, id: u16) {
+    pub(crate) fn acknowledge(&mut self, id: u16) {
         self.sent.take_if(|(message, _)| message.id == id);
     }
 
     /// Returns the update to send or retransmit now, if one is due.
-    pub fn next(&mut self, last_id: &mut u16, now: SimTime) -> Option<&DnsMessage> {
+    pub(super) fn next(&mut self, last_id: &mut u16, now: SimTime) -> Option<&DnsMessage> {
         if self.sent.is_none() {
             let (name, body) = self.waiting.pop_first()?;
             *last_id = last_id.wrapping_add(1);
@@ -38,7 +38,7 @@ impl ReplicaBacklog {
         Some(message)
     }
 
-    pub fn due(&self) -> Option<SimTime> {
+    pub(super) fn due(&self) -> Option<SimTime> {
         self.sent.as_ref().map(|(_, due)| *due)
     }
 }

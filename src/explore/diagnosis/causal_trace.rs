@@ -57,7 +57,7 @@ pub(super) struct CausalTrace {
 }
 
 impl CausalTrace {
-    pub fn new(plan: Arc<Plan>, from: SimTime) -> CausalTrace {
+    pub(super) fn new(plan: Arc<Plan>, from: SimTime) -> CausalTrace {
         let marked = plan.steps.iter().map(|step| step.at).collect();
         CausalTrace {
             plan,
@@ -70,12 +70,12 @@ impl CausalTrace {
     }
 
     /// Returns the name of `actor`.
-    pub fn name(&self, actor: ActorId) -> &str {
+    pub(super) fn name(&self, actor: ActorId) -> &str {
         &self.actors[actor.0 as usize]
     }
 
     /// Returns the name under which an explanation shows the actor of `action`.
-    pub fn actor_label(&self, action: &TracedAction) -> &str {
+    pub(crate) fn actor_label(&self, action: &TracedAction) -> &str {
         match action.incident.kind {
             IncidentKind::Fault | IncidentKind::Heal => "fault",
             _ => self.name(action.incident.actor),
@@ -83,14 +83,14 @@ impl CausalTrace {
     }
 
     /// Returns the sending of the message that triggered `action`, if it was recorded.
-    pub fn triggered_by(&self, action: &TracedAction) -> Option<&TracedAction> {
+    pub(crate) fn triggered_by(&self, action: &TracedAction) -> Option<&TracedAction> {
         let ActionTrigger::Message(number) = action.trigger else { return None };
         self.message_indices.get(&number).map(|&place| &self.actions[place])
     }
 
     /// Returns an excerpt covering the times from `before` actions before the index `place` to
     /// `after` actions after it.
-    pub fn excerpt(&self, place: usize, before: usize, after: usize) -> Option<Excerpt> {
+    pub(super) fn excerpt(&self, place: usize, before: usize, after: usize) -> Option<Excerpt> {
         let at = |place: usize| {
             self.actions.get(place).or(self.actions.last()).map(|action| action.incident.at)
         };
@@ -105,13 +105,13 @@ impl CausalTrace {
     }
 
     /// Removes and returns all recorded actions.
-    pub fn take(&mut self) -> Vec<TracedAction> {
+    pub(super) fn take(&mut self) -> Vec<TracedAction> {
         self.message_indices.clear();
         std::mem::take(&mut self.actions)
     }
 
     /// Records the incidents and packet events of a dispatched event.
-    pub fn add(&mut self, line: &TraceLine<'_>) {
+    pub(super) fn add(&mut self, line: &TraceLine<'_>) {
         let (at, payload) = (line.dispatched.event.time, line.dispatched.event.payload);
         let (index, of) = (payload & kind::INDEX, payload & !kind::INDEX);
         let prompt = |actor| match (line.received_by(actor), of) {

@@ -41,7 +41,11 @@ pub(super) struct Focus {
 }
 
 impl Focus {
-    pub fn of(case: &Diagnosis<'_>, (at, what): (SimTime, &str), trace: &CausalTrace) -> Focus {
+    pub(super) fn of(
+        case: &Diagnosis<'_>,
+        (at, what): (SimTime, &str),
+        trace: &CausalTrace,
+    ) -> Focus {
         let condition = case.expectation().map_or("", |expect| &expect.condition.description);
         let of_hosts =
             trace.actions.iter().filter(|action| action.incident.kind < IncidentKind::Step);
@@ -98,18 +102,18 @@ impl Focus {
 
     /// Returns whether an action mentions the topic of the expectation, such as an election, a
     /// datagram or event 1148.
-    pub fn is_on_topic(&self, action: &TracedAction) -> bool {
+    pub(crate) fn is_on_topic(&self, action: &TracedAction) -> bool {
         self.objects.is_empty()
             && stems(&action.incident.description).any(|stem| self.topics.contains(stem))
     }
 
     /// Returns whether the failure names `host`.
-    pub fn names(&self, host: ActorId) -> bool {
+    pub(super) fn names(&self, host: ActorId) -> bool {
         self.hosts.contains(&host)
     }
 
     /// Returns the relevance of an action to the failure, or `None` if it is unrelated.
-    pub fn relevance(&self, action: &TracedAction) -> Option<Relevance> {
+    pub(crate) fn relevance(&self, action: &TracedAction) -> Option<Relevance> {
         let incident = &action.incident;
         let is_named = parties(action).any(|party| self.hosts.contains(&party));
         let is_about = |object: &String| match incident.about.is_empty() {
@@ -136,7 +140,7 @@ impl Focus {
 
     /// Returns whether a fault targets a host that the failure names, or a step names one of its
     /// objects.
-    pub fn is_hit_by(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
+    pub(crate) fn is_hit_by(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
         let is_victim =
             |&host: &ActorId| action.incident.about.iter().any(|it| it == trace.name(host));
         self.hosts.iter().any(is_victim)
@@ -145,7 +149,7 @@ impl Focus {
 
     /// Returns whether a fault or step may affect the hosts or objects of the failure. A fault
     /// without target hosts affects the network, so it always may.
-    pub fn is_touched_by(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
+    pub(crate) fn is_touched_by(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
         let incident = &action.incident;
         let hosts = self.hosts.iter().chain(&self.involved).map(|&host| trace.name(host));
         let mut names = hosts.chain(self.objects.iter().map(String::as_str));

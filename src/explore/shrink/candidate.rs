@@ -50,7 +50,7 @@ pub(super) struct Candidate {
 }
 
 impl Candidate {
-    pub fn new(
+    pub(super) fn new(
         description: impl Into<String>,
         change: impl Fn(&mut ScenarioNode) + Sync + 'static,
     ) -> Candidate {

@@ -50,7 +50,7 @@ pub(super) enum NodeForm {
 impl ScenarioNode {
     /// Converts a valid document to a tree, with a separate entry for each fault and step, in plan
     /// order.
-    pub fn from_document(vocabulary: &Arc<Vocabulary>, document: &Table) -> ScenarioNode {
+    pub(crate) fn from_document(vocabulary: &Arc<Vocabulary>, document: &Table) -> ScenarioNode {
         let mut document = document.clone();
         for list in document.entries.iter_mut().filter(|it| ACTION_LISTS.contains(&it.key.as_str()))
         {
@@ -64,7 +64,7 @@ impl ScenarioNode {
         ScenarioNode::read(vocabulary, "", &whole, Kind::Table(&SCENARIO))
     }
 
-    pub fn new(
+    pub(super) fn new(
         vocabulary: &Arc<Vocabulary>,
         key: &str,
         form: NodeForm,
@@ -83,7 +83,12 @@ impl ScenarioNode {
         }
     }
 
-    pub fn read(vocabulary: &Arc<Vocabulary>, key: &str, item: &Item, kind: Kind) -> ScenarioNode {
+    pub(super) fn read(
+        vocabulary: &Arc<Vocabulary>,
+        key: &str,
+        item: &Item,
+        kind: Kind,
+    ) -> ScenarioNode {
         let kind = resolve_kind(kind, item);
         let (form, parts) = match &item.value {
             Toml::Text(text) => (NodeForm::Text(text.clone()), Vec::new()),
@@ -109,29 +114,29 @@ impl ScenarioNode {
         ScenarioNode { children: parts, ..ScenarioNode::new(vocabulary, key, form, kind) }
     }
 
-    pub fn text(&self) -> Option<&str> {
+    pub(super) fn text(&self) -> Option<&str> {
         if let NodeForm::Text(text) = &self.form { Some(text) } else { None }
     }
 
-    pub fn index_of(&self, key: &str) -> Option<usize> {
+    pub(super) fn index_of(&self, key: &str) -> Option<usize> {
         self.children.iter().position(|part| part.key == key)
     }
 
-    pub fn get(&self, key: &str) -> Option<&ScenarioNode> {
+    pub(super) fn get(&self, key: &str) -> Option<&ScenarioNode> {
         self.children.iter().find(|part| part.key == key)
     }
 
-    pub fn get_mut(&mut self, key: &str) -> Option<&mut ScenarioNode> {
+    pub(super) fn get_mut(&mut self, key: &str) -> Option<&mut ScenarioNode> {
         self.children.iter_mut().find(|part| part.key == key)
     }
 
     /// Returns the children of `key`, or an empty slice if the key is absent.
-    pub fn children_of(&self, key: &str) -> &[ScenarioNode] {
+    pub(crate) fn children_of(&self, key: &str) -> &[ScenarioNode] {
         self.get(key).map_or(&[], |it| &it.children)
     }
 
     /// Sets the form of `key` in this table, appending the key if it is absent.
-    pub fn set(&mut self, key: &str, form: NodeForm) -> &mut ScenarioNode {
+    pub(super) fn set(&mut self, key: &str, form: NodeForm) -> &mut ScenarioNode {
         let place = self.index_of(key).unwrap_or_else(|| {
             let (kind, _) = kind_below(&self.vocabulary, self.kind, key);
             self.children.push(ScenarioNode::new(&self.vocabulary, key, form.clone(), kind));
@@ -141,20 +146,20 @@ impl ScenarioNode {
         &mut self.children[place]
     }
 
-    pub fn unset(&mut self, keys: &[&str]) {
+    pub(crate) fn unset(&mut self, keys: &[&str]) {
         self.children.retain(|part| !keys.contains(&part.key.as_str()));
     }
 
-    pub fn at(&self, path: &[usize]) -> &ScenarioNode {
+    pub(super) fn at(&self, path: &[usize]) -> &ScenarioNode {
         path.iter().fold(self, |node, &place| &node.children[place])
     }
 
-    pub fn at_mut(&mut self, path: &[usize]) -> &mut ScenarioNode {
+    pub(crate) fn at_mut(&mut self, path: &[usize]) -> &mut ScenarioNode {
         path.iter().fold(self, |node, &place| &mut node.children[place])
     }
 
     /// Returns the paths of all descendants that satisfy `wanted`, in breadth-first order.
-    pub fn paths(&self, wanted: impl Fn(&ScenarioNode) -> bool) -> Vec<NodePath> {
+    pub(super) fn paths(&self, wanted: impl Fn(&ScenarioNode) -> bool) -> Vec<NodePath> {
         let (mut all, mut next) = (vec![NodePath::new()], 0);
         while let Some(path) = all.get(next).cloned() {
             all.extend((0..self.at(&path).children.len()).map(|at| [&path[..], &[at]].concat()));
@@ -164,12 +169,12 @@ impl ScenarioNode {
     }
 
     /// Returns the top-level key at which `path` starts.
-    pub fn section(&self, path: &[usize]) -> &str {
+    pub(super) fn section(&self, path: &[usize]) -> &str {
         &self.children[path[0]].key
     }
 
     /// Formats a path for users, such as `host.desk.boot` or `fault.2.lasts`.
-    pub fn name_of(&self, path: &[usize]) -> String {
+    pub(super) fn name_of(&self, path: &[usize]) -> String {
         let names = (0..path.len()).map(|level| match self.at(&path[..=level]).key.as_str() {
             "" => (path[level] + 1).to_string(),
             key => key.to_string(),
@@ -179,7 +184,7 @@ impl ScenarioNode {
 
     /// Applies `change` to this node and all descendants, including those that only the control
     /// scenario has.
-    pub fn change_all(&mut self, change: &mut impl FnMut(&mut ScenarioNode)) {
+    pub(crate) fn change_all(&mut self, change: &mut impl FnMut(&mut ScenarioNode)) {
         change(self);
         self.children
             .iter_mut()
@@ -189,7 +194,7 @@ impl ScenarioNode {
 
     /// Removes the nodes at `paths`, and any node that becomes meaningless as a result. Returns
     /// whether this node has become meaningless.
-    pub fn cut(&mut self, paths: &[impl AsRef<[usize]>]) -> bool {
+    pub(super) fn cut(&mut self, paths: &[impl AsRef<[usize]>]) -> bool {
         let (mut place, mut is_void) = (0, false);
         self.children.retain_mut(|part| {
             let inner = paths.iter().filter_map(|path| path.as_ref().strip_prefix(&[place]));
@@ -204,7 +209,7 @@ impl ScenarioNode {
     }
 
     /// Marks the nodes in which this scenario differs from `control`.
-    pub fn contrast(&mut self, control: &ScenarioNode) {
+    pub(crate) fn contrast(&mut self, control: &ScenarioNode) {
         if self.form == NodeForm::List {
             return self
                 .children
@@ -229,7 +234,7 @@ impl ScenarioNode {
     }
 
     /// Returns the control scenario, which lacks the suspect nodes.
-    pub fn control(&self) -> ScenarioNode {
+    pub(super) fn control(&self) -> ScenarioNode {
         let mut control = self.clone();
         control.change_all(&mut |node| {
             for other in std::mem::take(&mut node.control_overrides) {
@@ -243,7 +248,7 @@ impl ScenarioNode {
         control
     }
 
-    pub fn has_same_content(&self, other: &ScenarioNode) -> bool {
+    pub(crate) fn has_same_content(&self, other: &ScenarioNode) -> bool {
         (&self.key, &self.form, self.children.len())
             == (&other.key, &other.form, other.children.len())
             && self.children.iter().zip(&other.children).all(|(a, b)| a.has_same_content(b))

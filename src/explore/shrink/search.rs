@@ -36,7 +36,7 @@ pub(super) struct Shrinker<'a> {
 impl Shrinker<'_> {
     /// Applies `reductions` until none makes progress. Each candidate gets `tries` tries: the first
     /// unchanged, the others with other seeds and shifted times.
-    pub fn reduce(&mut self, reductions: &[Reduction], tries: u64) {
+    pub(super) fn reduce(&mut self, reductions: &[Reduction], tries: u64) {
         let mut goes_on = true;
         while std::mem::take(&mut goes_on) {
             for reduction in reductions {
@@ -51,19 +51,19 @@ impl Shrinker<'_> {
     }
 
     /// Keeps at most one candidate of `reduction`. Returns whether one was kept.
-    pub fn reduce_once(&mut self, reduction: Reduction, tries: u64) -> bool {
+    pub(crate) fn reduce_once(&mut self, reduction: Reduction, tries: u64) -> bool {
         self.keep_first(&reduction(&self.best), 0, tries, self.best.failing_seeds).is_some()
     }
 
     /// Measures `best` on the panel. From now on, candidates that fail with fewer panel seeds are
     /// rejected.
-    pub fn require_reproducibility(&mut self) {
+    pub(crate) fn require_reproducibility(&mut self) {
         self.best.failing_seeds = count_failing_seeds(&self.trial, &self.best, 0).unwrap_or(0);
     }
 
     /// Reduces with one seed and checks the panel only at the end, which is much cheaper. Reverts
     /// everything if fewer than `needed` seeds then fail.
-    pub fn reduce_speculatively(&mut self, reductions: &[Reduction], needed: u64) {
+    pub(crate) fn reduce_speculatively(&mut self, reductions: &[Reduction], needed: u64) {
         let before = self.best.clone();
         self.best.failing_seeds = 0;
         self.reduce(reductions, 1);
@@ -80,7 +80,7 @@ impl Shrinker<'_> {
 
     /// Searches `variants` variants for values and times with which more panel seeds fail, until
     /// all do.
-    pub fn improve_reproducibility(&mut self, variants: u64) {
+    pub(crate) fn improve_reproducibility(&mut self, variants: u64) {
         let first = Arc::new(self.best.clone());
         // Derive half of the variants from the starting point, because `best` has no ranges left to
         // vary.
@@ -101,7 +101,7 @@ impl Shrinker<'_> {
 
     /// Lengthens the run again, up to `longest` nanoseconds. More time can make a failure certain
     /// where no fixed value does.
-    pub fn make_longer(&mut self, longest: u64) {
+    pub(crate) fn make_longer(&mut self, longest: u64) {
         let doubled = |&end: &u64| (end < longest).then(|| (2 * end).min(longest));
         for end in std::iter::successors(Some(self.best.plan.duration.0), doubled).skip(1) {
             let needed = self.best.failing_seeds + 1;
@@ -112,7 +112,7 @@ impl Shrinker<'_> {
     }
 
     /// Continues from `other`, and returns the previous best counterexample.
-    pub fn switch_to(&mut self, other: Counterexample, description: &str) -> Counterexample {
+    pub(super) fn switch_to(&mut self, other: Counterexample, description: &str) -> Counterexample {
         (self.log)(&TriedChange {
             description: description.to_string(),
             outcome: Ok(ScenarioSize::of(&other)),

@@ -69,7 +69,7 @@ pub(super) struct Trial<'a> {
 
 impl ControlRun {
     /// Describes the control as a phrase that follows "it passes".
-    pub fn describe(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         match self {
             ControlRun::Without(what) => format!("without {what}"),
             ControlRun::NoFaults => "without its faults".to_string(),
@@ -80,7 +80,7 @@ impl ControlRun {
 }
 
 impl Trial<'_> {
-    pub fn is_over(&self) -> bool {
+    pub(super) fn is_over(&self) -> bool {
         (self.spent)() >= self.stop_at
     }
 
@@ -89,7 +89,7 @@ impl Trial<'_> {
     /// # Errors
     ///
     /// Returns `Rejection::Unsound` if it cannot be repaired.
-    pub fn load(&self, scenario: &mut ScenarioNode) -> Result<Plan, Rejection> {
+    pub(super) fn load(&self, scenario: &mut ScenarioNode) -> Result<Plan, Rejection> {
         load_repaired(self.plugins, scenario, self.file, self.notes).map_err(Rejection::Unsound)
     }
 
@@ -117,7 +117,7 @@ impl Trial<'_> {
     /// # Errors
     ///
     /// Returns a rejection if the run passes, fails differently, cannot be built or is aborted.
-    pub fn reproduce(
+    pub(crate) fn reproduce(
         &self,
         scenario: &ScenarioNode,
         plan: &Arc<Plan>,
@@ -165,7 +165,7 @@ impl Trial<'_> {
     /// # Errors
     ///
     /// Returns `Rejection::Stopped` if the budget runs out.
-    pub fn fails_with(&self, it: &Counterexample, seed: u64) -> Result<bool, Rejection> {
+    pub(crate) fn fails_with(&self, it: &Counterexample, seed: u64) -> Result<bool, Rejection> {
         match self.reproduce(&it.scenario, &it.plan, seed, it) {
             Err(Rejection::Stopped) => Err(Rejection::Stopped),
             found => Ok(found.is_ok_and(|found| found.fingerprint == it.fingerprint)),
@@ -180,7 +180,7 @@ impl Trial<'_> {
     /// # Errors
     ///
     /// Returns a rejection if the finding differs, or if `it` also fails a control run.
-    pub fn check_controls(
+    pub(crate) fn check_controls(
         &self,
         it: &Counterexample,
         before: &Counterexample,
@@ -203,7 +203,11 @@ impl Trial<'_> {
     /// # Errors
     ///
     /// Returns a rejection if a run cannot be built or is aborted.
-    pub fn passes(&self, it: &Counterexample, control: &ControlRun) -> Result<bool, Rejection> {
+    pub(super) fn passes(
+        &self,
+        it: &Counterexample,
+        control: &ControlRun,
+    ) -> Result<bool, Rejection> {
         let plan = self.load(&mut match control {
             ControlRun::Without(_) => it.scenario.control(),
             ControlRun::MoreTime(more) => with_more_time(it.scenario.clone(), *more),

@@ -33,7 +33,7 @@ fn block(address: Ipv4Addr) -> u32 {
 
 impl Renumbering {
     /// Records an address in a subnet with prefix length `bits`.
-    pub fn learn(&mut self, address: Ipv4Addr, bits: u8) {
+    pub(super) fn learn(&mut self, address: Ipv4Addr, bits: u8) {
         if let Some(wide) = Prefix::new(address, bits.min(BLOCK_BITS)) {
             let span = self.spans.entry(block(wide.network())).or_default();
             *span = (*span).max(1 << (BLOCK_BITS - wide.bits()));
@@ -41,7 +41,7 @@ impl Renumbering {
     }
 
     /// Assigns a destination to every recorded block.
-    pub fn settle(&mut self) {
+    pub(super) fn settle(&mut self) {
         let real = self.spans.iter().flat_map(|(&first, &span)| first..first + span);
         let mut used: BTreeSet<u32> = real.collect();
         let mut private = PRIVATE.into_iter().flatten();
@@ -68,7 +68,7 @@ impl Renumbering {
 
     /// Returns the replacement for `address`. If the network is so large that free space runs out,
     /// the remaining blocks share one destination rather than being revealed.
-    pub fn of(&self, address: Ipv4Addr) -> Ipv4Addr {
+    pub(super) fn of(&self, address: Ipv4Addr) -> Ipv4Addr {
         if !is_host_address(address) || address.is_loopback() || address.is_link_local() {
             return address;
         }

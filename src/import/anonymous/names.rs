@@ -40,13 +40,13 @@ pub(super) struct Pseudonyms {
 }
 
 impl Pseudonyms {
-    pub fn new(page: CodePage) -> Pseudonyms {
+    pub(super) fn new(page: CodePage) -> Pseudonyms {
         let (real, given, taken) = Default::default();
         Pseudonyms { real, given, taken, page, rng: RngFactory::new(0).stream("anonymous") }
     }
 
     /// Records the words of a real name, so that none is used as a replacement.
-    pub fn learn(&mut self, name: &str) {
+    pub(super) fn learn(&mut self, name: &str) {
         with_words(name, self.page, |word, _| {
             self.real.insert(word.clone());
             word
@@ -54,7 +54,7 @@ impl Pseudonyms {
     }
 
     /// Returns the pseudonym for `name`.
-    pub fn of(&mut self, name: &str) -> String {
+    pub(super) fn of(&mut self, name: &str) -> String {
         with_words(name, self.page, |word, alphabet| {
             if let Some(given) = self.given.get(&word) {
                 return given.clone();

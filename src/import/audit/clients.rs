@@ -170,21 +170,21 @@ impl<'a> AuditedClient<'a> {
         Some(client)
     }
 
-    pub fn needs(&self) -> impl Iterator<Item = &EvaluatedQuestion<'a>> {
+    pub(super) fn needs(&self) -> impl Iterator<Item = &EvaluatedQuestion<'a>> {
         self.questions.iter().filter(|question| question.verdict.depends())
     }
 
-    pub fn asks_for_dns(&self) -> bool {
+    pub(crate) fn asks_for_dns(&self) -> bool {
         self.questions.iter().any(|question| question.seen.is_for_dns)
     }
 
-    pub fn servers_by_dhcp(&self) -> &[Ipv4Addr] {
+    pub(crate) fn servers_by_dhcp(&self) -> &[Ipv4Addr] {
         self.host.lease.as_ref().map_or(&[], |lease| &lease.wins_servers)
     }
 
     /// Returns the node type as a letter such as `H`: the one the host reports, or else the one
     /// DHCP assigned.
-    pub fn node_type(&self) -> Option<String> {
+    pub(super) fn node_type(&self) -> Option<String> {
         self.host
             .node_type
             .or_else(|| self.host.lease.as_ref()?.node_type)
@@ -194,13 +194,13 @@ impl<'a> AuditedClient<'a> {
 
 impl<'a> EvaluatedQuestion<'a> {
     /// Returns the results of each resolution method, with its name.
-    pub fn methods(&self) -> [(&'static str, &'a SeenAnswers); 5] {
+    pub(crate) fn methods(&self) -> [(&'static str, &'a SeenAnswers); 5] {
         let SeenQuestion { wins, dns, broadcast, llmnr, mdns, .. } = self.seen;
         [("WINS", wins), ("DNS", dns), ("broadcast", broadcast), ("LLMNR", llmnr), ("mDNS", mdns)]
     }
 
     /// Returns the addresses from the first resolution method that found any.
-    pub fn addresses(&self) -> &'a [Ipv4Addr] {
+    pub(super) fn addresses(&self) -> &'a [Ipv4Addr] {
         self.methods()
             .into_iter()
             .find(|(_, way)| way.is_found())
@@ -209,11 +209,11 @@ impl<'a> EvaluatedQuestion<'a> {
 }
 
 impl Dependence {
-    pub const ALL: [Dependence; 4] =
+    pub(super) const ALL: [Dependence; 4] =
         [Dependence::Depends, Dependence::Unclear, Dependence::Configured, Dependence::NoWins];
 
     /// Returns the machine-readable label and the heading for people.
-    pub fn labels(self) -> (&'static str, &'static str) {
+    pub(super) fn labels(self) -> (&'static str, &'static str) {
         match self {
             Dependence::Depends => ("depends", "Depend on WINS"),
             Dependence::Unclear => ("unclear", "May depend on WINS"),

@@ -13,5 +13,6 @@ mod text;
 mod verdict;
 
 pub use clients::WinsAudit;
-pub use tasks::fits_dns;
-pub use verdict::{NameVerdict, is_through_dns};
+pub(crate) use tasks::fits_dns;
+pub use verdict::NameVerdict;
+pub(crate) use verdict::is_through_dns;

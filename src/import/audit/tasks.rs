@@ -214,7 +214,7 @@ fn task_of(question: &EvaluatedQuestion<'_>) -> Option<(NameTask, NetbiosName)> 
 
 /// Returns `true` if `name` is a valid DNS host name (RFC 1123 2.1). An all-digit name is not,
 /// because it is taken for an address (Q190294).
-pub fn fits_dns(name: &[u8]) -> bool {
+pub(crate) fn fits_dns(name: &[u8]) -> bool {
     name.iter().all(|byte| byte.is_ascii_alphanumeric() || *byte == b'-')
         && !name.iter().all(u8::is_ascii_digit)
 }

@@ -80,7 +80,7 @@ fn forwarded_query<'a>(
 
 /// Returns `true` if the DNS server that answered, or one of its forwarders, got the answer from
 /// WINS. Such queries always use suffix `<00>` (Q173161).
-pub fn is_through_dns(seen: &SeenTraffic, name: NetbiosName, dns: &SeenAnswers) -> bool {
+pub(crate) fn is_through_dns(seen: &SeenTraffic, name: NetbiosName, dns: &SeenAnswers) -> bool {
     let forwarders = dns
         .from
         .and_then(|server| seen.hosts.get(&server))

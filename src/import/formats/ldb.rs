@@ -20,7 +20,7 @@ const PUSH: u8 = 2;
 pub(super) struct LdbEntry(BTreeMap<String, Vec<Vec<u8>>>);
 
 impl LdbEntry {
-    pub fn values_of(&mut self, attribute: &str) -> &mut Vec<Vec<u8>> {
+    pub(crate) fn values_of(&mut self, attribute: &str) -> &mut Vec<Vec<u8>> {
         self.0.entry(attribute.to_ascii_lowercase()).or_default()
     }
 

@@ -60,20 +60,21 @@ pub(super) fn find_or_insert<T>(
 
 impl LineIssue {
     /// The issue for a setting that does not affect name resolution, as is true of most.
-    pub const IRRELEVANT: LineIssue = LineIssue::left_out("no bearing on how names are found");
+    pub(crate) const IRRELEVANT: LineIssue =
+        LineIssue::left_out("no bearing on how names are found");
     /// The issue for a line that includes another file.
-    pub const INCLUDE: LineIssue =
+    pub(super) const INCLUDE: LineIssue =
         LineIssue::warning("the file that it names is not followed: import that too");
 
-    pub const fn guessed(why: &'static str) -> LineIssue {
+    pub(super) const fn guessed(why: &'static str) -> LineIssue {
         LineIssue(ExportWarningKind::Guessed, why)
     }
 
-    pub const fn warning(why: &'static str) -> LineIssue {
+    pub(super) const fn warning(why: &'static str) -> LineIssue {
         LineIssue(ExportWarningKind::Warning, why)
     }
 
-    pub const fn left_out(why: &'static str) -> LineIssue {
+    pub(super) const fn left_out(why: &'static str) -> LineIssue {
         LineIssue(ExportWarningKind::LeftOut, why)
     }
 }

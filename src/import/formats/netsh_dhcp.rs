@@ -102,7 +102,7 @@ pub(super) struct OptionOutputParser {
 impl OptionOutputParser {
     /// Parses a line of `show optionvalue` output. Returns `None` if the line is not part of such
     /// output.
-    pub fn line(
+    pub(super) fn line(
         &mut self,
         line: ExportLine,
         machine: Option<&MachineRef>,

@@ -41,7 +41,7 @@ pub(super) struct WinsOutputParser {
 }
 
 impl WinsOutputParser {
-    pub fn line(
+    pub(super) fn line(
         &mut self,
         line: ExportLine,
         server: Option<&MachineRef>,
@@ -96,7 +96,7 @@ impl WinsOutputParser {
     }
 
     /// Adds the open record, if any, to `export`.
-    pub fn close(&mut self, export: &mut Export) {
+    pub(super) fn close(&mut self, export: &mut Export) {
         if let Some((record, text)) = self.open.take() {
             let line = ExportLine { number: record.at.line, text: &text, is_indented: false };
             let outcome = export.add_record(record);

@@ -79,7 +79,7 @@ pub(super) struct WinsScript {
 }
 
 impl WinsScript {
-    pub fn command(
+    pub(super) fn command(
         &mut self,
         line: ExportLine,
         machine: Option<&MachineRef>,
@@ -125,7 +125,7 @@ impl WinsScript {
         Ok(())
     }
 
-    pub fn finish(self, export: &mut Export) {
+    pub(super) fn finish(self, export: &mut Export) {
         for (place, server) in export.servers.iter_mut().enumerate() {
             for partner in &mut server.partners {
                 for (own, all) in [(&mut partner.pull, &self.pull), (&mut partner.push, &self.push)]

@@ -252,7 +252,7 @@ impl ImportedNetwork {
     }
 
     /// Returns `true` if the DNS server that hosts the zones supports the GlobalNames zone.
-    pub fn can_have_global_names(&self) -> bool {
+    pub(crate) fn can_have_global_names(&self) -> bool {
         self.dns_servers
             .first()
             .and_then(|it| self.machines[it].profile)

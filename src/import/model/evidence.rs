@@ -55,7 +55,7 @@ impl ImportedNetwork {
     }
 
     /// Returns the address that a unique name resolves to.
-    pub fn holder_of(&self, name: NetbiosName) -> Option<Ipv4Addr> {
+    pub(crate) fn holder_of(&self, name: NetbiosName) -> Option<Ipv4Addr> {
         let key = (name, ScopeId::none());
         let record = self.records.get(&key).filter(|it| it.is_active() && !it.is_group());
         self.holders

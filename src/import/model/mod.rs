@@ -20,7 +20,7 @@ use winstorm_wire::CodePage;
 impl ImportedNetwork {
     /// Builds the network that `exports` describe. If sources contradict each other, the earlier
     /// one wins.
-    pub fn from_exports(exports: &[Export], code_page: CodePage) -> ImportedNetwork {
+    pub(crate) fn from_exports(exports: &[Export], code_page: CodePage) -> ImportedNetwork {
         let mut network = ImportedNetwork::default();
         network.code_page = code_page;
         network.has_database = exports.iter().any(Export::is_database);

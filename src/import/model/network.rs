@@ -13,13 +13,13 @@ use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix, is_host_address};
 /// (RFC 2544).
 const FIRST_PLACEHOLDER_ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 10);
 
-pub type ScopedName = (NetbiosName, ScopeId);
-pub type PartnerSettings = BTreeMap<&'static str, SettingValue>;
+pub(crate) type ScopedName = (NetbiosName, ScopeId);
+pub(crate) type PartnerSettings = BTreeMap<&'static str, SettingValue>;
 
 /// The network described by all sources together. Every field identifies a host by its primary
 /// address.
 #[derive(Default)]
-pub struct ImportedNetwork {
+pub(crate) struct ImportedNetwork {
     /// The code page in which names are displayed and written.
     pub code_page: CodePage,
     /// The merged records of all WINS databases.
@@ -46,7 +46,7 @@ pub struct ImportedNetwork {
 }
 
 #[derive(Default)]
-pub struct ImportedHost {
+pub(crate) struct ImportedHost {
     /// The host's identifier in the scenario.
     pub id: String,
     /// The computer name, with suffix `<00>`.
@@ -81,7 +81,7 @@ pub struct ImportedHost {
 }
 
 #[derive(Default)]
-pub struct ImportedServer {
+pub(crate) struct ImportedServer {
     pub settings: BTreeMap<&'static str, (Citation, SettingValue)>,
     pub pull_from: BTreeMap<Ipv4Addr, PartnerSettings>,
     pub push_to: BTreeMap<Ipv4Addr, PartnerSettings>,
@@ -94,7 +94,7 @@ pub struct ImportedServer {
     pub is_silent: bool,
 }
 
-pub struct ImportedSubnet {
+pub(crate) struct ImportedSubnet {
     pub id: String,
     pub prefix: Prefix,
     /// The source that defines the subnet, or `None` if the subnet is guessed.
@@ -106,16 +106,16 @@ pub struct ImportedSubnet {
 }
 
 #[derive(Default)]
-pub struct ImportedZone {
+pub(crate) struct ImportedZone {
     pub records: BTreeMap<String, ImportedName>,
     pub wins: Option<WinsLookupFact>,
 }
 
 /// A DNS record's source and data. The data is a set of addresses or one fully qualified name.
-pub type ImportedName = (Citation, BTreeSet<String>);
+pub(crate) type ImportedName = (Citation, BTreeSet<String>);
 
 /// A lookup workload in which every one of `hosts` looks up every one of `names`.
-pub struct ImportedDemand {
+pub(crate) struct ImportedDemand {
     pub hosts: Vec<Ipv4Addr>,
     pub names: Vec<NetbiosName>,
     pub interval: SimDuration,
@@ -128,7 +128,7 @@ pub struct ImportedDemand {
 
 /// Uncertainties that a reader should know about before trusting the scenario.
 #[derive(Default)]
-pub struct ImportUncertainties {
+pub(crate) struct ImportUncertainties {
     pub contradictions: BTreeSet<String>,
     pub guesses: Vec<String>,
     /// Caveats printed with the result.
@@ -139,7 +139,7 @@ pub struct ImportUncertainties {
 
 impl ImportUncertainties {
     /// Records that two sources disagree about `what`. The value in `taken` is the one used.
-    pub fn add_contradiction(
+    pub(crate) fn add_contradiction(
         &mut self,
         what: impl Display,
         taken: (&dyn Display, &Citation),
@@ -151,7 +151,7 @@ impl ImportUncertainties {
         ));
     }
 
-    pub fn add_difference(&mut self, (name, scope): &ScopedName, why: &'static str) {
+    pub(crate) fn add_difference(&mut self, (name, scope): &ScopedName, why: &'static str) {
         let dot = if scope.is_none() { "" } else { "." };
         self.differences.entry(why).or_default().push(format!("{name}{dot}{}", scope.text()));
     }
@@ -159,30 +159,30 @@ impl ImportUncertainties {
 
 impl ImportedNetwork {
     /// Returns the primary address of the host that has `address`.
-    pub fn primary_address(&self, address: Ipv4Addr) -> Ipv4Addr {
+    pub(crate) fn primary_address(&self, address: Ipv4Addr) -> Ipv4Addr {
         self.adapters.get(&address).copied().unwrap_or(address)
     }
 
     /// Returns a label for a host in messages. Prefers the computer name, because the address may
     /// be a placeholder.
-    pub fn display_name(&self, address: Ipv4Addr) -> String {
+    pub(crate) fn display_name(&self, address: Ipv4Addr) -> String {
         self.machines
             .get(&address)
             .and_then(|it| it.computer)
             .map_or(address.to_string(), |it| it.text_in(self.code_page))
     }
 
-    pub fn is_taken(&self, address: Ipv4Addr) -> bool {
+    pub(crate) fn is_taken(&self, address: Ipv4Addr) -> bool {
         self.machines.contains_key(&self.primary_address(address))
     }
 
     /// Returns the host that has `address`, creating it if necessary.
-    pub fn machine(&mut self, address: Ipv4Addr) -> &mut ImportedHost {
+    pub(crate) fn machine(&mut self, address: Ipv4Addr) -> &mut ImportedHost {
         self.machines.entry(self.primary_address(address)).or_default()
     }
 
     /// Creates a required host whose address no source gives, and returns its placeholder address.
-    pub fn add_placeholder_host(&mut self, purpose: &'static str) -> Ipv4Addr {
+    pub(crate) fn add_placeholder_host(&mut self, purpose: &'static str) -> Ipv4Addr {
         loop {
             let address =
                 Ipv4Addr::from_bits(FIRST_PLACEHOLDER_ADDRESS.to_bits() + self.placeholder_count);
@@ -195,38 +195,41 @@ impl ImportedNetwork {
         }
     }
 
-    pub fn subnet_of(&self, address: Ipv4Addr) -> Option<&ImportedSubnet> {
+    pub(crate) fn subnet_of(&self, address: Ipv4Addr) -> Option<&ImportedSubnet> {
         let (_, subnet) = self.subnets.range(..=address).next_back()?;
         subnet.prefix.has_host(address).then_some(subnet)
     }
 
-    pub fn machines_on(&self, prefix: Prefix) -> impl Iterator<Item = (&Ipv4Addr, &ImportedHost)> {
+    pub(crate) fn machines_on(
+        &self,
+        prefix: Prefix,
+    ) -> impl Iterator<Item = (&Ipv4Addr, &ImportedHost)> {
         self.machines.range(prefix.network()..=prefix.broadcast())
     }
 
     /// Returns the DHCP scope that serves `address`.
-    pub fn scope_at(&self, address: Ipv4Addr) -> Option<&ScopeFact> {
+    pub(crate) fn scope_at(&self, address: Ipv4Addr) -> Option<&ScopeFact> {
         self.subnet_of(address)?.dhcp.as_ref().map(|(_, scope)| scope)
     }
 
     /// Returns every DHCP scope with its subnet and its server's address.
-    pub fn scopes(&self) -> impl Iterator<Item = (&ImportedSubnet, Ipv4Addr, &ScopeFact)> {
+    pub(crate) fn scopes(&self) -> impl Iterator<Item = (&ImportedSubnet, Ipv4Addr, &ScopeFact)> {
         self.subnets
             .values()
             .filter_map(|it| it.dhcp.as_ref().map(|(server, scope)| (it, *server, scope)))
     }
 
-    pub fn dhcp_servers(&self) -> BTreeSet<Ipv4Addr> {
+    pub(crate) fn dhcp_servers(&self) -> BTreeSet<Ipv4Addr> {
         self.scopes().map(|(_, server, _)| server).collect()
     }
 
     /// Returns the addresses of all WINS, DHCP and DNS servers.
-    pub fn infrastructure(&self) -> BTreeSet<Ipv4Addr> {
+    pub(crate) fn infrastructure(&self) -> BTreeSet<Ipv4Addr> {
         self.servers.keys().chain(&self.dns_servers).copied().chain(self.dhcp_servers()).collect()
     }
 
     /// Returns the addresses of the WINS servers that respond.
-    pub fn live_servers(&self) -> impl Iterator<Item = Ipv4Addr> {
+    pub(crate) fn live_servers(&self) -> impl Iterator<Item = Ipv4Addr> {
         self.servers.iter().filter(|(_, it)| !it.is_silent).map(|(address, _)| *address)
     }
 
@@ -235,7 +238,7 @@ impl ImportedNetwork {
     /// # Panics
     ///
     /// Panics if `address` is not the primary address of a host.
-    pub fn options_at(&self, address: Ipv4Addr) -> OptionFacts {
+    pub(crate) fn options_at(&self, address: Ipv4Addr) -> OptionFacts {
         let machine = &self.machines[&address];
         let scope = self.scope_at(address).filter(|_| machine.is_leased());
         let all = scope.map_or(machine.options.clone(), |scope| machine.options.or(&scope.options));
@@ -249,7 +252,7 @@ impl ImportedNetwork {
     /// # Panics
     ///
     /// Panics if `address` is not the primary address of a host.
-    pub fn server_of(&self, address: Ipv4Addr) -> Option<Ipv4Addr> {
+    pub(crate) fn server_of(&self, address: Ipv4Addr) -> Option<Ipv4Addr> {
         let options = self.options_at(address);
         let asks = options.netbios != Some(false) && options.node_type != Some(NodeType::B);
         let mut all = options.wins?.into_iter().map(|it| self.primary_address(it));
@@ -258,30 +261,30 @@ impl ImportedNetwork {
 }
 
 impl ImportedHost {
-    pub fn is_leased(&self) -> bool {
+    pub(crate) fn is_leased(&self) -> bool {
         self.by_dhcp == Some(true)
     }
 
-    pub fn has_netbios(&self) -> bool {
+    pub(crate) fn has_netbios(&self) -> bool {
         self.options.netbios != Some(false)
     }
 
-    pub fn is_before_2000(&self) -> bool {
+    pub(crate) fn is_before_2000(&self) -> bool {
         matches!(self.profile, Some("wfw" | "w95" | "w98" | "nt35" | "nt351" | "nt40"))
     }
 
-    pub fn has_manual_wins_servers(&self) -> bool {
+    pub(crate) fn has_manual_wins_servers(&self) -> bool {
         self.has_netbios() && self.options.wins.iter().any(|it| !it.is_empty())
     }
 
     /// Returns `true` if the host registers its computer name with `suffix`.
-    pub fn has_suffix(&self, suffix: Suffix) -> bool {
+    pub(crate) fn has_suffix(&self, suffix: Suffix) -> bool {
         self.computer.is_some_and(|name| self.names.get(&name.with_suffix(suffix)) == Some(&false))
     }
 
     /// Returns the `<1C>` name of the domain for which the host is a controller. Ignores the
     /// lowercase `<1C>` group that web servers register.
-    pub fn controlled_domain(&self) -> Option<NetbiosName> {
+    pub(crate) fn controlled_domain(&self) -> Option<NetbiosName> {
         let groups = self.names.iter().filter(|(_, is_group)| **is_group).map(|(name, _)| *name);
         groups
             .filter(|name| name.suffix() == Suffix::DOMAIN_CONTROLLERS)
@@ -290,13 +293,13 @@ impl ImportedHost {
 }
 
 /// Returns `true` if a host in a scenario can have `address`.
-pub fn is_usable(address: Ipv4Addr) -> bool {
+pub(crate) fn is_usable(address: Ipv4Addr) -> bool {
     is_host_address(address)
         && !matches!(address.octets()[0], 0 | 255)
         && Prefix::new(address, 8).is_some_and(|it| it.has_host(address))
 }
 
-pub fn comma_list(all: impl IntoIterator<Item = impl ToString>) -> String {
+pub(crate) fn comma_list(all: impl IntoIterator<Item = impl ToString>) -> String {
     let all = Vec::from_iter(all.into_iter().map(|it| it.to_string()));
     if all.is_empty() { "none".into() } else { all.join(", ") }
 }

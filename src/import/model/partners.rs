@@ -164,7 +164,7 @@ impl ImportedNetwork {
 
     /// Returns the time after which replication has converged on every server, rounded up to whole
     /// hours.
-    pub fn convergence_time(&self) -> SimDuration {
+    pub(crate) fn convergence_time(&self) -> SimDuration {
         let longest =
             self.servers.keys().flat_map(|&own| self.replication_sources(own).into_values()).max();
         SimDuration::from_hours((longest.unwrap_or_default() + STARTUP_TIME).secs().div_ceil(3600))

@@ -8,7 +8,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::Prefix;
 
 /// Sorted, non-adjacent address ranges, each given by its first and last address.
-pub type AddressRanges = Vec<(Ipv4Addr, Ipv4Addr)>;
+pub(crate) type AddressRanges = Vec<(Ipv4Addr, Ipv4Addr)>;
 
 const DEFAULT_PREFIX_LEN: u8 = 24;
 const OVERLAPPING_SITES_HINT: &str =
@@ -221,7 +221,7 @@ fn next_address(address: Ipv4Addr) -> Ipv4Addr {
 }
 
 /// Merges `ranges` into the smallest number of ranges that cover the same addresses.
-pub fn merge_ranges(ranges: impl Iterator<Item = (Ipv4Addr, Ipv4Addr)>) -> AddressRanges {
+pub(crate) fn merge_ranges(ranges: impl Iterator<Item = (Ipv4Addr, Ipv4Addr)>) -> AddressRanges {
     let mut all = AddressRanges::new();
     for (first, last) in BTreeSet::from_iter(ranges.filter(|(first, last)| first <= last)) {
         match all.last_mut() {
@@ -233,7 +233,7 @@ pub fn merge_ranges(ranges: impl Iterator<Item = (Ipv4Addr, Ipv4Addr)>) -> Addre
 }
 
 /// Returns the addresses in `ranges` that are not in any of `holes`.
-pub fn subtract_ranges(
+pub(crate) fn subtract_ranges(
     ranges: &[(Ipv4Addr, Ipv4Addr)],
     holes: &[(Ipv4Addr, Ipv4Addr)],
 ) -> AddressRanges {

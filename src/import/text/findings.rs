@@ -8,7 +8,7 @@ use crate::traffic::is_host_name;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A titled list of findings.
-pub struct FindingList {
+pub(crate) struct FindingList {
     pub title: &'static str,
     pub items: Vec<String>,
     /// The number of lines, records or names that the items cover.

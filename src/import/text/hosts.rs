@@ -18,13 +18,13 @@ const USUAL_SERVERS_MAX: usize = 2;
 
 /// The sections of the scenario file that contain hosts, in file order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum HostSection {
+pub(super) enum HostSection {
     Servers,
     Unusual,
     Others,
 }
 
-pub struct HostEntry {
+pub(crate) struct HostEntry {
     pub section: HostSection,
     pub template: HostTemplate,
     pub oddities: Vec<String>,
@@ -33,7 +33,7 @@ pub struct HostEntry {
 }
 
 /// Maps each domain's NetBIOS name to its identifier in the scenario file.
-pub type DomainIds = BTreeMap<NetbiosName, String>;
+pub(crate) type DomainIds = BTreeMap<NetbiosName, String>;
 
 impl ImportedNetwork {
     /// Returns a quoted reference to the host at `address`: its identifier, or the address itself

@@ -9,24 +9,24 @@ use winstorm_wire::{CodePage, NetbiosName};
 const COLUMNS: usize = 110;
 
 /// A TOML document under construction.
-pub struct TomlWriter {
+pub(super) struct TomlWriter {
     pub text: String,
     pub code_page: CodePage,
 }
 
 impl TomlWriter {
-    pub fn new(code_page: CodePage) -> TomlWriter {
+    pub(super) fn new(code_page: CodePage) -> TomlWriter {
         TomlWriter { text: String::new(), code_page }
     }
 
-    pub fn line(&mut self, line: impl Display) {
+    pub(super) fn line(&mut self, line: impl Display) {
         self.text += line.to_string().trim_end();
         self.text.push('\n');
     }
 
     /// Writes a comment that starts with `lead`. Continuation lines are indented to align with the
     /// start of `toml_string`.
-    pub fn hanging_comment(&mut self, lead: &str, text: &str) {
+    pub(crate) fn hanging_comment(&mut self, lead: &str, text: &str) {
         let mut text = text.replace(['\n', '\r', '\t'], " ");
         self.code_page.decode_escapes(&mut text);
         self.write_wrapped(
@@ -36,20 +36,20 @@ impl TomlWriter {
         );
     }
 
-    pub fn comment(&mut self, text: &str) {
+    pub(super) fn comment(&mut self, text: &str) {
         self.hanging_comment("", text);
     }
 
-    pub fn heading(&mut self, title: &str) {
+    pub(super) fn heading(&mut self, title: &str) {
         self.line(format_args!("\n# ---- {title} ----"));
     }
 
-    pub fn set(&mut self, key: &str, value: impl Display) {
+    pub(super) fn set(&mut self, key: &str, value: impl Display) {
         self.line(format_args!("{key} = {value}"));
     }
 
     /// Marks the last line as guessed if `why` is `Some`. The reason may be empty.
-    pub fn mark_guessed(&mut self, why: Option<&str>) {
+    pub(crate) fn mark_guessed(&mut self, why: Option<&str>) {
         if let Some(why) = why {
             self.text.pop();
             self.line(format_args!("  # guessed{}{why}", if why.is_empty() { "" } else { ": " }));
@@ -57,7 +57,7 @@ impl TomlWriter {
     }
 
     /// Writes an array, unless `items` is empty. Inline tables are written one per line.
-    pub fn list(&mut self, key: &str, items: impl IntoIterator<Item = String>) {
+    pub(super) fn list(&mut self, key: &str, items: impl IntoIterator<Item = String>) {
         let items = Vec::from_iter(items);
         let Some(first) = items.first() else { return };
         let (short, has_tables) =
@@ -90,24 +90,24 @@ impl TomlWriter {
     }
 }
 
-pub fn toml_string(value: impl Display) -> String {
+pub(crate) fn toml_string(value: impl Display) -> String {
     quoted(&value.to_string())
 }
 
-pub fn toml_array(items: impl IntoIterator<Item = impl Display>) -> String {
+pub(crate) fn toml_array(items: impl IntoIterator<Item = impl Display>) -> String {
     format!("[{}]", Vec::from_iter(items.into_iter().map(|it| it.to_string())).join(", "))
 }
 
-pub fn name_text(name: &NetbiosName, page: CodePage) -> String {
+pub(crate) fn name_text(name: &NetbiosName, page: CodePage) -> String {
     toml_string(format_args!("{}#{:02X}", name.text_in(page), name.suffix().0))
 }
 
-pub fn range_text((first, last): (Ipv4Addr, Ipv4Addr)) -> String {
+pub(crate) fn range_text((first, last): (Ipv4Addr, Ipv4Addr)) -> String {
     if first == last { toml_string(first) } else { toml_string(format_args!("{first}..{last}")) }
 }
 
 /// Formats addresses in the given order, combining consecutive ones into ranges.
-pub fn address_texts(all: &[Ipv4Addr]) -> impl Iterator<Item = String> {
+pub(crate) fn address_texts(all: &[Ipv4Addr]) -> impl Iterator<Item = String> {
     all.chunk_by(|a, b| a.to_bits() + 1 == b.to_bits())
         .map(|run| range_text((run[0], run[run.len() - 1])))
 }

@@ -23,14 +23,14 @@ const SINGLE_SERVER_PLANS_MAX: usize = 4;
 
 /// The milestones of a plan, measured from the start of the run.
 #[derive(Copy, Clone)]
-pub struct PlanTimes {
+pub(super) struct PlanTimes {
     pub workload_start: SimDuration,
     pub change: SimDuration,
     pub end: SimDuration,
 }
 
 impl PlanTimes {
-    pub fn of(network: &ImportedNetwork) -> PlanTimes {
+    pub(super) fn of(network: &ImportedNetwork) -> PlanTimes {
         let work = network.convergence_time();
         PlanTimes {
             workload_start: work,
@@ -42,7 +42,7 @@ impl PlanTimes {
 
 /// Returns `true` if Microsoft DNS accepts `name`. Unlike standard DNS, it allows underscores
 /// (KB909264).
-pub fn fits_microsoft_dns(name: &[u8]) -> bool {
+pub(crate) fn fits_microsoft_dns(name: &[u8]) -> bool {
     fits_dns(&Vec::from_iter(name.iter().map(|&byte| if byte == b'_' { b'-' } else { byte })))
 }
 

@@ -10,14 +10,14 @@ const BRACED_MAX: usize = 48;
 /// Hosts with unrelated names are listed individually if there are at most this many.
 const SINGLES_MAX: usize = 3;
 
-pub struct HostTemplate {
+pub(super) struct HostTemplate {
     pub text: String,
     /// The hosts, in the order in which the template expands.
     pub hosts: Vec<Ipv4Addr>,
 }
 
 /// Returns templates that expand to exactly `hosts`.
-pub fn templates(
+pub(super) fn templates(
     network: &ImportedNetwork,
     hosts: impl IntoIterator<Item = Ipv4Addr>,
 ) -> Vec<HostTemplate> {

@@ -194,7 +194,7 @@ impl CurrentFile {
 impl SeenTraffic {
     /// Returns the addresses at which two computers were seen, in different files or VLANs or with
     /// different network cards.
-    pub fn shared_addresses(&self) -> Vec<(Ipv4Addr, [NetbiosName; 2])> {
+    pub(crate) fn shared_addresses(&self) -> Vec<(Ipv4Addr, [NetbiosName; 2])> {
         let shared = self.hosts.iter().filter_map(|(&address, host)| {
             let mut computers = host.names.iter().filter(|(name, seen)| {
                 name.suffix() == Suffix::WORKSTATION

@@ -68,7 +68,11 @@ impl Default for DnsListener {
 
 impl DnsListener {
     /// Processes a packet. Returns `None` if it cannot be parsed.
-    pub fn receive(&mut self, packet: &SniffedPacket<'_>, tables: &mut SeenTables) -> Option<()> {
+    pub(super) fn receive(
+        &mut self,
+        packet: &SniffedPacket<'_>,
+        tables: &mut SeenTables,
+    ) -> Option<()> {
         let message = Message::from_vec(&packet.payload).ok()?;
         let (head, from) = (message.metadata, *packet.from.ip());
         let mut asked = message.queries.iter().filter(|query| query.query_type == RecordType::A);
@@ -101,7 +105,7 @@ impl DnsListener {
 
     /// Records a client's query for a name without a suffix. Its DNS queries at about the same time
     /// belong to the same lookup.
-    pub fn short_name_asked(&mut self, client: Ipv4Addr, name: NetbiosName, time: WallTime) {
+    pub(crate) fn short_name_asked(&mut self, client: Ipv4Addr, name: NetbiosName, time: WallTime) {
         if !is_host_name(&name) {
             return;
         }
@@ -115,7 +119,12 @@ impl DnsListener {
     }
 
     /// Returns `true` if a DNS server has just been queried for `name` and has not answered yet.
-    pub fn has_pending_query(&self, server: Ipv4Addr, name: NetbiosName, time: WallTime) -> bool {
+    pub(crate) fn has_pending_query(
+        &self,
+        server: Ipv4Addr,
+        name: NetbiosName,
+        time: WallTime,
+    ) -> bool {
         self.waiting.has(name_key(server, name), time, PASSED_ON_WITHIN)
     }
 
@@ -196,12 +205,12 @@ impl DnsListener {
 }
 
 impl FullQuestion {
-    pub fn suffix(&self) -> &str {
+    pub(super) fn suffix(&self) -> &str {
         self.name.split_once('.').map_or("", |(_, suffix)| suffix)
     }
 
     /// Returns `true` if the answer is in the client's own network, as far as the address shows.
-    pub fn is_local(&self, client: Ipv4Addr) -> bool {
+    pub(super) fn is_local(&self, client: Ipv4Addr) -> bool {
         self.answers
             .addresses
             .iter()

@@ -19,7 +19,7 @@ pub struct TcpFlow {
 impl TcpFlow {
     /// Returns `true` if a segment with this sequence number and SYN flag opens a new connection
     /// between the same ports.
-    pub fn is_ended_by(&self, (sequence, syn): (u32, bool)) -> bool {
+    pub(crate) fn is_ended_by(&self, (sequence, syn): (u32, bool)) -> bool {
         syn && self.first != Some(sequence.wrapping_add(1))
     }
 

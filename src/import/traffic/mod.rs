@@ -30,6 +30,7 @@ pub use packet::FrameSkipReason;
 pub use recent::DuplicateFilter;
 pub use seen::{
     NoiseRule, SeenAnnouncement, SeenAnswers, SeenFile, SeenHost, SeenLease, SeenName, SeenPartner,
-    SeenQuestion, SeenRecord, SeenServer, SeenTraffic, is_host_name, short_name,
+    SeenQuestion, SeenRecord, SeenServer, SeenTraffic,
 };
+pub(crate) use seen::{is_host_name, short_name};
 pub use system::SeenSystem;

@@ -45,7 +45,7 @@ impl Default for NameListener {
 
 impl NameListener {
     /// Processes a name service packet. Returns `None` if it cannot be parsed.
-    pub fn receive(
+    pub(super) fn receive(
         &mut self,
         packet: &SniffedPacket<'_>,
         dns: &mut DnsListener,

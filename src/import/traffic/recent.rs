@@ -36,11 +36,11 @@ pub(super) fn key_of(ends: &[SocketAddrV4], id: u16, bytes: &[u8]) -> u64 {
 }
 
 impl RecentKeys {
-    pub fn new(keys: usize) -> RecentKeys {
+    pub(super) fn new(keys: usize) -> RecentKeys {
         RecentKeys(vec![Default::default(); keys / WAYS])
     }
 
-    pub fn mark(&mut self, key: u64, time: WallTime) {
+    pub(super) fn mark(&mut self, key: u64, time: WallTime) {
         let at = key as usize % self.0.len();
         let ways = &mut self.0[at];
         let old = ways.iter().position(|way| way.0 == key).unwrap_or(WAYS - 1);
@@ -48,7 +48,7 @@ impl RecentKeys {
         ways[0] = (key, time);
     }
 
-    pub fn has(&self, key: u64, time: WallTime, within: SimDuration) -> bool {
+    pub(super) fn has(&self, key: u64, time: WallTime, within: SimDuration) -> bool {
         self.0[key as usize % self.0.len()]
             .iter()
             .any(|way| way.0 == key && apart(way.1, time) <= within)

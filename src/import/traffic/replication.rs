@@ -52,7 +52,7 @@ struct SniffedStream {
 }
 
 impl ReplicationListener {
-    pub fn receive(
+    pub(super) fn receive(
         &mut self,
         packet: &SniffedPacket<'_>,
         place: (u32, bool),
@@ -73,7 +73,7 @@ impl ReplicationListener {
         {}
     }
 
-    pub fn finish(&mut self, tables: &mut SeenTables) {
+    pub(super) fn finish(&mut self, tables: &mut SeenTables) {
         while self.end_oldest(tables) {}
     }
 

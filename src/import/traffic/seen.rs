@@ -280,7 +280,7 @@ impl SeenQuestion {
     }
 
     /// Returns `true` if any resolution method returned an address.
-    pub fn is_found(&self) -> bool {
+    pub(crate) fn is_found(&self) -> bool {
         [&self.wins, &self.broadcast, &self.dns, &self.llmnr, &self.mdns]
             .iter()
             .any(|way| way.is_found())
@@ -289,26 +289,26 @@ impl SeenQuestion {
 
 impl SeenAnswers {
     /// Returns `true` if an address was returned.
-    pub fn is_found(&self) -> bool {
+    pub(crate) fn is_found(&self) -> bool {
         !self.addresses.is_empty()
     }
 
     /// Returns `true` if both results share any address. The first address alone is not enough,
     /// because it often belongs to a virtual adapter.
-    pub fn agrees_with(&self, other: &SeenAnswers) -> bool {
+    pub(crate) fn agrees_with(&self, other: &SeenAnswers) -> bool {
         self.addresses.iter().any(|address| other.addresses.contains(address))
     }
 }
 
 /// Returns `true` if DNS can resolve `name` in place of WINS, which holds for suffixes `<00>` and
 /// `<20>` (Q133279).
-pub fn is_host_name(name: &NetbiosName) -> bool {
+pub(crate) fn is_host_name(name: &NetbiosName) -> bool {
     [Suffix::WORKSTATION, Suffix::SERVER].contains(&name.suffix())
 }
 
 /// Converts the first label of a DNS name to a NetBIOS name: upper case, truncated to 15 bytes,
 /// with suffix `<00>`.
-pub fn short_name(full: &str) -> NetbiosName {
+pub(crate) fn short_name(full: &str) -> NetbiosName {
     let mut bytes = [b' '; 16];
     let label = full.bytes().take_while(|byte| *byte != b'.');
     bytes.iter_mut().zip(label).for_each(|(to, byte)| *to = byte.to_ascii_uppercase());

@@ -44,7 +44,7 @@ pub(super) struct SeenTables {
 }
 
 impl FullTables {
-    pub fn has_room(&mut self, bound: TableBound, length: usize) -> bool {
+    pub(super) fn has_room(&mut self, bound: TableBound, length: usize) -> bool {
         if length >= bound.1 {
             self.0.insert(bound);
         }
@@ -52,7 +52,7 @@ impl FullTables {
     }
 
     /// Returns the row for `key`, creating it if the table has room.
-    pub fn row<'t, K: Ord, V>(
+    pub(super) fn row<'t, K: Ord, V>(
         &mut self,
         bound: TableBound,
         table: &'t mut BTreeMap<K, V>,
@@ -69,11 +69,11 @@ impl FullTables {
 
 impl SeenTables {
     /// Returns the index of the file being read.
-    pub fn file(&self) -> usize {
+    pub(super) fn file(&self) -> usize {
         self.seen.files.len()
     }
 
-    pub fn host(&mut self, address: Ipv4Addr) -> Option<&mut SeenHost> {
+    pub(super) fn host(&mut self, address: Ipv4Addr) -> Option<&mut SeenHost> {
         if !is_host_address(address) {
             return None;
         }
@@ -83,7 +83,7 @@ impl SeenTables {
     }
 
     /// Adds `item` to one of a host's lists unless it is already there.
-    pub fn list<T: PartialEq>(
+    pub(super) fn list<T: PartialEq>(
         &mut self,
         host: Ipv4Addr,
         list: fn(&mut SeenHost) -> &mut Vec<T>,
@@ -99,12 +99,12 @@ impl SeenTables {
         }
     }
 
-    pub fn server(&mut self, address: Ipv4Addr) -> Option<&mut SeenServer> {
+    pub(super) fn server(&mut self, address: Ipv4Addr) -> Option<&mut SeenServer> {
         self.full.row(SERVERS, &mut self.seen.servers, address, SeenServer::default)
     }
 
     /// Returns the entry for a name of the packet's sender, creating it if there is room.
-    pub fn name(
+    pub(super) fn name(
         &mut self,
         packet: &SniffedPacket<'_>,
         name: NetbiosName,
@@ -120,7 +120,7 @@ impl SeenTables {
 
     /// Returns the entry for a client's query, creating it if there is room, and extends its time
     /// range to `time`.
-    pub fn question(
+    pub(super) fn question(
         &mut self,
         bound: TableBound,
         key: (Ipv4Addr, NetbiosName),

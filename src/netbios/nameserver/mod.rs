@@ -18,9 +18,9 @@
 mod install;
 #[cfg(feature = "model")]
 pub mod model;
-pub mod netbt_keys;
+pub(crate) mod netbt_keys;
 mod own_names;
-pub mod wins_keys;
+pub(crate) mod wins_keys;
 
 use crate::nbt::{NbtClient, NbtInput, NbtOutput};
 use crate::wins::{
@@ -172,7 +172,7 @@ impl NameHost {
     }
 
     /// Removes the server, as when its process ends, and discards its pending responses.
-    pub fn remove_server(&mut self) -> Option<WinsServer> {
+    pub(crate) fn remove_server(&mut self) -> Option<WinsServer> {
         self.server.take().map(|server| server.wins)
     }
 
@@ -320,7 +320,7 @@ impl NameHost {
     }
 
     /// Resets the burst gate after a burst has ended.
-    pub fn reset_burst_gate(&mut self) {
+    pub(crate) fn reset_burst_gate(&mut self) {
         if let Some(server) = &mut self.server {
             server.gate = BurstGate::new();
         }

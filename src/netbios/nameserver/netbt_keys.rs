@@ -24,7 +24,7 @@ macro_rules! values {
         ///
         /// If `number` is invalid, returns a description of the allowed values and leaves `profile`
         /// unchanged.
-        pub fn set_netbt(
+        pub(crate) fn set_netbt(
             profile: &mut NbtProfile,
             name: &str,
             number: u32,
@@ -48,7 +48,7 @@ macro_rules! values {
         }
 
         /// Returns the scenario key that is equivalent to a NetBT registry value.
-        pub fn key_of(name: &str) -> Option<&'static str> {
+        pub(crate) fn key_of(name: &str) -> Option<&'static str> {
             match name {
                 $( Names::$value => Some(stringify!($field)), )*
                 Names::NODE_TYPE => Some("node_type"),
@@ -96,7 +96,7 @@ fn is_on(number: u32) -> Result<bool, &'static str> {
 
 /// A snapshot of NetBT's registry values, such as the one taken when a host is set up.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct NetBtKeys {
+pub(crate) struct NetBtKeys {
     numbers: Vec<(&'static str, u32)>,
     servers: Vec<Ipv4Addr>,
     scope: Option<ScopeId>,

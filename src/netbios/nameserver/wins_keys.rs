@@ -150,7 +150,7 @@ pub(super) fn write_setup_values(
 }
 
 /// Applies to `config` the registry values in `now` that differ from what was installed.
-pub fn apply_registry(config: &mut WinsConfig, now: &WinsSettings) {
+pub(crate) fn apply_registry(config: &mut WinsConfig, now: &WinsSettings) {
     let installed = all_settings_of(config);
     apply_parameters(config, &installed.parameters, &now.parameters);
     apply_rules(config, &installed, now);

@@ -31,7 +31,7 @@ impl OwnSubnet {
 /// host's other subnets, then the rest. Old versions pick one of the nearest at random, using
 /// `draw`. Later versions try all addresses in that order and use the first that `answers` a ping,
 /// or the first of all if none does.
-pub fn choose_address(
+pub(crate) fn choose_address(
     profile: &NbtProfile,
     found: &[Ipv4Addr],
     own: &[OwnSubnet],

@@ -25,7 +25,7 @@ pub(super) struct CacheEntry {
 
 impl CacheEntry {
     /// Creates an entry for a unique name with one address and no expiry.
-    pub fn new(name: NetbiosName, first: Ipv4Addr) -> CacheEntry {
+    pub(super) fn new(name: NetbiosName, first: Ipv4Addr) -> CacheEntry {
         CacheEntry {
             name,
             expires: SimTime::MAX,
@@ -45,14 +45,14 @@ pub(super) struct Cache {
 
 impl Cache {
     /// Returns the entry for `name`, unless it has expired.
-    pub fn get(&self, name: &NetbiosName, now: SimTime) -> Option<&CacheEntry> {
+    pub(super) fn get(&self, name: &NetbiosName, now: SimTime) -> Option<&CacheEntry> {
         let index = self.entries.binary_search_by(|entry| entry.name.cmp(name)).ok()?;
         Some(&self.entries[index]).filter(|entry| now < entry.expires)
     }
 
     /// Inserts an answer. If the cache already has `capacity` entries, evicts the one that would
     /// expire first.
-    pub fn put(&mut self, entry: CacheEntry, capacity: u16, now: SimTime) {
+    pub(super) fn put(&mut self, entry: CacheEntry, capacity: u16, now: SimTime) {
         self.entries.retain(|held| now < held.expires);
         match self.entries.binary_search_by(|held| held.name.cmp(&entry.name)) {
             Ok(index) => self.entries[index] = entry,
@@ -70,22 +70,22 @@ impl Cache {
     }
 
     /// Removes the entry for `name`.
-    pub fn forget(&mut self, name: &NetbiosName) {
+    pub(super) fn forget(&mut self, name: &NetbiosName) {
         self.entries.retain(|entry| entry.name != *name);
     }
 
     /// Removes all entries and frees their memory.
-    pub fn purge(&mut self) {
+    pub(crate) fn purge(&mut self) {
         self.entries = Vec::new();
     }
 
     /// Returns all entries, including expired ones.
-    pub fn entries(&self) -> &[CacheEntry] {
+    pub(super) fn entries(&self) -> &[CacheEntry] {
         &self.entries
     }
 
     /// Returns the heap memory used, in bytes.
-    pub fn heap_bytes(&self) -> usize {
+    pub(crate) fn heap_bytes(&self) -> usize {
         let more = |entry: &CacheEntry| size_of_val(&*entry.more);
         self.entries.capacity() * size_of::<CacheEntry>()
             + self.entries.iter().map(more).sum::<usize>()

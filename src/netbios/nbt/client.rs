@@ -92,7 +92,7 @@ impl NbtClient {
     /// Creates a client for an additional address of the host, such as one that moves with a
     /// cluster group. The new client shares this client's current configuration and claims no names
     /// at startup.
-    pub fn for_address(&self, address: Ipv4Addr, first_id: u16) -> NbtClient {
+    pub(crate) fn for_address(&self, address: Ipv4Addr, first_id: u16) -> NbtClient {
         let (config, servers) = (Arc::clone(&self.config), Arc::clone(&self.servers));
         NbtClient::without_names(config, &[address], servers, first_id)
     }
@@ -143,14 +143,14 @@ impl NbtClient {
 
     /// Returns whether the client holds `name` on `adapter`, or on any adapter if `adapter` is
     /// `None`.
-    pub fn holds_on(&self, name: &NetbiosName, adapter: Option<u8>) -> bool {
+    pub(crate) fn holds_on(&self, name: &NetbiosName, adapter: Option<u8>) -> bool {
         let adapter = adapter.unwrap_or(ALL_ADAPTERS);
         self.names.iter().any(|held| held.name == *name && held.is_on(adapter) && held.is_held())
     }
 
     /// Returns whether a broadcast about `name` can affect this client. If not, handling the
     /// broadcast is guaranteed to change nothing and produce no output.
-    pub fn wants_broadcast_for(&self, name: &NetbiosName) -> bool {
+    pub(crate) fn wants_broadcast_for(&self, name: &NetbiosName) -> bool {
         self.is_up() && self.node_type() != NodeType::P && self.find(name).is_some()
     }
 
@@ -201,7 +201,7 @@ impl NbtClient {
     }
 
     /// Returns the configured servers, truncated to the number that this version supports.
-    pub fn server_list(&self) -> &[Ipv4Addr] {
+    pub(crate) fn server_list(&self) -> &[Ipv4Addr] {
         &self.servers[..self.server_count().into()]
     }
 

@@ -48,7 +48,8 @@ mod servers;
 mod status;
 mod types;
 
-pub use address_selection::{OwnSubnet, choose_address};
+pub use address_selection::OwnSubnet;
+pub(crate) use address_selection::choose_address;
 pub use cache::ADDRESSES_MAX;
 pub use client::{NAMES_MAX, NbtClient};
 pub use identity::{Identity, NamedService, Role, StartupName};

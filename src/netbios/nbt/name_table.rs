@@ -83,7 +83,7 @@ pub(super) const ALL_ADAPTERS: u8 = u8::MAX;
 
 impl LocalName {
     /// Creates an entry whose claim has not started yet.
-    pub fn new(startup: StartupName) -> LocalName {
+    pub(super) fn new(startup: StartupName) -> LocalName {
         LocalName {
             name: startup.name,
             kind: startup.kind,
@@ -108,27 +108,27 @@ impl LocalName {
     }
 
     /// Whether the host holds the name and may use and defend it.
-    pub fn is_held(&self) -> bool {
+    pub(super) fn is_held(&self) -> bool {
         matches!(self.state, NameState::Registered { .. }) && !self.is_being_released()
     }
 
     /// Whether the name is being released.
-    pub fn is_being_released(&self) -> bool {
+    pub(crate) fn is_being_released(&self) -> bool {
         matches!(self.phase, NamePhase::Release | NamePhase::ReleaseBroadcast)
     }
 
     /// Whether a server has granted the name.
-    pub fn is_at_server(&self) -> bool {
+    pub(crate) fn is_at_server(&self) -> bool {
         matches!(self.state, NameState::Registered { by: Registrar::Wins(_) })
     }
 
     /// Returns whether the name is registered by broadcast only.
-    pub fn is_by_broadcast(&self) -> bool {
+    pub(crate) fn is_by_broadcast(&self) -> bool {
         self.state == NameState::Registered { by: Registrar::Broadcast }
     }
 
     /// Returns whether the outstanding request was sent to a server.
-    pub fn awaits_server(&self) -> bool {
+    pub(crate) fn awaits_server(&self) -> bool {
         matches!(
             self.phase,
             NamePhase::Claim | NamePhase::Refresh | NamePhase::Probe | NamePhase::Release
@@ -136,7 +136,7 @@ impl LocalName {
     }
 
     /// Returns the retry policy for the outstanding request.
-    pub fn retry_policy(&self) -> RetryPolicy {
+    pub(super) fn retry_policy(&self) -> RetryPolicy {
         match self.phase {
             _ if !self.awaits_server() => RetryPolicy::Broadcast,
             _ if self.servers_tried > 0 => RetryPolicy::Fallback,
@@ -146,27 +146,27 @@ impl LocalName {
     }
 
     /// Returns whether a broadcast claim for the name is in progress.
-    pub fn is_claimed_by_broadcast(&self) -> bool {
+    pub(crate) fn is_claimed_by_broadcast(&self) -> bool {
         matches!(self.phase, NamePhase::ClaimBroadcast | NamePhase::Overwrite)
     }
 
     /// Returns whether the name applies to `adapter`.
-    pub fn is_on(&self, adapter: u8) -> bool {
+    pub(super) fn is_on(&self, adapter: u8) -> bool {
         self.adapter == adapter || self.adapter == ALL_ADAPTERS || adapter == ALL_ADAPTERS
     }
 
     /// Returns the name's adapter, or `None` if the name is on all adapters.
-    pub fn only_adapter(&self) -> Option<u8> {
+    pub(crate) fn only_adapter(&self) -> Option<u8> {
         (self.adapter != ALL_ADAPTERS).then_some(self.adapter)
     }
 
     /// Returns the output that reports the name's current state.
-    pub fn state_output(&self) -> NbtOutput {
+    pub(crate) fn state_output(&self) -> NbtOutput {
         let LocalName { name, kind, state, .. } = *self;
         NbtOutput::NameState { name, kind, state, adapter: self.only_adapter() }
     }
 
-    pub fn is_group(&self) -> bool {
+    pub(super) fn is_group(&self) -> bool {
         self.kind == NameUse::Group
     }
 }

@@ -40,7 +40,7 @@ pub(super) struct LmhostsScan {
 
 impl LmhostsScan {
     /// Returns whether `server` answered, or `None` if it has not been tried.
-    pub fn is_reachable(&self, server: FileServer) -> Option<bool> {
+    pub(super) fn is_reachable(&self, server: FileServer) -> Option<bool> {
         self.tried.iter().find(|(tried, _)| *tried == server).map(|&(_, answered)| answered)
     }
 }
@@ -69,12 +69,12 @@ pub(super) struct StatusRequest {
 
 impl PendingWork {
     /// Returns the deadline and index of the node status request that is due next.
-    pub fn first_status(&self) -> Option<(SimTime, usize)> {
+    pub(crate) fn first_status(&self) -> Option<(SimTime, usize)> {
         self.statuses.iter().map(|status| status.timer).zip(0..).min()
     }
 
     /// Returns the memory used, in bytes.
-    pub fn memory_bytes(&self) -> usize {
+    pub(super) fn memory_bytes(&self) -> usize {
         size_of::<PendingWork>()
             + size_of_val(&*self.claims)
             + size_of_val(&*self.statuses)

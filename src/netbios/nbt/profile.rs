@@ -432,7 +432,7 @@ impl NbtProfile {
 
     /// Returns the retry delay for a name that no server has accepted: the sweep interval if some
     /// server has `granted` a time to live, and otherwise an eighth of the initial refresh timeout.
-    pub fn retry_wait(&self, granted: bool) -> SimDuration {
+    pub(crate) fn retry_wait(&self, granted: bool) -> SimDuration {
         if granted { self.sweep } else { self.initial_refresh / 8 }
     }
 

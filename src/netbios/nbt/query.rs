@@ -61,7 +61,7 @@ pub(super) struct Query {
 
 impl Query {
     /// Creates a query that has not been sent yet.
-    pub fn new(asker: QueryOwner, name: NetbiosName, now: SimTime) -> Query {
+    pub(super) fn new(asker: QueryOwner, name: NetbiosName, now: SimTime) -> Query {
         Query {
             owner: asker,
             adapter: ALL_ADAPTERS,
@@ -80,7 +80,7 @@ impl Query {
     }
 
     /// Returns the retry policy for the query's current request.
-    pub fn retry_policy(&self) -> RetryPolicy {
+    pub(super) fn retry_policy(&self) -> RetryPolicy {
         match self.phase {
             QueryPhase::Broadcast if self.is_from_program() => RetryPolicy::ProgramBroadcast,
             QueryPhase::Broadcast => RetryPolicy::Broadcast,
@@ -90,12 +90,12 @@ impl Query {
     }
 
     /// Returns whether a user program requested the query.
-    pub fn is_from_program(&self) -> bool {
+    pub(crate) fn is_from_program(&self) -> bool {
         matches!(self.owner, QueryOwner::Program(_) | QueryOwner::Resolver(..))
     }
 
     /// Returns whether one answer satisfies both queries.
-    pub fn shares_answer_with(&self, other: &Query) -> bool {
+    pub(crate) fn shares_answer_with(&self, other: &Query) -> bool {
         self.name == other.name
             && self.adapter == other.adapter
             && self.is_for_servers() == other.is_for_servers()
@@ -103,7 +103,7 @@ impl Query {
     }
 
     /// Returns the sources that the query may consult.
-    pub fn part(&self) -> LookupSources {
+    pub(super) fn part(&self) -> LookupSources {
         match self.owner {
             QueryOwner::Resolver(_, part) => part,
             _ if self.is_for_servers() => LookupSources::Servers,
@@ -112,7 +112,7 @@ impl Query {
     }
 
     /// Returns whether the query consults only servers, and not even LMHOSTS.
-    pub fn is_for_servers(&self) -> bool {
+    pub(crate) fn is_for_servers(&self) -> bool {
         matches!(self.owner, QueryOwner::Proxy | QueryOwner::DomainList(_))
     }
 }

@@ -45,7 +45,7 @@ pub(super) enum RetryPolicy {
 
 impl RetryPolicy {
     /// Returns how many times the request is sent.
-    pub fn tries(self, profile: &NbtProfile) -> u8 {
+    pub(super) fn tries(self, profile: &NbtProfile) -> u8 {
         match (self, profile.daemon) {
             (RetryPolicy::ProgramBroadcast, Some(_)) => 1,
             (RetryPolicy::Broadcast | RetryPolicy::ProgramBroadcast, _) => profile.broadcast_tries,
@@ -57,7 +57,7 @@ impl RetryPolicy {
     }
 
     /// Returns how long to wait for a response after the request has been sent `sent` times.
-    pub fn wait_after(self, sent: u8, profile: &NbtProfile) -> SimDuration {
+    pub(crate) fn wait_after(self, sent: u8, profile: &NbtProfile) -> SimDuration {
         if self == RetryPolicy::Broadcast && profile.broadcasts_in_pairs && sent.is_multiple_of(2) {
             return SimDuration::ZERO;
         }

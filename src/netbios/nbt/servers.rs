@@ -38,7 +38,7 @@ pub(super) struct ServerChoice {
 
 impl ServerChoice {
     /// Creates a selection that uses the configured primary.
-    pub fn new() -> ServerChoice {
+    pub(super) fn new() -> ServerChoice {
         ServerChoice {
             current: 0,
             failback: FailbackState::Primary,
@@ -51,23 +51,23 @@ impl ServerChoice {
 
     /// Returns whether server requests are suspended because all servers recently failed to
     /// respond.
-    pub fn is_paused(&self, now: SimTime) -> bool {
+    pub(super) fn is_paused(&self, now: SimTime) -> bool {
         now < self.down_until
     }
 
     /// Suspends server requests for `wins_down` after all servers have failed to respond.
-    pub fn mark_all_down(&mut self, now: SimTime, wins_down: SimDuration) {
+    pub(crate) fn mark_all_down(&mut self, now: SimTime, wins_down: SimDuration) {
         self.down_until = now + wins_down;
     }
 
     /// Makes `server` the server in use.
-    pub fn switch_to(&mut self, server: u8, rule: ReturnRule, now: SimTime) {
+    pub(super) fn switch_to(&mut self, server: u8, rule: ReturnRule, now: SimTime) {
         self.current = server;
         self.begin_grace(if server == 0 { ReturnRule::Never } else { rule }, now);
     }
 
     /// Starts a series of probes of the primary, if the version probes at all.
-    pub fn begin_grace(&mut self, rule: ReturnRule, now: SimTime) {
+    pub(crate) fn begin_grace(&mut self, rule: ReturnRule, now: SimTime) {
         match rule {
             ReturnRule::Probe { interval, tries } if tries > 0 => {
                 self.failback = FailbackState::Grace(tries);
@@ -84,7 +84,7 @@ impl ServerChoice {
 
     /// Counts a probe and schedules the next one. After the last probe, the client waits for the
     /// next refresh.
-    pub fn spend_probe(&mut self, rule: ReturnRule, now: SimTime) {
+    pub(crate) fn spend_probe(&mut self, rule: ReturnRule, now: SimTime) {
         match (self.failback, rule) {
             (FailbackState::Grace(left @ 2..), ReturnRule::Probe { interval, .. }) => {
                 self.failback = FailbackState::Grace(left - 1);
@@ -95,7 +95,7 @@ impl ServerChoice {
     }
 
     /// Returns the index of the server, out of `count`, at which a refresh starts.
-    pub fn refresh_start(&self, rule: ReturnRule, count: u8) -> u8 {
+    pub(crate) fn refresh_start(&self, rule: ReturnRule, count: u8) -> u8 {
         match rule {
             ReturnRule::Cycle { tries, .. } => {
                 (self.attempts / tries.max(1)).checked_rem(count).unwrap_or(0)

@@ -65,11 +65,11 @@ pub(super) struct Ctx<'a> {
 }
 
 impl Ctx<'_> {
-    pub fn observe(&mut self, observation: Observation) {
+    pub(super) fn observe(&mut self, observation: Observation) {
         self.core.observe(observation, self.out);
     }
 
-    pub fn log_about(&mut self, event: WinsEvent, about: EventSubject) {
+    pub(crate) fn log_about(&mut self, event: WinsEvent, about: EventSubject) {
         self.core.log_about(event, about, self.out);
     }
 }
@@ -202,7 +202,7 @@ impl Core {
     ///
     /// Returns `None` if the reserve is not durable yet. The caller should drop the request, and
     /// the client will retry.
-    pub fn assign_version(
+    pub(crate) fn assign_version(
         &mut self,
         name: NetbiosName,
         out: &mut Outbox<WinsOutput>,
@@ -235,7 +235,12 @@ impl Core {
     }
 
     /// Records in the table and the database that another owner has versions up to `version`.
-    pub fn note_maximum(&mut self, owner: Owner, version: VersionId, out: &mut Outbox<WinsOutput>) {
+    pub(crate) fn note_maximum(
+        &mut self,
+        owner: Owner,
+        version: VersionId,
+        out: &mut Outbox<WinsOutput>,
+    ) {
         if owner != self.own {
             // Store the maximum even if a record has already raised it in memory: after a restart,
             // the stored value shows how far pulls had got.
@@ -257,7 +262,7 @@ impl Core {
     }
 
     /// Marks a received replica as undecided.
-    pub fn wait_for_decision(&mut self, replica: &NameRecord) {
+    pub(crate) fn wait_for_decision(&mut self, replica: &NameRecord) {
         if replica.version > VersionId::ZERO {
             self.undecided.insert((replica.owner, replica.version));
         }
@@ -270,7 +275,7 @@ impl Core {
     }
 
     /// Stores the held-back maximum version of `owner` once all of its replicas are decided.
-    pub fn settle_maximum(&mut self, owner: Owner, out: &mut Outbox<WinsOutput>) {
+    pub(crate) fn settle_maximum(&mut self, owner: Owner, out: &mut Outbox<WinsOutput>) {
         if self.first_undecided(owner).is_none()
             && let Some(version) = self.held_back.remove(&owner)
             && version <= self.names.maximum(owner)
@@ -282,7 +287,7 @@ impl Core {
 
     /// Removes `owner` from the table and the database if it has no records left. Returns whether
     /// it was removed.
-    pub fn forget_owner(&mut self, owner: Owner, out: &mut Outbox<WinsOutput>) -> bool {
+    pub(crate) fn forget_owner(&mut self, owner: Owner, out: &mut Outbox<WinsOutput>) -> bool {
         let forgotten = self.names.forget_owner(owner);
         if forgotten {
             self.store(StoreOp::ForgetOwner { owner }, out);
@@ -293,7 +298,7 @@ impl Core {
 
     /// Raises the version counter above `seen`, this server's maximum in a partner's map, if the
     /// counter is lower (event 4295).
-    pub fn repair_counter(
+    pub(crate) fn repair_counter(
         &mut self,
         seen: VersionId,
         by: EventSubject,
@@ -307,7 +312,7 @@ impl Core {
 
     /// Reserves another block of version IDs in the store if one is needed. The server calls this
     /// after every input.
-    pub fn reserve_versions(&mut self, out: &mut Outbox<WinsOutput>) {
+    pub(crate) fn reserve_versions(&mut self, out: &mut Outbox<WinsOutput>) {
         if let Some(upto) = self.versions.next_reservation(self.names.len()) {
             let ticket = self.store(StoreOp::ReserveVersions { upto }, out);
             self.versions.reservation_requested(upto, ticket);
@@ -321,14 +326,14 @@ impl Core {
 
     /// Resets the state for a newly opened store: tickets count from 1 again, and no operation is
     /// pending.
-    pub fn start_store(&mut self) {
+    pub(crate) fn start_store(&mut self) {
         self.store_ops = 0;
         self.versions = VersionCounter::after(self.versions.last());
     }
 
     /// Initializes the version counter after loading the database, so that the next version is
     /// above `last`.
-    pub fn start_versions_after(&mut self, last: VersionId) {
+    pub(crate) fn start_versions_after(&mut self, last: VersionId) {
         self.versions = VersionCounter::after(last);
     }
 
@@ -350,12 +355,22 @@ impl Core {
     }
 
     /// Writes an event log entry about a name or a peer.
-    pub fn log_about(&self, event: WinsEvent, about: EventSubject, out: &mut Outbox<WinsOutput>) {
+    pub(crate) fn log_about(
+        &self,
+        event: WinsEvent,
+        about: EventSubject,
+        out: &mut Outbox<WinsOutput>,
+    ) {
         self.observe(Observation::Logged(event, about), out);
     }
 
     /// Writes an event log entry only if `LogDetailedEvents` is enabled (Q176498).
-    pub fn log_detail(&self, event: WinsEvent, about: EventSubject, out: &mut Outbox<WinsOutput>) {
+    pub(crate) fn log_detail(
+        &self,
+        event: WinsEvent,
+        about: EventSubject,
+        out: &mut Outbox<WinsOutput>,
+    ) {
         if self.profile.detailed_events {
             self.log_about(event, about, out);
         }

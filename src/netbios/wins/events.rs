@@ -24,7 +24,7 @@ macro_rules! events {
             pub const ALL: [WinsEvent; [$($message),*].len()] = [$(WinsEvent::$name),*];
 
             /// Returns whether this implementation ever writes the event.
-            pub const fn is_modelled(self) -> bool {
+            pub(crate) const fn is_modelled(self) -> bool {
                 match self { $(Self::$name => events!(@written $($never)?),)* }
             }
 

@@ -3,7 +3,7 @@
 
 /// A bug that can be injected into a WINS server.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum WinsInjectedBug {
+pub(crate) enum WinsInjectedBug {
     /// After a restart, the server continues counting from its highest record instead of from its
     /// reserve.
     ForgetsVersionCounter,

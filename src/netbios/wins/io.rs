@@ -1,6 +1,6 @@
 //! The inputs and outputs of a WINS server.
 
-pub use super::events::WinsEvent;
+pub(super) use super::events::WinsEvent;
 use super::mapping::{StaticError, StaticMapping};
 use super::partners::Partner;
 use super::record::{NameKind, Owner, RecordState, VersionId};

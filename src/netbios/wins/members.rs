@@ -41,7 +41,7 @@ impl Members {
     }
 
     /// Returns the members in order, as a mutable slice.
-    pub fn as_mut_slice(&mut self) -> &mut [Member] {
+    pub(crate) fn as_mut_slice(&mut self) -> &mut [Member] {
         match &mut self.0 {
             Repr::None => &mut [],
             Repr::One(member) => std::slice::from_mut(member),
@@ -55,7 +55,7 @@ impl Members {
     }
 
     /// Returns a mutable reference to the member with `address`.
-    pub fn find_mut(&mut self, address: Ipv4Addr) -> Option<&mut Member> {
+    pub(crate) fn find_mut(&mut self, address: Ipv4Addr) -> Option<&mut Member> {
         self.as_mut_slice().iter_mut().find(|member| member.address == address)
     }
 
@@ -108,7 +108,7 @@ impl Members {
     /// The oldest member registered elsewhere is evicted first or, if there is none, the oldest
     /// registered at `own` (Q140064). Members for which `keep` returns `true`, such as static ones,
     /// are never evicted.
-    pub fn evict_for_local(
+    pub(crate) fn evict_for_local(
         &mut self,
         own: Owner,
         keep: impl Fn(&Member) -> bool,

@@ -55,7 +55,7 @@ pub use self::core::{ChallengeOutcome, Core, OwnChanges, ReleaseDemand, ReplicaC
 pub use crate::wire::lmhosts::{LMHOSTS_LINES_MAX, LmhostsError, LmhostsErrorKind, LmhostsSkip};
 pub use counters::{Counters, KindCounts, LastTimes, OutcomeCounts};
 pub use events::WinsEvent;
-pub use injected_bugs::WinsInjectedBug;
+pub(crate) use injected_bugs::WinsInjectedBug;
 pub use io::{
     BackupReason, EventSubject, Observation, OperatorAction, PutRecord, RequestKind, StoreOp,
     StreamId, WinsInput, WinsOutput,
@@ -65,9 +65,9 @@ pub use mapping::{StaticError, StaticMapping, StaticType};
 pub use members::{MEMBERS_MAX, Members};
 pub use names::{NameTable, RecordPool};
 pub use partners::{PULL_INTERVAL, Partner, PullPartner, PushPartner, ReplicationScope};
+pub(crate) use profile::MulticastSettings;
 pub use profile::{
-    BackupSettings, CommitMode, GroupMask, MulticastSettings, ProfileError, UPDATE_COUNT,
-    WinsProfile, WinsVersion,
+    BackupSettings, CommitMode, GroupMask, ProfileError, UPDATE_COUNT, WinsProfile, WinsVersion,
 };
 pub use record::{
     Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId, is_host_address,

@@ -85,7 +85,7 @@ impl NameTable {
 
     /// Creates an empty table with a keyed name hash, so that clients cannot choose colliding
     /// names. The table behaves identically for every key.
-    pub fn keyed(key: u64) -> NameTable {
+    pub(crate) fn keyed(key: u64) -> NameTable {
         NameTable { by_name: HashIndex::with_key(key), ..NameTable::default() }
     }
 
@@ -116,7 +116,7 @@ impl NameTable {
     }
 
     /// Returns the records for `name` in all non-empty scopes.
-    pub fn in_scopes(&self, name: NetbiosName) -> impl Iterator<Item = Cow<'_, NameRecord>> {
+    pub(crate) fn in_scopes(&self, name: NetbiosName) -> impl Iterator<Item = Cow<'_, NameRecord>> {
         let keys =
             self.scoped.range((name, ScopeId::none())..).take_while(move |key| key.0 == name);
         keys.filter_map(|(name, scope)| self.get(name, scope))
@@ -169,7 +169,7 @@ impl NameTable {
     }
 
     /// Returns all records in arbitrary order.
-    pub fn unsorted(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
+    pub(crate) fn unsorted(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
         self.by_name.slots().map(|slot| self.slots.get(slot))
     }
 
@@ -213,7 +213,7 @@ impl NameTable {
     }
 
     /// Raises the highest version seen from `owner` to `version`. Returns whether it increased.
-    pub fn raise_maximum(&mut self, owner: Owner, version: VersionId) -> bool {
+    pub(crate) fn raise_maximum(&mut self, owner: Owner, version: VersionId) -> bool {
         let maximum = self.maxima.entry(owner).or_default();
         let event = version > *maximum;
         *maximum = version.max(*maximum);
@@ -221,7 +221,7 @@ impl NameTable {
     }
 
     /// Replaces the maximum versions of all owners except `own`. Unlisted owners are reset to zero.
-    pub fn set_maxima(&mut self, own: Owner, maxima: &[(Owner, VersionId)]) {
+    pub(crate) fn set_maxima(&mut self, own: Owner, maxima: &[(Owner, VersionId)]) {
         for (&owner, maximum) in &mut self.maxima {
             if owner != own {
                 *maximum = VersionId::ZERO;
@@ -238,7 +238,7 @@ impl NameTable {
     }
 
     /// Drops an owner from the map, if it has no records left. Returns whether it was dropped.
-    pub fn forget_owner(&mut self, owner: Owner) -> bool {
+    pub(crate) fn forget_owner(&mut self, owner: Owner) -> bool {
         let used = self.of_owner(owner, VersionId::ZERO..=VersionId(u64::MAX)).next().is_some();
         !used && self.maxima.remove(&owner).is_some()
     }

@@ -37,7 +37,7 @@ pub enum CommitMode {
 
 /// Multicast discovery of partners (Q135922).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct MulticastSettings {
+pub(crate) struct MulticastSettings {
     /// `McastIntvl`: time between announcements.
     pub interval: SimDuration,
     /// `McastTtl`: 1 to 34.
@@ -401,12 +401,12 @@ const fn hours(n: u64) -> SimDuration {
 
 impl WinsProfile {
     /// Returns the time between scavenging passes.
-    pub fn scavenge_period(&self) -> SimDuration {
+    pub(crate) fn scavenge_period(&self) -> SimDuration {
         self.scavenge_every.unwrap_or(self.renewal_interval / 2).max(SimDuration::from_secs(1))
     }
 
     /// Returns how long a pulled tombstone is kept.
-    pub fn replica_tombstone_life(&self) -> SimDuration {
+    pub(crate) fn replica_tombstone_life(&self) -> SimDuration {
         if self.tombstone_replicas_stay_long {
             self.verification_interval
         } else {
@@ -423,7 +423,7 @@ impl WinsProfile {
     /// the longest replication interval is taken into account (Q123170). The exact formula is not
     /// public. Here both the extinction interval and the timeout are raised to at least
     /// `longest_pull`.
-    pub fn fitted(mut self, longest_pull: SimDuration) -> (WinsProfile, Vec<WinsEvent>) {
+    pub(crate) fn fitted(mut self, longest_pull: SimDuration) -> (WinsProfile, Vec<WinsEvent>) {
         let nt = self.version < WinsVersion::W2k;
         let interval = match (nt, self.extinction_interval < EXTINCTION_MIN) {
             (true, _) => self.extinction_interval.max(self.renewal_interval),
@@ -450,7 +450,7 @@ impl WinsProfile {
 
     /// Raises the record limit of the consistency check to its minimum of 1000 (event 4163).
     /// Returns whether it was raised.
-    pub fn fit_check_maximum(&mut self) -> bool {
+    pub(crate) fn fit_check_maximum(&mut self) -> bool {
         let raised = self.consistency_check.is_some() && self.verify_records_max < 1000;
         if raised {
             self.verify_records_max = 1000;
@@ -542,7 +542,7 @@ impl WinsProfile {
 
 impl MulticastSettings {
     /// The default settings: every 40 minutes, across at most six routers (Q135922).
-    pub const USUAL: MulticastSettings =
+    pub(crate) const USUAL: MulticastSettings =
         MulticastSettings { interval: SimDuration::from_secs(2400), ttl: 6 };
 }
 

@@ -158,7 +158,7 @@ impl NameRecord {
     ///
     /// Such a record behaves as if released: it does not answer queries, is not sent to partners,
     /// and is replaced by any replica (observed on Windows Server 2003).
-    pub fn is_empty_group(&self) -> bool {
+    pub(crate) fn is_empty_group(&self) -> bool {
         self.kind == NameKind::InternetGroup && self.is_active() && self.members.is_empty()
     }
     /// Returns `true` if an administrator entered the record.
@@ -184,7 +184,7 @@ impl NameRecord {
     }
     /// Returns the state as requests see it: a record whose members are all hidden behaves as
     /// released.
-    pub fn effective_state(&self, own: Owner, wall: WallTime) -> RecordState {
+    pub(crate) fn effective_state(&self, own: Owner, wall: WallTime) -> RecordState {
         let hidden = self.is_active()
             && !self.members.is_empty()
             && self.live_members(own, wall).next().is_none();

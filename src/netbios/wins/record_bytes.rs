@@ -57,7 +57,7 @@ impl NameRecord {
     /// # Errors
     ///
     /// Returns an error if the key is truncated or its scope is malformed.
-    pub fn decode_key(bytes: &[u8]) -> Result<(NetbiosName, ScopeId), RecordBytesError> {
+    pub(crate) fn decode_key(bytes: &[u8]) -> Result<(NetbiosName, ScopeId), RecordBytesError> {
         read_key(&mut ByteReader::new(bytes))
     }
 

@@ -17,7 +17,7 @@ pub const VERSION_RESERVE: u64 = 65_536;
 
 /// An allocator of version ids.
 #[derive(Clone, Debug, Default)]
-pub struct VersionCounter {
+pub(super) struct VersionCounter {
     last: VersionId,
     durable_reserve: VersionId,
     /// The end of a reservation that is not yet durable, and the ticket of the commit that will
@@ -27,17 +27,17 @@ pub struct VersionCounter {
 
 impl VersionCounter {
     /// Creates a counter that continues after `last`, with nothing reserved.
-    pub fn after(last: VersionId) -> VersionCounter {
+    pub(super) fn after(last: VersionId) -> VersionCounter {
         VersionCounter { last, durable_reserve: last, pending_reserve: None }
     }
 
     /// Returns the last version assigned.
-    pub fn last(&self) -> VersionId {
+    pub(super) fn last(&self) -> VersionId {
         self.last
     }
 
     /// Assigns the next version, or returns `None` if the durable reservation is used up.
-    pub fn assign(&mut self) -> Option<VersionId> {
+    pub(crate) fn assign(&mut self) -> Option<VersionId> {
         if self.last >= self.durable_reserve {
             return None;
         }
@@ -46,7 +46,7 @@ impl VersionCounter {
     }
 
     /// Returns the number of versions that can be assigned now.
-    pub fn available(&self) -> u64 {
+    pub(super) fn available(&self) -> u64 {
         self.durable_reserve.0.saturating_sub(self.last.0)
     }
 
@@ -54,19 +54,19 @@ impl VersionCounter {
     ///
     /// After a large pull, a commit writes every page of the database. The block therefore grows
     /// with `records`, so that clients do not wait while a slow disk catches up.
-    pub fn next_reservation(&self, records: usize) -> Option<VersionId> {
+    pub(crate) fn next_reservation(&self, records: usize) -> Option<VersionId> {
         let block = VERSION_RESERVE.max(2 * records as u64);
         let due = self.pending_reserve.is_none() && self.available() <= block / 2;
         due.then_some(VersionId(self.last.0.saturating_add(block)))
     }
 
     /// Records that `reserve` was sent to the store under `ticket`.
-    pub fn reservation_requested(&mut self, reserve: VersionId, ticket: u64) {
+    pub(crate) fn reservation_requested(&mut self, reserve: VersionId, ticket: u64) {
         self.pending_reserve = Some((reserve, ticket));
     }
 
     /// Records that all writes up to `ticket` are durable.
-    pub fn on_durable(&mut self, ticket: u64) {
+    pub(crate) fn on_durable(&mut self, ticket: u64) {
         if let Some((reserve, needed)) = self.pending_reserve
             && ticket >= needed
         {
@@ -80,7 +80,7 @@ impl VersionCounter {
     ///
     /// This is needed when a partner knows of higher versions from this server than the server
     /// itself does (event 4295).
-    pub fn raise(&mut self, seen: VersionId) -> bool {
+    pub(crate) fn raise(&mut self, seen: VersionId) -> bool {
         let raised = seen > self.last;
         if raised {
             self.last = seen;

@@ -21,7 +21,7 @@ pub const PORT: u16 = 42;
 /// The signature written in outgoing announcements.
 pub const SIGNATURE: u32 = 0xABCD;
 /// The highest signature that is accepted.
-pub const SIGNATURE_MAX: u32 = 0xABCF;
+pub(crate) const SIGNATURE_MAX: u32 = 0xABCF;
 /// Maximum number of addresses accepted per server; more than any host has adapters.
 pub const ADDRESSES_MAX: usize = 25;
 

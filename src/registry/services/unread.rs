@@ -10,7 +10,7 @@ use super::generic::SERVICES;
 
 /// A wildcard list of value names: the service or the service controller may read any value in the
 /// key, except one that belongs in another key.
-pub const ANY: &[&str] = &["*"];
+pub(super) const ANY: &[&str] = &["*"];
 
 /// Subkeys that Windows itself maintains under a service's key.
 const WINDOWS_SUBKEYS: [&str; 6] =

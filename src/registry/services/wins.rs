@@ -22,7 +22,7 @@ pub const PARTNERS: &str = r"System\CurrentControlSet\Services\Wins\Partners";
 pub const CHECKPOINT_KEYS: [&str; 2] = [PARAMETERS, PARTNERS];
 /// The subkey of [`PARAMETERS`] that configures the consistency check, which is disabled if the key
 /// is absent (Q154410).
-pub const CONSISTENCY_CHECK: &str = "ConsistencyCheck";
+pub(crate) const CONSISTENCY_CHECK: &str = "ConsistencyCheck";
 /// The subkey of [`PARAMETERS`] that lists static mapping files, one per value. The value names are
 /// arbitrary.
 pub const DATAFILES: &str = "Datafiles";

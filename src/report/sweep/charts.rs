@@ -23,7 +23,7 @@ const LINES_MAX: usize = 10;
 const BANDS_MAX: usize = 4;
 
 /// Returns all charts of a sweep.
-pub fn charts(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
+pub(super) fn charts(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
     let beside = losses::chart(sweep, subtitle(sweep));
     let mut all: Vec<Chart> = beside.into_iter().collect();
     all.extend(difference_charts(sweep));
@@ -254,7 +254,7 @@ fn median_line(
 }
 
 /// Formats the duration of the runs, joining different durations with "or".
-pub fn run_length(sweep: &Sweep) -> String {
+pub(crate) fn run_length(sweep: &Sweep) -> String {
     let mut lengths: BTreeMap<u64, String> = BTreeMap::new();
     for c in &sweep.combinations {
         lengths.insert(c.duration.nanos(), duration(c.duration.as_secs_f64()));

@@ -36,14 +36,14 @@ fn most_sensitive(sweep: &Sweep) -> Vec<ComparedMetric> {
 }
 
 /// Formats a difference with its sign, such as `+3 s` or `-12 %`.
-pub fn signed(difference: f64, unit: &str) -> String {
+pub(super) fn signed(difference: f64, unit: &str) -> String {
     let sign = if difference < 0.0 { "-" } else { "+" };
     format!("{sign}{}", value(difference.abs(), unit))
 }
 
 /// Returns charts of how each setting differs from the first in the most sensitive metrics, with a
 /// dot for each seed.
-pub fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
+pub(crate) fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
     let chart = |subject: &ComparedMetric| {
         let first = sweep.combinations.first()?.label(&sweep.axes);
         let (name, what) =
@@ -71,7 +71,7 @@ pub fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
 }
 
 /// A run whose value is far from those of the other runs with the same setting.
-pub struct Outlier {
+pub(crate) struct Outlier {
     pub subject: ComparedMetric,
     pub combination: usize,
     pub seed: u64,
@@ -81,7 +81,7 @@ pub struct Outlier {
 
 /// Returns, for each metric and setting, the run furthest beyond Tukey's outer fences, which lie
 /// three interquartile ranges outside the quartiles.
-pub fn outliers(sweep: &Sweep) -> Vec<Outlier> {
+pub(crate) fn outliers(sweep: &Sweep) -> Vec<Outlier> {
     let farthest = |subject: &ComparedMetric, combination| {
         let values = subject.values(sweep, combination);
         let [low, median, high] =
@@ -111,7 +111,7 @@ pub fn outliers(sweep: &Sweep) -> Vec<Outlier> {
 
 /// Appends heat maps for each pair of varied axes: the share of failing runs, and the medians of
 /// the most sensitive metrics.
-pub fn heat_maps(page: &mut Html, sweep: &Sweep) {
+pub(crate) fn heat_maps(page: &mut Html, sweep: &Sweep) {
     let axes: Vec<usize> =
         (0..sweep.axes.len()).filter(|&axis| values_on(sweep, axis).len() > 1).collect();
     let pairs = (0..axes.len()).flat_map(|second| (0..second).map(move |first| [first, second]));

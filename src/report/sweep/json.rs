@@ -41,7 +41,7 @@ struct SweepSummary<'a> {
 
 /// The serialized definition of a sweep.
 #[derive(Serialize, Deserialize)]
-pub struct SweepHeader {
+pub(crate) struct SweepHeader {
     pub scenario: String,
     pub title: String,
     pub seeds: (u64, u64),
@@ -58,7 +58,7 @@ pub struct SweepHeader {
 
 /// A serialized combination of varied values.
 #[derive(Serialize, Deserialize)]
-pub struct CombinationJson {
+pub(crate) struct CombinationJson {
     scenario: String,
     /// The digest of the plan, as sixteen hex digits like every digest.
     plan: Option<String>,
@@ -82,7 +82,7 @@ enum CombinationFaultsJson {
 
 /// A serialized fault occurrence, with times in whole nanoseconds, which every parser preserves.
 #[derive(Serialize, Deserialize)]
-pub struct StoredFault {
+pub(super) struct StoredFault {
     name: String,
     from_ns: u64,
     until_ns: u64,
@@ -137,7 +137,7 @@ fn figures(sweep: &Sweep, subject: ComparedMetric) -> (String, SubjectJson) {
 }
 
 /// Returns the numbers of passed, failed and inconclusive runs of a combination, in that order.
-pub fn tally(sweep: &Sweep, combination: usize) -> [u64; 3] {
+pub(super) fn tally(sweep: &Sweep, combination: usize) -> [u64; 3] {
     let rows = sweep.rows_of(combination);
     let count = |verdict| rows.iter().filter(|row| row.verdict == verdict).count() as u64;
     [Verdict::Pass, Verdict::Fail, Verdict::Inconclusive].map(count)
@@ -149,7 +149,7 @@ pub fn sweep_json(sweep: &Sweep, wall_s: Option<f64>) -> String {
 }
 
 /// Returns the contents of `summary.json`, which do not depend on the computer that ran the sweep.
-pub fn pretty(sweep: &Sweep) -> String {
+pub(crate) fn pretty(sweep: &Sweep) -> String {
     indented(&summary(sweep, None))
 }
 
@@ -193,7 +193,7 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
 }
 
 impl SweepHeader {
-    pub fn of(sweep: &Sweep) -> SweepHeader {
+    pub(crate) fn of(sweep: &Sweep) -> SweepHeader {
         SweepHeader {
             scenario: sweep.combinations.first().map_or(String::new(), |c| c.scenario.clone()),
             title: sweep.title.clone(),
@@ -209,7 +209,7 @@ impl SweepHeader {
     }
 
     /// Creates a sweep with this definition and no runs.
-    pub fn sweep(self, catalogue: Catalogue) -> Sweep {
+    pub(crate) fn sweep(self, catalogue: Catalogue) -> Sweep {
         let combinations =
             self.combinations.into_iter().map(CombinationJson::combination).collect();
         let seeds = self.seeds.0..=self.seeds.1;
@@ -221,7 +221,7 @@ impl SweepHeader {
 }
 
 impl StoredFault {
-    pub fn of(span: &FaultSpan) -> StoredFault {
+    pub(super) fn of(span: &FaultSpan) -> StoredFault {
         let ns = |seconds: f64| (seconds * 1e9).round() as u64;
         StoredFault {
             name: span.name.clone(),
@@ -231,7 +231,7 @@ impl StoredFault {
         }
     }
 
-    pub fn span(self) -> FaultSpan {
+    pub(super) fn span(self) -> FaultSpan {
         FaultSpan {
             name: self.name,
             from: SimTime(self.from_ns).as_secs_f64(),

@@ -101,7 +101,7 @@ const TABLES: [LongTable; 5] = [
 ];
 
 /// Renders all long-format tables as (file name, contents).
-pub fn long_tables(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
+pub(crate) fn long_tables(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
     let write = |long: &LongTable| {
         let mut table = ParquetTable::new(&[RUN, long.columns].concat());
         for row in &sweep.rows {

@@ -18,7 +18,7 @@ const LOSSES: [(&str, &str, &str); 3] = [
 ];
 
 /// Returns whether `name` is one of the loss metrics.
-pub fn is_loss(name: &str) -> bool {
+pub(crate) fn is_loss(name: &str) -> bool {
     LOSSES.iter().any(|(loss, ..)| *loss == name)
 }
 
@@ -49,7 +49,7 @@ fn subjects(sweep: &Sweep) -> Vec<(ComparedMetric, &'static str)> {
 
 /// Returns the header and rows of the loss table, or `None` if it does not apply. A row has the
 /// setting, then each loss as its median and 10th to 90th percentile.
-pub fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
+pub(super) fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
     let subjects = subjects(sweep);
     if subjects.is_empty() {
         return None;
@@ -76,7 +76,7 @@ pub fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
 
 /// Returns the panel chart of the losses, or `None` if it does not apply or there are too many
 /// settings.
-pub fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
+pub(super) fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
     let subjects = subjects(sweep);
     let count = sweep.combinations.len();
     if subjects.is_empty() || count > BARS_MAX {

@@ -21,7 +21,7 @@ const FAILED_MAX: usize = 200;
 
 /// Renders the report page with `charts` embedded. `completing` lists the commands that execute the
 /// missing runs.
-pub fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> String {
+pub(super) fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> String {
     let mut page = Html::begin(
         Some(sweep.outcome()).filter(|_| !sweep.is_impact_only()),
         &sweep.title,
@@ -71,7 +71,7 @@ fn side_by_side(page: &mut Html, sweep: &Sweep) {
 }
 
 /// Describes in one line what was run.
-pub fn facts(sweep: &Sweep) -> String {
+pub(super) fn facts(sweep: &Sweep) -> String {
     let scenarios = unique_in_order(sweep.combinations.iter().map(|c| c.scenario.as_str()));
     let runs = sweep.rows.len() as u64;
     let runs = match sweep.missing() {

@@ -8,7 +8,7 @@ use winstorm_scenario::metrics::sweep::Sweep;
 
 /// The coverage of one counter or expectation.
 #[derive(Serialize)]
-pub struct CoverageItem {
+pub(super) struct CoverageItem {
     pub what: String,
     /// The number of runs in which it occurred or held.
     pub runs: u64,
@@ -19,7 +19,7 @@ pub struct CoverageItem {
 
 /// Returns the coverage of the fault families, the expectations and the counters, in that order,
 /// with the rarest first in each group.
-pub fn reached(sweep: &Sweep) -> Vec<CoverageItem> {
+pub(super) fn reached(sweep: &Sweep) -> Vec<CoverageItem> {
     let new = |what| CoverageItem { what, runs: 0, first: None };
     let mut counted: Vec<CoverageItem> =
         sweep.metrics.iter().map(|(name, _)| new(metric_label(&sweep.catalogue, name))).collect();
@@ -50,7 +50,7 @@ pub fn reached(sweep: &Sweep) -> Vec<CoverageItem> {
 
 /// Returns two lists: the items that were reached, each with its number of runs, and the items that
 /// never were.
-pub fn describe_coverage(sweep: &Sweep) -> [Vec<String>; 2] {
+pub(crate) fn describe_coverage(sweep: &Sweep) -> [Vec<String>; 2] {
     let (never, some): (Vec<_>, Vec<_>) = reached(sweep).into_iter().partition(|it| it.runs == 0);
     let (all, some): (Vec<_>, Vec<_>) =
         some.into_iter().partition(|it| it.runs == sweep.rows.len() as u64);

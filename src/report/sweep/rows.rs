@@ -142,7 +142,7 @@ pub fn resume_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> 
 
 /// Returns a message explaining that `folder` holds an unfinished sweep and how to resume it.
 /// `first` is the header line of that sweep.
-pub fn unfinished_sweep_message(first: &str, folder: &Path) -> String {
+pub(crate) fn unfinished_sweep_message(first: &str, folder: &Path) -> String {
     let how = match serde_json::from_str::<SweepHeader>(first) {
         Ok(header) => {
             let (shard, sweep) = (header.shard, header.sweep(Catalogue::default()));

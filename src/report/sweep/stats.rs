@@ -9,7 +9,7 @@ use winstorm_scenario::metrics::{Catalogue, Rank};
 
 /// A per-run statistic by which the settings of a sweep are compared.
 #[derive(Clone, Debug)]
-pub struct ComparedMetric {
+pub(super) struct ComparedMetric {
     /// Indexes of the underlying metrics. A repeating fault has one for each occurrence.
     pub metrics: Vec<u32>,
     /// The metric name, without the occurrence number of a repeating fault.
@@ -26,7 +26,7 @@ pub struct ComparedMetric {
 
 /// The statistic that reduces a metric to one number per run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Statistic {
+pub(super) enum Statistic {
     /// The metric's only value.
     Value,
     /// The median within a run, across all occurrences of a fault.
@@ -37,7 +37,7 @@ pub enum Statistic {
 
 /// Summary of a statistic across the seeds of one combination.
 #[derive(Copy, Clone, PartialEq, Debug, Serialize)]
-pub struct Spread {
+pub(super) struct Spread {
     /// Number of runs that recorded the metric.
     pub n: u64,
     pub median: f64,
@@ -48,7 +48,7 @@ pub struct Spread {
 }
 
 /// Returns every statistic by which settings can be compared, most important first.
-pub fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
+pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
     let better: Vec<Better> =
         sweep.metrics.iter().map(|(name, _)| preferred_direction(&sweep.catalogue, name)).collect();
     // If the median equals the worst value in every run, one statistic is enough.
@@ -90,7 +90,7 @@ pub fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
 }
 
 /// Returns the compared metrics that are not details and that differ between runs.
-pub fn informative_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
+pub(crate) fn informative_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
     compared_metrics(sweep)
         .into_iter()
         .filter(|it| !is_detail(&sweep.catalogue, &it.key) && !it.is_constant(sweep))
@@ -113,7 +113,7 @@ fn without_occurrence(name: &str) -> String {
 }
 
 /// Returns whether the metric is useful only for inspecting the internals of a host.
-pub fn is_detail(catalogue: &Catalogue, name: &str) -> bool {
+pub(crate) fn is_detail(catalogue: &Catalogue, name: &str) -> bool {
     matches!(catalogue.rank(name), Rank::Detail(_))
 }
 
@@ -125,12 +125,12 @@ fn preferred_direction(catalogue: &Catalogue, name: &str) -> Better {
 
 impl ComparedMetric {
     /// Returns whether any combination differs from the first one on some seed.
-    pub fn depends_on_setting(&self, sweep: &Sweep) -> bool {
+    pub(crate) fn depends_on_setting(&self, sweep: &Sweep) -> bool {
         (1..sweep.combinations.len()).any(|c| self.by_seed(sweep, c) != self.by_seed(sweep, 0))
     }
 
     /// Selects this statistic from the figures of one run.
-    pub fn value(&self, figures: &MetricValues) -> f64 {
+    pub(super) fn value(&self, figures: &MetricValues) -> f64 {
         match (self.statistic, self.better) {
             (Statistic::Value | Statistic::Median, _) => figures.p50,
             (Statistic::Worst, Better::More) => figures.min,
@@ -139,7 +139,7 @@ impl ComparedMetric {
     }
 
     /// Returns `(seed, value)` for each run of a combination, in seed order.
-    pub fn by_seed(&self, sweep: &Sweep, combination: usize) -> Vec<(u64, f64)> {
+    pub(crate) fn by_seed(&self, sweep: &Sweep, combination: usize) -> Vec<(u64, f64)> {
         let rows = sweep.rows_of(combination).iter();
         rows.filter_map(|row| {
             let figure = |id: &u32| {
@@ -159,7 +159,7 @@ impl ComparedMetric {
     }
 
     /// Returns the values of a combination's runs in ascending order.
-    pub fn values(&self, sweep: &Sweep, combination: usize) -> Vec<f64> {
+    pub(super) fn values(&self, sweep: &Sweep, combination: usize) -> Vec<f64> {
         let mut values: Vec<f64> =
             self.by_seed(sweep, combination).into_iter().map(|(_, v)| v).collect();
         values.sort_by(f64::total_cmp);
@@ -168,7 +168,7 @@ impl ComparedMetric {
 
     /// Summarizes the values of a combination's runs, or returns `None` if no run recorded the
     /// metric.
-    pub fn spread(&self, sweep: &Sweep, combination: usize) -> Option<Spread> {
+    pub(super) fn spread(&self, sweep: &Sweep, combination: usize) -> Option<Spread> {
         let values = self.values(sweep, combination);
         let (first, last) = (*values.first()?, *values.last()?);
         Some(Spread {
@@ -186,7 +186,7 @@ impl ComparedMetric {
 
     /// Returns text such as `3 of 12 runs` if only some of a combination's runs have a value. A run
     /// has no value if the measured event never occurred.
-    pub fn partial_coverage(&self, sweep: &Sweep, combination: usize) -> Option<String> {
+    pub(crate) fn partial_coverage(&self, sweep: &Sweep, combination: usize) -> Option<String> {
         let all = sweep.rows_of(combination).len();
         let with_it = self.by_seed(sweep, combination).len();
         (0 < with_it && with_it < all)
@@ -195,7 +195,7 @@ impl ComparedMetric {
 
     /// Returns the differences from the first combination on each seed that both have, in ascending
     /// order.
-    pub fn differences(&self, sweep: &Sweep, combination: usize) -> Vec<f64> {
+    pub(super) fn differences(&self, sweep: &Sweep, combination: usize) -> Vec<f64> {
         let (first, own) =
             (BTreeMap::from_iter(self.by_seed(sweep, 0)), self.by_seed(sweep, combination));
         let mut all: Vec<f64> =
@@ -205,7 +205,7 @@ impl ComparedMetric {
     }
 
     /// Returns whether all runs have the same value.
-    pub fn is_constant(&self, sweep: &Sweep) -> bool {
+    pub(crate) fn is_constant(&self, sweep: &Sweep) -> bool {
         let mut all = (0..sweep.combinations.len()).flat_map(|c| self.by_seed(sweep, c));
         let first = all.next().map(|(_, value)| value);
         all.all(|(_, value)| Some(value) == first)

@@ -52,12 +52,12 @@ fn metric_cells(row: &Row, singles: &[bool]) -> Vec<Option<f64>> {
 }
 
 /// Returns the verdict of a run as a single word, or `panic` if the run panicked.
-pub fn verdict_of(row: &Row) -> &'static str {
+pub(crate) fn verdict_of(row: &Row) -> &'static str {
     if row.panicked() { "panic" } else { verdict_key(row.verdict) }
 }
 
 /// Describes the failures of a run: each failed expectation and what was observed.
-pub fn describe_failures(sweep: &Sweep, row: &Row) -> String {
+pub(crate) fn describe_failures(sweep: &Sweep, row: &Row) -> String {
     let one = |(expectation, detail): &(Option<u32>, String)| {
         format!("{}: {}", sweep.expectation_name(*expectation), failure_signature(detail))
     };
@@ -65,7 +65,7 @@ pub fn describe_failures(sweep: &Sweep, row: &Row) -> String {
 }
 
 /// Returns the contents of `runs.csv`.
-pub fn runs_csv(sweep: &Sweep) -> String {
+pub(crate) fn runs_csv(sweep: &Sweep) -> String {
     let mut out = String::new();
     let fixed = ["combination"].map(String::from).into_iter();
     let axes = sweep.axes.iter().map(|axis| format!("vary.{axis}"));
@@ -100,7 +100,7 @@ pub fn runs_csv(sweep: &Sweep) -> String {
 }
 
 /// Returns the contents of `failures.csv`.
-pub fn failures_csv(sweep: &Sweep) -> String {
+pub(crate) fn failures_csv(sweep: &Sweep) -> String {
     let mut out = String::new();
     let head = ["combination", "seed", "expectation", "what", "detail", "again", "verdict"];
     csv_row(&mut out, head);
@@ -126,7 +126,7 @@ pub fn failures_csv(sweep: &Sweep) -> String {
 }
 
 /// Returns the contents of `impact.csv`, or `None` if the scenario has no impact analysis.
-pub fn impact_csv(sweep: &Sweep) -> Option<String> {
+pub(crate) fn impact_csv(sweep: &Sweep) -> Option<String> {
     let all = Some(sweep.impacts()).filter(|all| !all.is_empty())?;
     let mut out = String::new();
     crate::impact::cells(&all).into_iter().for_each(|cells| csv_row(&mut out, cells));

@@ -14,7 +14,7 @@ use winstorm_registry::{KeyPath, Value as Data};
 use winstorm_sim::{Host, HostEventKind, ProgramState};
 
 /// The conditions on hosts and on the whole run.
-pub static CONDITIONS: &[Keyword<Condition>] = &[
+pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("measure", Table(&METRIC), "A measure at the end of the run."),
         "A number that was counted or timed all along, such as the longest time a change took to reach every server.",
@@ -60,7 +60,7 @@ pub static CONDITIONS: &[Keyword<Condition>] = &[
 ];
 
 /// The conditions on registries and services.
-pub static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
+pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("registry_value", Table(&REGISTRY_VALUE), "A value in the registry of hosts."),
         "What regedit would show on those machines.",

@@ -11,7 +11,7 @@ use winstorm_registry::services::SERVICES;
 use winstorm_registry::{KeyPath, Registry, RegistryError, Rights, SecurityDescriptor};
 
 /// The registry step keywords, most common first.
-pub static STEPS: &[Keyword<Step>] = &[
+pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("set_registry", Table(&SET), "Sets a registry value."),
         "An administrator opens regedit and changes a value, or a setup program does.",

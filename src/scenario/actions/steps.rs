@@ -11,7 +11,7 @@ use std::net::Ipv4Addr;
 use winstorm_sim::{HostState, World};
 
 /// The host step keywords, most common first.
-pub static STEPS: &[Keyword<Step>] = &[
+pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("roam", Table(&ROAM), "Moves hosts to another subnet."),
         "Somebody carries a laptop to another building, or a desk moves: the machine gets an address there, and \

@@ -12,7 +12,7 @@ use winstorm_sim::net::SubnetId;
 use winstorm_sim::{HostState, StopKind};
 
 /// The built-in workload keywords, most common first.
-pub static WORKLOADS: &[Keyword<Workload>] = &[
+pub(super) static WORKLOADS: &[Keyword<Workload>] = &[
     table_keyword(
         key("boot_storm", Table(&BOOT_STORM), "Many hosts are switched on at once."),
         "Monday morning at nine, or the minute after a power failure: everybody starts, and every machine wants to \

@@ -91,7 +91,7 @@ pub fn count_range(within: &CountRange) -> String {
 }
 
 /// Describes the limit that an expectation places on a metric.
-pub fn metric_limit(name: &str, figure: Figure, limit: &Limit) -> String {
+pub(crate) fn metric_limit(name: &str, figure: Figure, limit: &Limit) -> String {
     let value = |v: LimitValue| match v {
         LimitValue::Duration(d) => time(d),
         LimitValue::Count(n) => n.to_string(),

@@ -33,7 +33,7 @@ use crate::{
 use winstorm_sim::net::{Carrier, RuleEffect};
 
 /// The built-in fault keywords, most common first.
-pub static FAULTS: &[Keyword<Fault>] = &[
+pub(crate) static FAULTS: &[Keyword<Fault>] = &[
     crash::CRASH,
     power_cut::POWER_CUT,
     pause::PAUSE,

@@ -155,7 +155,10 @@ pub enum AliasTarget {
 }
 
 /// Returns the keys that the alias `word` may stand for, most likely first.
-pub fn keys_for_alias(vocabulary: &Vocabulary, word: &str) -> impl Iterator<Item = &'static str> {
+pub(crate) fn keys_for_alias(
+    vocabulary: &Vocabulary,
+    word: &str,
+) -> impl Iterator<Item = &'static str> {
     let word = word.trim().to_lowercase().replace([' ', '-'], "_");
     let all = synonyms(vocabulary).filter(move |(words, _)| words.contains(&word.as_str()));
     all.flat_map(|(_, keys)| *keys).copied()
@@ -205,7 +208,7 @@ pub fn all_tables(vocabulary: &Vocabulary) -> Vec<&'static Spec> {
 }
 
 /// Recursively adds the tables within `kind` that are not yet in `all`.
-pub fn add_tables(vocabulary: &Vocabulary, kind: &Kind, all: &mut Vec<&'static Spec>) {
+pub(crate) fn add_tables(vocabulary: &Vocabulary, kind: &Kind, all: &mut Vec<&'static Spec>) {
     match kind {
         Kind::Table(spec) if !all.iter().any(|known| known.what == spec.what) => {
             all.push(spec);

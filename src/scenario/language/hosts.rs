@@ -8,7 +8,7 @@ use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::disk::DiskParams;
 
 /// The operating system versions that a host can emulate.
-pub const PROFILES: &[&str] = &[
+pub(crate) const PROFILES: &[&str] = &[
     "nt40",
     "w2k",
     "w2k3",
@@ -137,7 +137,7 @@ static CLOCK: Spec = spec(
 static CPU: Spec = spec("a processor", CPU_PARAMETERS.keys);
 
 /// The keys of a host's `cpu` table.
-pub const CPU_PARAMETERS: Parameters<CpuConfig> = parameters! {
+pub(crate) const CPU_PARAMETERS: Parameters<CpuConfig> = parameters! {
     CpuConfig {
         registration: Duration, "Time of a registration or refresh. Default 1ms.";
         release: Duration, "Time of a release. Default 1ms.";

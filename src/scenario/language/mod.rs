@@ -15,11 +15,11 @@ mod swarm;
 
 pub use super::grammar::{Choice, Key, Kind, Spec};
 pub use actions::{EACH_OF, FAULT, PROBE, STEP, WORKLOAD};
-pub use aliases::{
-    AliasTarget, add_tables, all_tables, keys_for_alias, resolve_alias, synonyms, tables_of,
-};
+pub use aliases::{AliasTarget, all_tables, resolve_alias, synonyms, tables_of};
+pub(crate) use aliases::{add_tables, keys_for_alias};
 pub use expects::EXPECT;
-pub use hosts::{CPU_PARAMETERS, DISK_PARAMETERS};
+pub(crate) use hosts::CPU_PARAMETERS;
+pub use hosts::DISK_PARAMETERS;
 
 use super::grammar::{key, required_key, spec};
 use crate::grammar::KeywordKind;

@@ -143,7 +143,7 @@ impl PlanBuilder<'_> {
 }
 
 /// Derives a label from a fault's keyword and target, such as `power_cut wins-a`.
-pub fn default_label(vocabulary: &Vocabulary, table: &Table) -> String {
+pub(crate) fn default_label(vocabulary: &Vocabulary, table: &Table) -> String {
     let Some(entry) = table.entries.iter().find(|e| !FAULT.is_common_key(&e.key)) else {
         return "fault".to_string();
     };

@@ -26,10 +26,11 @@ mod swarm;
 mod workloads;
 
 pub use bundles::bundle_members;
-pub use faults::default_label;
+pub(crate) use faults::default_label;
 pub use names::netbios_uppercase;
-pub use plan_builder::{PlanBuilder, ReadFile};
-pub use steps::default_label as made_step_label;
+pub use plan_builder::PlanBuilder;
+pub(crate) use plan_builder::ReadFile;
+pub(crate) use steps::default_label as made_step_label;
 
 use super::diagnose::Diagnostics;
 use super::document::{Item, Span, Table};
@@ -42,7 +43,7 @@ use winstorm_base::{Digest, SimDuration};
 
 /// Lowers a document to a plan. Reports all errors to `out`, including those that merely follow
 /// from others.
-pub fn lower(
+pub(crate) fn lower(
     plugins: &Plugins,
     root: &Table,
     story: Vec<String>,

@@ -13,10 +13,10 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Digest, SimTime};
 
 /// Reads a file named by a scenario, returning its contents or an error message.
-pub type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, String> + 'a;
+pub(crate) type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, String> + 'a;
 
 /// The reason why a fault or step has no effect, as (message, hint), or `None` if it may have one.
-pub type NoEffectReason = Option<(String, &'static str)>;
+pub(super) type NoEffectReason = Option<(String, &'static str)>;
 
 /// The state of lowering a scenario file to a plan.
 pub struct PlanBuilder<'a> {

@@ -57,7 +57,7 @@ fn action(table: &Table) -> Option<&Entry> {
 }
 
 /// Derives a label from a step's keyword and time, such as `scavenge at 09:00`.
-pub fn default_label(table: &Table) -> String {
+pub(crate) fn default_label(table: &Table) -> String {
     let key = action(table).map_or("step", |action| &action.key);
     format!("{key} at {}", table.text("at").unwrap_or_default())
 }

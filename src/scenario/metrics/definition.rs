@@ -84,6 +84,7 @@ macro_rules! __metrics {
     )*) => {
         $(
             #[doc = $what]
+            #[allow(unreachable_pub, reason = "the macro is also used in private modules")]
             pub static $id: $crate::metrics::definition::MetricDefinition =
                 $crate::metrics::definition::MetricDefinition {
                     name: $name,
@@ -100,6 +101,7 @@ macro_rules! __metrics {
                 };
         )*
         /// All metrics defined in this module.
+        #[allow(unreachable_pub, reason = "the macro is also used in private modules")]
         pub static METRICS: &[&$crate::metrics::definition::MetricDefinition] = &[$(&$id),*];
     };
 }

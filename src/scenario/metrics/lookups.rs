@@ -60,7 +60,7 @@ pub const EVALUATED_RESULTS: [LookupResult; 4] =
     [LookupResult::Right, LookupResult::Stale, LookupResult::Wrong, LookupResult::Failed];
 
 /// The number of [`LookupResult`] variants.
-pub const RESULT_KINDS: usize = 6;
+pub(crate) const RESULT_KINDS: usize = 6;
 
 /// A completed lookup.
 #[derive(Copy, Clone, Debug)]

@@ -33,7 +33,7 @@ metrics! {
 
 /// A registration that is known again within this time was not lost: hosts that move or start need a few
 /// seconds, and a name that is challenged a few more.
-pub const LOST_AFTER: SimDuration = SimDuration::from_secs(60);
+pub(crate) const LOST_AFTER: SimDuration = SimDuration::from_secs(60);
 
 /// The unresolved-time state of one client.
 #[derive(Copy, Clone, Default, Debug)]

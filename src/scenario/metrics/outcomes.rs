@@ -259,4 +259,4 @@ impl ExpectationResult {
 }
 
 /// Seconds since the start of the run.
-pub type SimTimeSecs = f64;
+pub(super) type SimTimeSecs = f64;

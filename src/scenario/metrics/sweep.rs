@@ -459,7 +459,7 @@ impl CommonFaults {
 ///
 /// If so, clears the run-specific details in `first`: the affected hosts where they differ, and the
 /// packet counts.
-pub fn merge_common_faults(first: &mut [FaultSpan], second: &[FaultSpan]) -> bool {
+pub(crate) fn merge_common_faults(first: &mut [FaultSpan], second: &[FaultSpan]) -> bool {
     let same = first.len() == second.len() && first.iter().zip(second).all(|(a, b)| a.is_like(b));
     for (mine, theirs) in first.iter_mut().zip(second).filter(|_| same) {
         if mine.hit != theirs.hit {

@@ -9,7 +9,7 @@ use winstorm_netbios::wins::StreamId;
 
 /// An entry in a recording.
 #[derive(Debug)]
-pub enum RecordingEntry<'a> {
+pub(crate) enum RecordingEntry<'a> {
     /// A recorded input.
     Input {
         /// The number of the input, starting at 1.
@@ -121,7 +121,7 @@ impl Recording {
     /// # Errors
     ///
     /// Returns [`RecordingError::Damaged`] if this entry or an earlier one is corrupt.
-    pub fn next_entry(&mut self) -> Result<RecordingEntry<'_>, RecordingError> {
+    pub(crate) fn next_entry(&mut self) -> Result<RecordingEntry<'_>, RecordingError> {
         let (input, at) = (self.so_far.inputs + 1, self.at as u64);
         self.entry().or_else(|unread| match unread {
             BadEntry::Short => Ok(RecordingEntry::CutOff),

@@ -58,14 +58,14 @@ pub(super) struct PacketEventLog {
 }
 
 impl PacketEventLog {
-    pub fn set_enabled(&mut self, on: bool) {
+    pub(super) fn set_enabled(&mut self, on: bool) {
         self.is_on = on;
         self.messages.clear();
     }
 
     /// Records a sent message and returns its number.
     #[cold]
-    pub fn sent(
+    pub(super) fn sent(
         &mut self,
         by: ActorId,
         to: Option<ActorId>,
@@ -83,12 +83,12 @@ impl PacketEventLog {
         self.sent
     }
 
-    pub fn put(&mut self, slot: u32, message: u64) {
+    pub(super) fn put(&mut self, slot: u32, message: u64) {
         self.messages.resize(self.messages.len().max(slot as usize + 1), 0);
         self.messages[slot as usize] = message;
     }
 
-    pub fn copied(&mut self, slot: u32, copy: u32) {
+    pub(super) fn copied(&mut self, slot: u32, copy: u32) {
         if self.is_on {
             self.put(copy, self.messages.get(slot as usize).copied().unwrap_or(0));
         }
@@ -99,7 +99,7 @@ impl PacketEventLog {
     /// Recent duplicates are suppressed, because several services on a host may process the same
     /// message.
     #[inline]
-    pub fn mark(&mut self, slot: u32, mark: impl FnOnce(u64) -> PacketEvent) {
+    pub(super) fn mark(&mut self, slot: u32, mark: impl FnOnce(u64) -> PacketEvent) {
         if let Some(&message @ 1..) = self.messages.get(slot as usize) {
             let mark = mark(message);
             if !self.list.iter().rev().take(8).any(|known| *known == mark) {

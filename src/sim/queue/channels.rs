@@ -30,7 +30,7 @@ const EMPTY_KEY: OrderKey = (u64::MAX, u64::MAX);
 
 /// All channels of an event queue.
 #[derive(Default, Debug)]
-pub struct Channels {
+pub(crate) struct Channels {
     channels: Vec<QueueChannel>,
     /// The tournament tree of `(key, channel)` pairs. Index 1 holds the minimum, index `n` the
     /// lesser of `2n` and `2n + 1`, and the upper half the leaves.
@@ -40,7 +40,7 @@ pub struct Channels {
 
 /// Where [`Channels::push`] or [`Channels::overtake`] put an event.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum PushOutcome {
+pub(super) enum PushOutcome {
     /// The event became the head of its channel.
     First,
     /// The event was queued after others.
@@ -57,7 +57,7 @@ struct QueueChannel {
 
 impl Channels {
     /// Creates an empty channel with the given delay.
-    pub fn add(&mut self, delay: SimDuration) -> ChannelId {
+    pub(super) fn add(&mut self, delay: SimDuration) -> ChannelId {
         self.channels.push(QueueChannel { delay, events: EventFifo::default() });
         let leaves = self.channels.len().next_power_of_two();
         if self.heads.len() < 2 * leaves {
@@ -72,13 +72,13 @@ impl Channels {
 
     /// Returns the delay of `channel`.
     #[inline(always)]
-    pub fn delay(&self, channel: ChannelId) -> SimDuration {
+    pub(super) fn delay(&self, channel: ChannelId) -> SimDuration {
         self.channels[channel.0 as usize].delay
     }
 
     /// Appends an event to a channel, unless it sorts before the channel's last event.
     #[inline(always)]
-    pub fn push(&mut self, channel: ChannelId, event: Event) -> PushOutcome {
+    pub(super) fn push(&mut self, channel: ChannelId, event: Event) -> PushOutcome {
         let queue = &mut self.channels[channel.0 as usize].events;
         let before = queue.len();
         if before > 0 && pack_key(key_of(queue.at(before - 1))) > pack_key(key_of(&event)) {
@@ -98,7 +98,7 @@ impl Channels {
     }
 
     /// Inserts an event in sorted position, provided that is near the tail of the channel.
-    pub fn overtake(&mut self, channel: ChannelId, event: Event) -> PushOutcome {
+    pub(super) fn overtake(&mut self, channel: ChannelId, event: Event) -> PushOutcome {
         let queue = &mut self.channels[channel.0 as usize].events;
         let near = (0..queue.len()).rev().take(OVERTAKEN_MAX + 1);
         let overtaken = near.take_while(|&at| key_of(queue.at(at)) > key_of(&event)).count();
@@ -118,13 +118,13 @@ impl Channels {
     /// Returns the `(time, id)` of the earliest head, or [`u64::MAX`] for both if all channels are
     /// empty.
     #[inline(always)]
-    pub fn first(&self) -> (u64, u64) {
+    pub(super) fn first(&self) -> (u64, u64) {
         self.heads.get(1).map_or(EMPTY_KEY, |&(key, _)| key)
     }
 
     /// Removes and returns the earliest event. At least one channel must be non-empty.
     #[inline(always)]
-    pub fn pop(&mut self, mut touch: impl FnMut(&Event)) -> Event {
+    pub(super) fn pop(&mut self, mut touch: impl FnMut(&Event)) -> Event {
         let channel = self.heads[1].1;
         let queue = &mut self.channels[channel as usize].events;
         let event = queue.pop();
@@ -157,22 +157,22 @@ impl Channels {
     }
 
     /// Returns the number of channels.
-    pub fn count(&self) -> usize {
+    pub(super) fn count(&self) -> usize {
         self.channels.len()
     }
 
     /// Returns the total number of events in all channels.
-    pub fn events(&self) -> usize {
+    pub(super) fn events(&self) -> usize {
         self.events
     }
 
     /// Returns the bytes allocated for events.
-    pub fn event_bytes(&self) -> usize {
+    pub(super) fn event_bytes(&self) -> usize {
         self.channels.iter().map(|channel| channel.events.bytes()).sum()
     }
 
     /// Returns the bytes allocated for the channels, excluding their events.
-    pub fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         self.channels.capacity() * size_of::<QueueChannel>()
             + self.heads.capacity() * size_of::<(OrderKey, u32)>()
     }

@@ -14,18 +14,18 @@ const CHUNK: usize = 16;
 const LOW: u32 = CHUNK as u32 - 1;
 const BITS: u32 = CHUNK.trailing_zeros();
 /// The null link, meaning no chunk or timer.
-pub const NONE: u32 = u32::MAX;
+pub(super) const NONE: u32 = u32::MAX;
 /// The exclusive upper bound of slot indices. Bit 31 distinguishes timers from events in a sorted
 /// run.
-pub const SLOTS_MAX: usize = 1 << 31;
+pub(super) const SLOTS_MAX: usize = 1 << 31;
 
 /// The placeholder stored in unused slots.
-pub const EMPTY: Event =
+pub(super) const EMPTY: Event =
     Event { time: SimTime::ZERO, id: EventId(0), target: ActorId(0), payload: 0 };
 
 /// The pool of chunks of an event queue.
 #[derive(Debug)]
-pub struct Chunks {
+pub(crate) struct Chunks {
     chunks: Vec<[Event; CHUNK]>,
     links: Vec<u32>,
     free: u32,
@@ -40,13 +40,13 @@ impl Default for Chunks {
 impl Chunks {
     /// Returns the event in slot `place`.
     #[inline(always)]
-    pub fn get(&self, place: u32) -> &Event {
+    pub(super) fn get(&self, place: u32) -> &Event {
         &self.chunks.as_flattened()[place as usize]
     }
 
     /// Adds an event to a bag. An empty bag has `*bag == 0`.
     #[inline(always)]
-    pub fn push(&mut self, bag: &mut u32, event: Event) {
+    pub(super) fn push(&mut self, bag: &mut u32, event: Event) {
         let mut place = *bag;
         if place & LOW == 0 {
             let chunk = self.take();
@@ -68,7 +68,7 @@ impl Chunks {
 
     /// Appends the range of used slots in each chunk of a bag to `parts`, and prefetches the
     /// chunks. Walking the small link array is quick, so the events load from memory in parallel.
-    pub fn gather(&self, bag: u32, parts: &mut Vec<Range<u32>>) {
+    pub(super) fn gather(&self, bag: u32, parts: &mut Vec<Range<u32>>) {
         let mut end = bag;
         while end != 0 {
             let chunk = (end - 1) >> BITS;
@@ -80,13 +80,13 @@ impl Chunks {
 
     /// Returns the events in a range produced by [`Chunks::gather`].
     #[inline(always)]
-    pub fn part(&self, places: &Range<u32>) -> &[Event] {
+    pub(super) fn part(&self, places: &Range<u32>) -> &[Event] {
         &self.chunks.as_flattened()[places.start as usize..places.end as usize]
     }
 
     /// Puts the chunk that contains `places` on the free list.
     #[inline(always)]
-    pub fn release_part(&mut self, places: &Range<u32>) {
+    pub(super) fn release_part(&mut self, places: &Range<u32>) {
         let chunk = places.start >> BITS;
         self.links[chunk as usize] = self.free;
         self.free = chunk;
@@ -104,7 +104,7 @@ impl Chunks {
     }
 
     /// Returns the bytes allocated.
-    pub fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         self.chunks.capacity() * size_of::<[Event; CHUNK]>() + self.links.capacity() * 4
     }
 

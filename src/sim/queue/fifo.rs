@@ -9,7 +9,7 @@ use winstorm_base::{Event, reserve_in_large_pages};
 
 /// A first-in, first-out queue of events. The capacity never shrinks.
 #[derive(Debug)]
-pub struct EventFifo {
+pub(crate) struct EventFifo {
     /// The ring buffer, whose length is a power of two.
     buffer: Vec<Event>,
     /// The index of the first event, before wrapping.
@@ -26,20 +26,20 @@ impl Default for EventFifo {
 impl EventFifo {
     /// Returns the number of queued events.
     #[inline(always)]
-    pub fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.len
     }
 
     /// Returns the event `behind` positions after the first. Past the last event, the result is
     /// meaningless but safe to prefetch.
     #[inline(always)]
-    pub fn at(&self, behind: usize) -> &Event {
+    pub(super) fn at(&self, behind: usize) -> &Event {
         &self.buffer[self.slot_index(behind)]
     }
 
     /// Adds an event at the end.
     #[inline(always)]
-    pub fn push(&mut self, event: Event) {
+    pub(super) fn push(&mut self, event: Event) {
         if self.len == self.buffer.len() {
             self.grow();
         }
@@ -51,7 +51,7 @@ impl EventFifo {
     }
 
     /// Inserts an event `behind` positions after the first, shifting later events back.
-    pub fn insert(&mut self, behind: usize, event: Event) {
+    pub(super) fn insert(&mut self, behind: usize, event: Event) {
         self.push(event);
         for at in (behind + 1..self.len).rev() {
             let (a, b) = (self.slot_index(at - 1), self.slot_index(at));
@@ -61,7 +61,7 @@ impl EventFifo {
 
     /// Removes and returns the first event. The queue must not be empty.
     #[inline(always)]
-    pub fn pop(&mut self) -> Event {
+    pub(super) fn pop(&mut self) -> Event {
         // Copying field by field keeps the event in registers.
         let &Event { time, id, target, payload } = self.at(0);
         self.first = self.first.wrapping_add(1);
@@ -70,7 +70,7 @@ impl EventFifo {
     }
 
     /// Returns the bytes allocated.
-    pub fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         self.buffer.capacity() * size_of::<Event>()
     }
 

@@ -10,7 +10,7 @@
 use super::chunks::NONE;
 
 /// Buckets in a ring.
-pub const BUCKETS: u64 = 1 << 9;
+pub(crate) const BUCKETS: u64 = 1 << 9;
 /// The base-2 logarithm of the ratio between the bucket widths of adjacent rings.
 const COARSER: u32 = 6;
 const NAMES: usize = BUCKETS as usize / 64;
@@ -18,24 +18,24 @@ const MASK: usize = BUCKETS as usize - 1;
 /// The maximum number of rings. At the finest width of 2^2 ns, eight are needed to span 2^64 ns.
 const LEVELS_MAX: usize = 10;
 /// The base-2 logarithm of the minimum bucket width, 4 ns.
-pub const SHIFT_MIN: u32 = 2;
+pub(crate) const SHIFT_MIN: u32 = 2;
 /// The base-2 logarithm of the maximum bucket width, 4.3 s, which lets an offset within a bucket
 /// fit in 32 bits.
-pub const SHIFT_MAX: u32 = 32;
+pub(super) const SHIFT_MAX: u32 = 32;
 
 /// The number of timer lists per bucket. Walking a linked list waits for each load in turn, so
 /// several lists are walked in parallel.
-pub const STRANDS: usize = 8;
+pub(crate) const STRANDS: usize = 8;
 
 /// The first timer of each list of a bucket.
-pub type Strands = [u32; STRANDS];
+pub(super) type Strands = [u32; STRANDS];
 
 /// A bucket without timers.
-pub const NO_STRANDS: Strands = [NONE; STRANDS];
+pub(crate) const NO_STRANDS: Strands = [NONE; STRANDS];
 
 /// A ring of buckets of equal width, with a bitmap of the non-empty ones.
 #[derive(Debug)]
-pub struct RingLevel {
+pub(crate) struct RingLevel {
     bags: Box<[u32; BUCKETS as usize]>,
     lists: Box<[Strands; BUCKETS as usize]>,
     words: [u64; NAMES],
@@ -46,7 +46,7 @@ pub struct RingLevel {
 
 /// The rings, and how far they have been opened.
 #[derive(Debug)]
-pub struct Rings {
+pub(super) struct Rings {
     /// The base-2 logarithm of the finest bucket width in nanoseconds.
     shift: u32,
     /// The number of the first unopened bucket of the finest ring.
@@ -56,13 +56,13 @@ pub struct Rings {
 
 /// The position of a bucket: its ring and its index in that ring.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct BucketPosition {
+pub(super) struct BucketPosition {
     pub level: usize,
     pub index: usize,
 }
 
 /// The contents of a bucket: its bag of events and its timer lists.
-pub type BucketContents = (u32, Strands);
+pub(super) type BucketContents = (u32, Strands);
 
 impl RingLevel {
     fn new(end: u64) -> RingLevel {
@@ -134,35 +134,35 @@ fn end_above(next: u64) -> u64 {
 
 impl Rings {
     /// Creates empty rings with buckets of 2^`shift` nanoseconds, opened up to `time`.
-    pub fn new(shift: u32, time: u64) -> Rings {
+    pub(super) fn new(shift: u32, time: u64) -> Rings {
         let next = time >> shift;
         Rings { shift, next, levels: vec![RingLevel::new(end_above(next))] }
     }
 
     /// Returns the base-2 logarithm of the finest bucket width in nanoseconds.
-    pub fn shift(&self) -> u32 {
+    pub(super) fn shift(&self) -> u32 {
         self.shift
     }
 
     /// Returns the number of the first unopened bucket of the finest ring.
-    pub fn next(&self) -> u64 {
+    pub(super) fn next(&self) -> u64 {
         self.next
     }
 
     /// Returns the start time of the first unopened bucket, in nanoseconds.
-    pub fn opened_up_to(&self) -> u64 {
+    pub(super) fn opened_up_to(&self) -> u64 {
         self.next << self.shift
     }
 
     /// Returns `true` if `time` lies in a bucket that has been opened.
     #[inline(always)]
-    pub fn is_open(&self, time: u64) -> bool {
+    pub(super) fn is_open(&self, time: u64) -> bool {
         time >> self.shift < self.next
     }
 
     /// Returns the position of the bucket for `time`, which must not lie in an opened bucket.
     #[inline(always)]
-    pub fn place(&mut self, time: u64) -> BucketPosition {
+    pub(super) fn place(&mut self, time: u64) -> BucketPosition {
         let number = time >> self.shift;
         if number < self.levels[0].end {
             return BucketPosition { level: 0, index: number as usize & MASK };
@@ -188,7 +188,7 @@ impl Rings {
 
     /// Marks a bucket as non-empty and returns its bag, so that an event can be added.
     #[inline(always)]
-    pub fn bag(&mut self, place: BucketPosition) -> &mut u32 {
+    pub(super) fn bag(&mut self, place: BucketPosition) -> &mut u32 {
         let level = &mut self.levels[place.level];
         let index = place.index & MASK;
         if level.bags[index] == 0 {
@@ -199,7 +199,7 @@ impl Rings {
 
     /// Makes `timer` the head of its list in a bucket, and returns the previous head.
     #[inline(always)]
-    pub fn replace_first(&mut self, place: BucketPosition, timer: u32) -> u32 {
+    pub(super) fn replace_first(&mut self, place: BucketPosition, timer: u32) -> u32 {
         let level = &mut self.levels[place.level];
         level.mark(place.index);
         std::mem::replace(&mut level.lists[place.index & MASK][strand_of(timer)], timer)
@@ -207,7 +207,7 @@ impl Rings {
 
     /// Makes `timer` the head of a bucket's list after the previous head, `left`, has been removed.
     #[inline(always)]
-    pub fn set_first(&mut self, place: BucketPosition, left: u32, timer: u32) {
+    pub(super) fn set_first(&mut self, place: BucketPosition, left: u32, timer: u32) {
         let level = &mut self.levels[place.level];
         let index = place.index & MASK;
         level.lists[index][strand_of(left)] = timer;
@@ -220,7 +220,7 @@ impl Rings {
     ///
     /// The contents of coarser buckets that come within range of a finer ring are appended to
     /// `spill`, and the caller must redistribute them.
-    pub fn open_next(&mut self, end: u64, spill: &mut Vec<BucketContents>) -> OpenOutcome {
+    pub(super) fn open_next(&mut self, end: u64, spill: &mut Vec<BucketContents>) -> OpenOutcome {
         let levels = &mut self.levels;
         if let Some(number) = levels[0].next_used(self.next, levels[0].end) {
             if number << self.shift > end {
@@ -244,7 +244,7 @@ impl Rings {
     }
 
     /// Moves the contents of every bucket to `spill`.
-    pub fn take_all(&mut self, spill: &mut Vec<BucketContents>) {
+    pub(super) fn take_all(&mut self, spill: &mut Vec<BucketContents>) {
         for level in &mut self.levels {
             while level.summary != 0 {
                 let word = level.summary.trailing_zeros() as usize;
@@ -255,7 +255,7 @@ impl Rings {
     }
 
     /// Changes the bucket width and repositions the rings at `time`. Every bucket must be empty.
-    pub fn restart(&mut self, shift: u32, time: u64) {
+    pub(super) fn restart(&mut self, shift: u32, time: u64) {
         debug_assert!(self.levels.iter().all(|level| level.summary == 0));
         self.shift = shift;
         self.next = time >> shift;
@@ -293,7 +293,7 @@ impl Rings {
     }
 
     /// Returns the bytes allocated.
-    pub fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         self.levels.capacity() * size_of::<RingLevel>()
             + self.levels.len() * BUCKETS as usize * size_of::<BucketContents>()
     }
@@ -301,7 +301,7 @@ impl Rings {
 
 /// The result of [`Rings::open_next`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum OpenOutcome {
+pub(super) enum OpenOutcome {
     /// No bucket begins early enough. The next one begins at this time or later.
     Nothing(u64),
     /// Coarser buckets came within range. The caller must redistribute the spilled contents and try

@@ -13,14 +13,14 @@ const CLUMP_MAX: u16 = 32;
 
 /// Scratch buffers for sorting, reused across buckets.
 #[derive(Default, Debug)]
-pub struct KeySorter {
+pub(crate) struct KeySorter {
     bins: Vec<u16>,
     dealt: Vec<u64>,
 }
 
 impl KeySorter {
     /// Sorts keys that are all below 2^`bits`; `bits` is at least 32.
-    pub fn sort(&mut self, keys: &mut [u64], bits: u32) {
+    pub(super) fn sort(&mut self, keys: &mut [u64], bits: u32) {
         if !(KEYS_MIN..=KEYS_MAX).contains(&keys.len()) {
             return keys.sort_unstable();
         }
@@ -50,7 +50,7 @@ impl KeySorter {
     }
 
     /// Returns the bytes allocated.
-    pub fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         self.bins.capacity() * size_of::<u16>() + self.dealt.capacity() * size_of::<u64>()
     }
 }

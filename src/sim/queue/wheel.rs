@@ -19,7 +19,7 @@ const TIMERS_MAX: usize = FIRST as usize;
 
 /// All timers of an event queue.
 #[derive(Default, Debug)]
-pub struct TimerWheel {
+pub(crate) struct TimerWheel {
     slots: Vec<WheelSlot>,
     armed: usize,
     late: Vec<LateTimer>,
@@ -54,7 +54,7 @@ fn decode(previous: u32) -> BucketPosition {
 
 impl TimerWheel {
     /// Creates an unarmed timer.
-    pub fn add(&mut self, target: ActorId, payload: u32) -> TimerId {
+    pub(super) fn add(&mut self, target: ActorId, payload: u32) -> TimerId {
         let count = self.slots.len();
         assert!(count < TIMERS_MAX, "2^31 timers");
         if count == self.slots.capacity() {
@@ -66,7 +66,7 @@ impl TimerWheel {
 
     /// Arms an idle timer. Returns whether it went into the late heap.
     #[inline(always)]
-    pub fn arm(&mut self, timer: u32, time: u64, id: u64, rings: &mut Rings) -> bool {
+    pub(super) fn arm(&mut self, timer: u32, time: u64, id: u64, rings: &mut Rings) -> bool {
         let slot = &mut self.slots[timer as usize];
         debug_assert_eq!(slot.previous, IDLE);
         (slot.time, slot.id) = (time, id);
@@ -82,7 +82,7 @@ impl TimerWheel {
     }
 
     /// Puts an armed but unlinked timer into its bucket's list, or into the late heap.
-    pub fn relink(&mut self, timer: u32, rings: &mut Rings) {
+    pub(super) fn relink(&mut self, timer: u32, rings: &mut Rings) {
         let slot = &mut self.slots[timer as usize];
         let time = slot.time;
         if rings.is_open(time) {
@@ -108,7 +108,7 @@ impl TimerWheel {
 
     /// Disarms a timer and returns its previous state.
     #[inline(always)]
-    pub fn cancel(&mut self, timer: u32, rings: &mut Rings) -> PreviousTimerState {
+    pub(super) fn cancel(&mut self, timer: u32, rings: &mut Rings) -> PreviousTimerState {
         let slot = &mut self.slots[timer as usize];
         let (previous, next) = (slot.previous, slot.next);
         if previous == IDLE {
@@ -136,7 +136,7 @@ impl TimerWheel {
     }
 
     /// Returns the deadline of a timer, or `None` if it is not armed.
-    pub fn deadline(&self, timer: u32) -> Option<SimTime> {
+    pub(super) fn deadline(&self, timer: u32) -> Option<SimTime> {
         let slot = &self.slots[timer as usize];
         (slot.previous != IDLE).then_some(SimTime(slot.time))
     }
@@ -144,7 +144,7 @@ impl TimerWheel {
     /// Marks the timers of an opened bucket as part of the run, and calls `each` with the number
     /// and time of each.
     #[inline(always)]
-    pub fn enter_run(&mut self, strands: Strands, mut each: impl FnMut(u32, u64)) {
+    pub(super) fn enter_run(&mut self, strands: Strands, mut each: impl FnMut(u32, u64)) {
         self.walk(strands, |wheel, timer| {
             let slot = &mut wheel.slots[timer as usize];
             slot.previous = IN_RUN;
@@ -153,7 +153,7 @@ impl TimerWheel {
     }
 
     /// Relinks the timers of a spilled bucket into their new buckets.
-    pub fn redistribute(&mut self, strands: Strands, rings: &mut Rings) {
+    pub(super) fn redistribute(&mut self, strands: Strands, rings: &mut Rings) {
         self.walk(strands, |wheel, timer| wheel.relink(timer, rings));
     }
 
@@ -180,25 +180,25 @@ impl TimerWheel {
     }
 
     /// Moves every late timer from the heap to `into`. The caller must relink them.
-    pub fn take_late(&mut self, into: &mut Vec<u32>) {
+    pub(super) fn take_late(&mut self, into: &mut Vec<u32>) {
         into.extend(self.late.drain(..).map(|late| late.timer));
     }
 
     /// Returns `true` if a timer is still in the run, and so has not been cancelled.
     #[inline(always)]
-    pub fn is_in_run(&self, timer: u32) -> bool {
+    pub(super) fn is_in_run(&self, timer: u32) -> bool {
         self.slots[timer as usize].previous == IN_RUN
     }
 
     /// Returns the ID of an armed timer's event.
     #[inline(always)]
-    pub fn id(&self, timer: u32) -> u64 {
+    pub(super) fn id(&self, timer: u32) -> u64 {
         self.slots[timer as usize].id
     }
 
     /// Returns the event of an armed timer.
     #[inline(always)]
-    pub fn event(&self, timer: u32) -> Event {
+    pub(super) fn event(&self, timer: u32) -> Event {
         let slot = &self.slots[timer as usize];
         let (time, id) = (SimTime(slot.time), EventId(slot.id));
         Event { time, id, target: slot.target, payload: slot.payload }
@@ -206,7 +206,7 @@ impl TimerWheel {
 
     /// Fires a timer of the run and returns its event, or `None` if it has been cancelled.
     #[inline(always)]
-    pub fn fire(&mut self, timer: u32) -> Option<Event> {
+    pub(super) fn fire(&mut self, timer: u32) -> Option<Event> {
         let slot = &mut self.slots[timer as usize];
         if slot.previous != IN_RUN {
             return None;
@@ -219,12 +219,12 @@ impl TimerWheel {
 
     /// Returns the `(time, id)` of the earliest late timer, if any.
     #[inline(always)]
-    pub fn first_late(&self) -> Option<(u64, u64)> {
+    pub(super) fn first_late(&self) -> Option<(u64, u64)> {
         self.late.first().map(|late| (late.time, late.id))
     }
 
     /// Returns the number of late timers.
-    pub fn late(&self) -> usize {
+    pub(super) fn late(&self) -> usize {
         self.late.len()
     }
 
@@ -233,7 +233,7 @@ impl TimerWheel {
     /// # Panics
     ///
     /// Panics if there are no late timers.
-    pub fn pop_late(&mut self) -> Event {
+    pub(super) fn pop_late(&mut self) -> Event {
         let timer = self.late[0].timer;
         self.remove_late(0);
         self.armed -= 1;
@@ -288,12 +288,12 @@ impl TimerWheel {
     }
 
     /// Returns the numbers of `(created, armed)` timers.
-    pub fn counts(&self) -> (usize, usize) {
+    pub(super) fn counts(&self) -> (usize, usize) {
         (self.slots.len(), self.armed)
     }
 
     /// Returns the bytes allocated.
-    pub fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         self.slots.capacity() * size_of::<WheelSlot>()
             + self.late.capacity() * size_of::<LateTimer>()
     }
@@ -301,7 +301,7 @@ impl TimerWheel {
 
 /// The state that a timer was in when it was cancelled.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum PreviousTimerState {
+pub(super) enum PreviousTimerState {
     /// Not armed.
     Idle,
     /// In the list of a bucket.

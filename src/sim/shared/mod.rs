@@ -40,7 +40,8 @@ mod volume;
 mod tests;
 
 pub use faults::{BusFault, MediaError};
-pub use params::{BusParams, BusQuirks, CACHE_BYTES_MAX, EVENTS_MAX};
+pub(crate) use params::CACHE_BYTES_MAX;
+pub use params::{BusParams, BusQuirks, EVENTS_MAX};
 pub use snapshot::{BusNodeSnapshot, BusSnapshot, DiskSnapshot};
 pub use types::{
     BootReport, BusAnswer, BusEvent, BusEventKind, BusViolation, Chkdsk, FileError, Flush,

@@ -4,7 +4,7 @@ use winstorm_base::SimDuration;
 
 /// The number of cached bytes per node and disk above which the cache is flushed immediately. The
 /// real cache manager's limit depends on memory; this one bounds the simulator's memory use.
-pub const CACHE_BYTES_MAX: usize = 4 << 20;
+pub(crate) const CACHE_BYTES_MAX: usize = 4 << 20;
 
 /// The maximum number of events buffered for [`super::SharedBus::take_events`]. Further events are
 /// only counted until the buffer is drained.

@@ -14,24 +14,24 @@ use winstorm_wire::{NetbiosName, ScopeId};
 const START: Now = Now { time: SimTime::ZERO, wall: WallTime(0) };
 
 /// Returns the golden packets and two fragments.
-pub fn packets() -> Vec<Vec<u8>> {
+pub(crate) fn packets() -> Vec<Vec<u8>> {
     [golden::packets(), fragments()].concat()
 }
 
 /// Returns the browser frames within the golden packets.
-pub fn frames() -> Vec<Vec<u8>> {
+pub(crate) fn frames() -> Vec<Vec<u8>> {
     golden::packets().iter().map(|packet| packet[FRAME_AT..].to_vec()).collect()
 }
 
 /// Returns the bytes that `encode` appends.
-pub fn written(encode: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
+pub(crate) fn written(encode: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
     let mut bytes = Vec::new();
     encode(&mut bytes);
     bytes
 }
 
 /// Checks that every layer round-trips and that peeking agrees with the decoders.
-pub fn datagram(data: &[u8], features: &mut Features) {
+pub(crate) fn datagram(data: &[u8], features: &mut Features) {
     let peeked = peek_frame(data);
     let Ok(packet) = DatagramPacket::decode(data).inspect_err(|e| features.variant(1, e)) else {
         return;
@@ -50,7 +50,7 @@ pub fn datagram(data: &[u8], features: &mut Features) {
 }
 
 /// Fuzzes a frame without its envelope, whose length fields would reject most mutations.
-pub fn frame(data: &[u8], features: &mut Features) {
+pub(crate) fn frame(data: &[u8], features: &mut Features) {
     for mailslot in [BROWSE, LANMAN] {
         match BrowseFrame::decode_with_trailing(mailslot, data) {
             Ok((frame, trailing)) => {
@@ -64,7 +64,7 @@ pub fn frame(data: &[u8], features: &mut Features) {
 
 /// Delivers `data` before and between two fragments. The service must send no response and retain
 /// nothing for long.
-pub fn service(data: &[u8], features: &mut Features) {
+pub(crate) fn service(data: &[u8], features: &mut Features) {
     let (mut service, mut out, halves) = (new_service(), Outbox::default(), fragments());
     for bytes in [data, &halves[0], data, &halves[1]] {
         service.handle(DatagramInput::Packet { bytes, holds: &|_| true }, START, &mut out);

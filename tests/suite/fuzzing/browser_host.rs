@@ -80,7 +80,7 @@ impl IsolatedHost {
 
 /// Sends a frame in a valid envelope to each name of a host of any version, before, during or after
 /// its election.
-pub fn host(data: &[u8], features: &mut Features) {
+pub(crate) fn host(data: &[u8], features: &mut Features) {
     use BrowserVersion::*;
     static ENVELOPE: std::sync::LazyLock<Vec<u8>> =
         std::sync::LazyLock::new(|| super::browser::packets().remove(0));
@@ -133,7 +133,7 @@ impl ListSource for TwoServers {
 }
 
 /// Returns the messages of a normal session, each prefixed with its index.
-pub fn messages() -> Vec<Vec<u8>> {
+pub(crate) fn messages() -> Vec<Vec<u8>> {
     let said = converse(None, &mut Features::default());
     assert_eq!(said.len(), MESSAGES);
     said
@@ -141,7 +141,7 @@ pub fn messages() -> Vec<Vec<u8>> {
 
 /// Replaces one message of a session: the first byte selects the message, and the rest replaces it.
 /// The fetch must complete exactly once and leave nothing open.
-pub fn session(data: &[u8], features: &mut Features) {
+pub(crate) fn session(data: &[u8], features: &mut Features) {
     converse(
         data.split_first().map(|(&place, bytes)| (usize::from(place) % MESSAGES, bytes)),
         features,

@@ -28,7 +28,7 @@ fn golden(replication: bool) -> Vec<Vec<u8>> {
 }
 
 /// Decodes hexadecimal text, ignoring whitespace and comments.
-pub fn bytes_of(text: &str) -> Vec<u8> {
+pub(crate) fn bytes_of(text: &str) -> Vec<u8> {
     let lines = text.lines().map(|line| line.split('#').next().unwrap_or(line));
     let digits: Vec<u8> = lines
         .flat_map(|line| line.chars().filter(|c| !c.is_whitespace()))
@@ -37,19 +37,19 @@ pub fn bytes_of(text: &str) -> Vec<u8> {
     digits.as_chunks::<2>().0.iter().map(|[high, low]| high << 4 | low).collect()
 }
 
-pub fn datagrams() -> Vec<Vec<u8>> {
+pub(crate) fn datagrams() -> Vec<Vec<u8>> {
     golden(false)
 }
 
 /// Returns each replication message split in two ways, and all messages concatenated.
-pub fn streams() -> Vec<Vec<u8>> {
+pub(crate) fn streams() -> Vec<Vec<u8>> {
     let messages = golden(true);
     let mut seeds: Vec<Vec<u8>> = messages.iter().map(|m| [&[0], &m[..]].concat()).collect();
     seeds.push([&[6], &messages.concat()[..]].concat());
     seeds
 }
 
-pub fn lmhosts() -> Vec<Vec<u8>> {
+pub(crate) fn lmhosts() -> Vec<Vec<u8>> {
     let all = "# a comment\n10.1.0.5 FILES1\n10.1.0.6 DC1 #PRE #DOM:CORP\n10.1.0.7 GATE #MH\n\
         10.1.0.8 FARM1 #SG:FARM\n10.1.0.9 \"APP            \\0x14\"\n\n\t10.1.0.10\tX #pre\r\n\
         10.1.0.11 ANAMETHATISFARTOOLONG\n300.1.1.1 BAD\n";
@@ -60,7 +60,7 @@ pub fn lmhosts() -> Vec<Vec<u8>> {
     [all.as_bytes().to_vec()].into_iter().chain(lines).chain(wrong).collect()
 }
 
-pub fn stored_records() -> Vec<Vec<u8>> {
+pub(crate) fn stored_records() -> Vec<Vec<u8>> {
     let owner = Owner(Ipv4Addr::new(10, 0, 0, 1));
     let mut seeds = Vec::new();
     for (members, kind) in
@@ -92,7 +92,7 @@ pub fn stored_records() -> Vec<Vec<u8>> {
     seeds
 }
 
-pub fn announcements() -> Vec<Vec<u8>> {
+pub(crate) fn announcements() -> Vec<Vec<u8>> {
     let addresses = |n: u8| (1..=n).map(|n| Ipv4Addr::new(10, 0, 0, n)).collect();
     [(true, 1), (false, 3), (true, 25)]
         .into_iter()
@@ -105,7 +105,7 @@ pub fn announcements() -> Vec<Vec<u8>> {
 }
 
 /// Returns server scripts that contain every golden message once, plus random conversations.
-pub fn scripts() -> Vec<Vec<u8>> {
+pub(crate) fn scripts() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     let mut all = vec![0];
     for bytes in golden(false) {
@@ -147,6 +147,6 @@ pub fn scripts() -> Vec<Vec<u8>> {
 }
 
 /// Returns every kind of message between cluster nodes.
-pub fn cluster() -> Vec<Vec<u8>> {
+pub(crate) fn cluster() -> Vec<Vec<u8>> {
     crate::wire_golden::cluster::all().into_iter().map(|sample| sample.bytes).collect()
 }

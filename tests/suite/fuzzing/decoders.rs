@@ -11,7 +11,7 @@ use winstorm_wire::CodePage;
 use winstorm_wire::name_service::{NamePacket, peek};
 
 /// Fuzzes the decoder of name service datagrams.
-pub fn name_service(data: &[u8], features: &mut Features) {
+pub(crate) fn name_service(data: &[u8], features: &mut Features) {
     let decoded = NamePacket::decode(data);
     assert_eq!(peek(data).is_some(), data.len() >= 12);
     let packet = match decoded {
@@ -40,7 +40,7 @@ pub fn name_service(data: &[u8], features: &mut Features) {
 
 /// Fuzzes the decoder of replication streams. The first byte sets the chunk size, and the rest is
 /// the stream.
-pub fn replication(data: &[u8], features: &mut Features) {
+pub(crate) fn replication(data: &[u8], features: &mut Features) {
     let Some((&cut, stream)) = data.split_first() else { return };
     let whole = frames(stream, stream.len().max(1), features);
     let pieces = frames(stream, usize::from(cut) + 1, features);
@@ -94,7 +94,7 @@ fn frames(stream: &[u8], piece: usize, features: &mut Features) -> (Vec<Vec<u8>>
 }
 
 /// Fuzzes the LMHOSTS parser.
-pub fn lmhosts(data: &[u8], features: &mut Features) {
+pub(crate) fn lmhosts(data: &[u8], features: &mut Features) {
     let lines = data.split(|&b| b == b'\n').count() as u32;
     match parse_lmhosts(data, CodePage::DEFAULT) {
         Ok((entries, skips)) => {
@@ -114,7 +114,7 @@ pub fn lmhosts(data: &[u8], features: &mut Features) {
 }
 
 /// Fuzzes the decoder of database records.
-pub fn stored_record(data: &[u8], features: &mut Features) {
+pub(crate) fn stored_record(data: &[u8], features: &mut Features) {
     let key = NameRecord::key_len(data);
     assert!(key.is_none_or(|key| key <= data.len()));
     let record = match NameRecord::decode(data) {
@@ -131,7 +131,7 @@ pub fn stored_record(data: &[u8], features: &mut Features) {
 }
 
 /// Fuzzes the decoder of server announcements.
-pub fn discovery(data: &[u8], features: &mut Features) {
+pub(crate) fn discovery(data: &[u8], features: &mut Features) {
     match Announcement::decode(data) {
         Ok(announcement) => {
             assert!(announcement.addresses.len() <= ADDRESSES_MAX);
@@ -145,7 +145,7 @@ pub fn discovery(data: &[u8], features: &mut Features) {
 }
 
 /// Fuzzes the decoders of cluster datagrams and of the messages that their segments carry.
-pub fn cluster(data: &[u8], features: &mut Features) {
+pub(crate) fn cluster(data: &[u8], features: &mut Features) {
     fn read<'a, T: Wire<'a> + std::fmt::Debug>(kind: u8, data: &'a [u8], features: &mut Features) {
         match T::decode(data) {
             Ok(value) => {

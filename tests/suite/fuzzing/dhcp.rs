@@ -14,7 +14,7 @@ const POOL: [Ipv4Addr; 2] = [Ipv4Addr::new(10, 0, 0, 100), Ipv4Addr::new(10, 0, 
 const ROUNDS: u8 = 16;
 
 /// Returns the messages of a normal conversation, each also converted to every other message type.
-pub fn seeds() -> Vec<Vec<u8>> {
+pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let said = converse(None, &mut Features::default());
     let acks = said.iter().filter(|message| message.kind == MessageType::Ack).count();
     assert!(acks >= 2, "a lease is given and renewed");
@@ -32,7 +32,7 @@ fn bytes_of(message: &DhcpMessage) -> Vec<u8> {
 
 /// Checks that a decoded message round-trips. The bytes may differ, because padding and option
 /// fragmentation are not preserved.
-pub fn message(data: &[u8], features: &mut Features) {
+pub(crate) fn message(data: &[u8], features: &mut Features) {
     match DhcpMessage::decode(data) {
         Ok(message) => {
             features.variant(1, &message.kind);
@@ -45,7 +45,7 @@ pub fn message(data: &[u8], features: &mut Features) {
 
 /// Checks that no state machine panics or sends an undecodable message, and that the server leases
 /// only addresses in its range.
-pub fn machines(data: &[u8], features: &mut Features) {
+pub(crate) fn machines(data: &[u8], features: &mut Features) {
     // Derive the round from the data, so that any mutation picks a new one.
     let round = data.iter().fold(0, |sum, byte| sum ^ byte) % ROUNDS;
     converse(Some((round, data)), features);

@@ -7,7 +7,7 @@ use winstorm_base::hash_bytes;
 use winstorm_import::formats::read;
 use winstorm_wire::{CodePage, is_host_address};
 
-pub fn export(bytes: &[u8], features: &mut Features) {
+pub(crate) fn export(bytes: &[u8], features: &mut Features) {
     let export = match read("file", bytes, CodePage::DEFAULT) {
         Ok(export) => export,
         Err(why) => return features.variant(0, &why),
@@ -27,7 +27,7 @@ pub fn export(bytes: &[u8], features: &mut Features) {
     }
 }
 
-pub fn seeds() -> Vec<Vec<u8>> {
+pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let entry =
         b"\x67\x19\x01\x26\x01\0\0\0name=A,type=0x20\0address\0\x01\0\0\0\x08\0\0\x0010.7.3.4\0";
     let texts = samples().into_iter().map(|(_, text)| text.into_bytes());

@@ -5,46 +5,46 @@
 //! reached: small numbers that represent an error, a response or an event. Inputs that reach a new
 //! feature are kept; this is the fuzzer's only coverage feedback.
 
-pub mod browser;
-pub mod browser_host;
-pub mod corpus;
-pub mod decoders;
-pub mod dhcp;
-pub mod exports;
-pub mod mutate;
-pub mod server;
+pub(crate) mod browser;
+pub(crate) mod browser_host;
+pub(crate) mod corpus;
+pub(crate) mod decoders;
+pub(crate) mod dhcp;
+pub(crate) mod exports;
+pub(crate) mod mutate;
+pub(crate) mod server;
 
 use std::collections::BTreeSet;
 
 /// The set of features that an input reached.
 #[derive(Default, Debug)]
-pub struct Features(pub BTreeSet<u64>);
+pub(crate) struct Features(pub BTreeSet<u64>);
 
 impl Features {
     /// Records that feature `number` of `kind` was reached.
-    pub fn reach(&mut self, kind: u8, number: u64) {
+    pub(crate) fn reach(&mut self, kind: u8, number: u64) {
         self.0.insert(u64::from(kind) << 56 | (number & ((1 << 56) - 1)));
     }
 
     /// Records a size by its bit length.
-    pub fn size(&mut self, kind: u8, size: usize) {
+    pub(crate) fn size(&mut self, kind: u8, size: usize) {
         self.reach(kind, u64::from(usize::BITS - size.leading_zeros()));
     }
 
     /// Records a value by the first words of its `Debug` text, so that `Refused { name: FILES1 }`
     /// and `Refused { name: FILES2 }` are the same feature.
-    pub fn shape(&mut self, kind: u8, value: &dyn std::fmt::Debug) {
+    pub(crate) fn shape(&mut self, kind: u8, value: &dyn std::fmt::Debug) {
         self.reach(kind, shape_of(value, 3));
     }
 
     /// Records the enum variant of a value.
-    pub fn variant(&mut self, kind: u8, value: &dyn std::fmt::Debug) {
+    pub(crate) fn variant(&mut self, kind: u8, value: &dyn std::fmt::Debug) {
         self.reach(kind, shape_of(value, 1));
     }
 }
 
 /// Hashes the first `words` words of a value's `Debug` text.
-pub fn shape_of(value: &dyn std::fmt::Debug, words: usize) -> u64 {
+pub(crate) fn shape_of(value: &dyn std::fmt::Debug, words: usize) -> u64 {
     let text = format!("{value:?}");
     let long = text.split(|c: char| !c.is_alphabetic()).filter(|word| word.len() > 3);
     let sum = long.take(words).fold(0xCBF2_9CE4_8422_2325u64, |sum, word| {
@@ -55,7 +55,7 @@ pub fn shape_of(value: &dyn std::fmt::Debug, words: usize) -> u64 {
 
 /// A fuzz target: its name, its function and its seed inputs.
 #[derive(Copy, Clone)]
-pub struct Target {
+pub(crate) struct Target {
     pub name: &'static str,
     pub run: fn(&[u8], &mut Features),
     pub seeds: fn() -> Vec<Vec<u8>>,
@@ -64,7 +64,7 @@ pub struct Target {
 }
 
 /// All targets.
-pub const TARGETS: [Target; 16] = [
+pub(crate) const TARGETS: [Target; 16] = [
     Target {
         name: "name_service",
         run: decoders::name_service,

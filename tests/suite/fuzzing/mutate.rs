@@ -43,7 +43,7 @@ const DICTIONARY: [&[u8]; 30] = [
 ];
 
 /// Returns a mutated copy of `input`, which may include parts of `other`.
-pub fn mutate(input: &[u8], other: &[u8], script: bool, rng: &mut RngStream) -> Vec<u8> {
+pub(crate) fn mutate(input: &[u8], other: &[u8], script: bool, rng: &mut RngStream) -> Vec<u8> {
     let mut data = input.to_vec();
     for _ in 0..rng.between(1, 4) {
         if script && rng.below(2) == 0 {

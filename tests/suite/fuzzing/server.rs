@@ -37,7 +37,7 @@ const STEPS_MAX: usize = 400;
 /// The script operations, selected by a byte modulo [`OPERATIONS`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u8)]
-pub enum Op {
+pub(crate) enum Op {
     Datagram,
     Overflow,
     Request,
@@ -56,7 +56,7 @@ pub enum Op {
     PowerCut,
 }
 
-pub const OPERATIONS: u8 = 16;
+pub(crate) const OPERATIONS: u8 = 16;
 
 const OPS: [Op; OPERATIONS as usize] = [
     Op::Datagram,
@@ -78,7 +78,7 @@ const OPS: [Op; OPERATIONS as usize] = [
 ];
 
 /// Returns the byte range of each step in a script.
-pub fn steps(data: &[u8]) -> impl Iterator<Item = std::ops::Range<usize>> + '_ {
+pub(crate) fn steps(data: &[u8]) -> impl Iterator<Item = std::ops::Range<usize>> + '_ {
     let mut at = 0;
     std::iter::from_fn(move || {
         let start = at;
@@ -92,7 +92,7 @@ pub fn steps(data: &[u8]) -> impl Iterator<Item = std::ops::Range<usize>> + '_ {
 }
 
 /// Appends a step.
-pub fn push_step(op: Op, payload: &[u8], script: &mut Vec<u8>) {
+pub(crate) fn push_step(op: Op, payload: &[u8], script: &mut Vec<u8>) {
     let payload = &payload[..payload.len().min(0x0FFF)];
     script.push(op as u8);
     script.extend_from_slice(&(payload.len() as u16).to_le_bytes());
@@ -138,14 +138,14 @@ struct Rig {
 }
 
 /// Runs a script on a server whose version is selected by the first byte.
-pub fn run(data: &[u8], features: &mut Features) {
+pub(crate) fn run(data: &[u8], features: &mut Features) {
     let versions = [WinsVersion::Nt35, WinsVersion::Nt351, WinsVersion::Nt40, WinsVersion::W2k];
     let Some((&first, script)) = data.split_first() else { return };
     script_on(versions[usize::from(first) % versions.len()], script, features);
 }
 
 /// Runs a script on a Windows Server 2003 server.
-pub fn run_w2k3(data: &[u8], features: &mut Features) {
+pub(crate) fn run_w2k3(data: &[u8], features: &mut Features) {
     script_on(WinsVersion::W2k3, data.get(1..).unwrap_or_default(), features);
 }
 

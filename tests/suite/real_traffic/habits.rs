@@ -16,22 +16,22 @@ use winstorm_import::traffic::DuplicateFilter;
 use winstorm_wire::name_service::{NamePacket, Opcode};
 use winstorm_wire::{NetbiosName, SniffedPacket, Suffix, name_service};
 
-pub const REGISTRATION: &str = "broadcasts of a registration";
-pub const RELEASE: &str = "broadcasts of a release";
-pub const PERIODS: &str = "periods of host announcements, s";
-pub const ELECTION: &str = "frames of an election";
+pub(super) const REGISTRATION: &str = "broadcasts of a registration";
+pub(super) const RELEASE: &str = "broadcasts of a release";
+pub(super) const PERIODS: &str = "periods of host announcements, s";
+pub(super) const ELECTION: &str = "frames of an election";
 
 /// The resolution to which gaps are rounded.
 const GRAIN_MS: u64 = 250;
 
 /// For each system and behavior, the number of times that each variant was seen.
-pub type Habits = BTreeMap<(&'static str, &'static str), BTreeMap<String, usize>>;
+pub(super) type Habits = BTreeMap<(&'static str, &'static str), BTreeMap<String, usize>>;
 
 /// The behaviors of one sender, with one entry per occurrence.
 type Occurrences = Vec<(&'static str, String)>;
 
 /// Adds the behaviors in a capture to `habits`.
-pub fn count(packets: &[SniffedPacket], habits: &mut Habits) {
+pub(super) fn count(packets: &[SniffedPacket], habits: &mut Habits) {
     let mut by_sender: BTreeMap<_, Vec<&SniffedPacket>> = BTreeMap::new();
     let mut duplicates = DuplicateFilter::default();
     for packet in packets.iter().filter(|it| it.tcp.is_none() && !duplicates.is_repeated(it)) {

@@ -17,14 +17,14 @@ use winstorm_wire::name_service::{NamePacket, TYPE_NB, TYPE_NBSTAT};
 
 /// The decoded contents of a packet.
 #[derive(Default)]
-pub struct Dissection {
+pub(super) struct Dissection {
     /// The values by tshark field name. Numbers are decimal.
     pub fields: BTreeMap<&'static str, Vec<String>>,
     /// The packet's kind and any peculiarities.
     pub notes: Vec<String>,
 }
 
-pub type Read = Result<(), Box<dyn Error>>;
+pub(super) type Read = Result<(), Box<dyn Error>>;
 
 fn same(bytes: &[u8], encode: impl FnOnce(&mut Vec<u8>)) -> Read {
     if written(encode) == bytes { Ok(()) } else { Err("it encodes to other bytes".into()) }
@@ -49,11 +49,11 @@ impl Dissection {
         self.has(field, String::from_utf8_lossy(bytes));
     }
 
-    pub fn note_if(&mut self, is_so: bool, words: &str) {
+    pub(super) fn note_if(&mut self, is_so: bool, words: &str) {
         self.notes.extend(is_so.then(|| words.to_string()));
     }
 
-    pub fn name_service(&mut self, bytes: &[u8]) -> Read {
+    pub(super) fn name_service(&mut self, bytes: &[u8]) -> Read {
         let packet = NamePacket::decode(bytes)?;
         self.has("nbns.id", packet.id);
         self.has("nbns.flags", packet.flags.0);
@@ -83,7 +83,7 @@ impl Dissection {
         same(bytes, |out| packet.encode(out))
     }
 
-    pub fn datagram(&mut self, bytes: &[u8]) -> Read {
+    pub(super) fn datagram(&mut self, bytes: &[u8]) -> Read {
         let packet = DatagramPacket::decode(bytes)?;
         same(bytes, |out| packet.encode(out))?;
         self.has("nbdgm.dgram_id", packet.id);
@@ -175,7 +175,7 @@ impl Dissection {
         self.note_if(said.name.text().len() == 16, "kept: a name of 16 bytes without NUL");
     }
 
-    pub fn replication(&mut self, bytes: &[u8]) -> Read {
+    pub(super) fn replication(&mut self, bytes: &[u8]) -> Read {
         use ReplicationBody::*;
         let message = Message::decode(bytes)?;
         self.has("winsrepl.size", bytes.len() - 4);

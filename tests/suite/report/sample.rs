@@ -23,7 +23,7 @@ impl SampleRng {
 }
 
 /// Returns the synthetic result.
-pub fn failover() -> RunResult {
+pub(super) fn failover() -> RunResult {
     let mut dice = SampleRng(7);
     RunResult {
         labels: Default::default(),

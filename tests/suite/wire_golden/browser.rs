@@ -14,9 +14,9 @@ use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{ScopeId, Suffix};
 
 /// Offset of the mailslot write in a packet without a scope.
-pub const WRITE_AT: usize = 82;
+pub(crate) const WRITE_AT: usize = 82;
 /// Offset of the browser frame in a packet without a scope.
-pub const FRAME_AT: usize = 168;
+pub(crate) const FRAME_AT: usize = 168;
 
 const MSBROWSE: &str = "\\x01\\x02__MSBROWSE__\\x02<01>";
 
@@ -30,7 +30,7 @@ fn golden(file: &str) -> Vec<u8> {
 }
 
 /// Returns the bytes of all golden files.
-pub fn packets() -> Vec<Vec<u8>> {
+pub(crate) fn packets() -> Vec<Vec<u8>> {
     let files = all().map(|sample| sample.0).chain(["w2k_program", "printer_election"]);
     files.map(golden).collect()
 }

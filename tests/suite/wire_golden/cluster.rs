@@ -14,7 +14,7 @@ const HEADER: ClusterHeader = ClusterHeader {
 };
 
 /// Returns a datagram of type `code`: the golden header followed by `body`.
-pub fn golden(code: u8, body: &[u8]) -> Vec<u8> {
+pub(crate) fn golden(code: u8, body: &[u8]) -> Vec<u8> {
     let mut bytes = b"WSMC\x01".to_vec();
     bytes.extend_from_slice(&[code, 2, 3, 1, 2, 3, 4, 0x11, 0, 0, 0, 0, 0, 0, 0]);
     bytes.extend_from_slice(&[0, 0, 0, 0, 0, 0, 0, 0x22]);
@@ -29,7 +29,7 @@ const NUMBERED: SequencedUpdate = SequencedUpdate { sequence: 5, origin: ORIGIN,
 
 /// Golden bytes, and a function that decodes and re-encodes bytes of their type.
 #[derive(Clone, Debug)]
-pub struct Sample {
+pub(crate) struct Sample {
     pub bytes: Vec<u8>,
     pub again: fn(&[u8]) -> DecodeResult<Vec<u8>>,
 }
@@ -230,7 +230,7 @@ fn files() -> Vec<Sample> {
 }
 
 /// Returns every sample, after checking each against its value.
-pub fn all() -> Vec<Sample> {
+pub(crate) fn all() -> Vec<Sample> {
     [datagrams(), joins(), updates(), failovers(), files()].concat()
 }
 

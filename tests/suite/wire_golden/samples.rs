@@ -19,19 +19,19 @@ const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 1, 0, 7);
 const TTL: u32 = 300_000;
 
 /// Returns the directory of the golden files.
-pub fn folder() -> PathBuf {
+pub(crate) fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/suite/wire_golden")
 }
 
 /// Reads a golden file, which consists of hexadecimal digits, whitespace and `#` comments.
-pub fn golden(file: &str) -> Vec<u8> {
+pub(crate) fn golden(file: &str) -> Vec<u8> {
     let path = folder().join(file).with_extension("hex");
     let text = std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
     parse_hex(&text)
 }
 
 /// Parses text in the format of the golden files.
-pub fn parse_hex(text: &str) -> Vec<u8> {
+pub(crate) fn parse_hex(text: &str) -> Vec<u8> {
     let digits: Vec<u8> = text
         .lines()
         .flat_map(|line| line.split('#').next().unwrap_or("").chars())
@@ -53,7 +53,7 @@ fn composed(write: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
 }
 
 /// Returns every name service message with the name of its golden file.
-pub fn name_service() -> Vec<(&'static str, Vec<u8>)> {
+pub(crate) fn name_service() -> Vec<(&'static str, Vec<u8>)> {
     let mut messages = claims();
     messages.extend(queries());
     messages.extend(answers());
@@ -172,7 +172,7 @@ fn node_status_response() -> Vec<u8> {
 }
 
 /// Returns every replication message with the name of its golden file.
-pub fn replication() -> Vec<(&'static str, Message)> {
+pub(crate) fn replication() -> Vec<(&'static str, Message)> {
     const NORTH: u32 = 0x0A01;
     const SOUTH: u32 = 0x0B02;
     let owners = [
@@ -202,7 +202,7 @@ pub fn replication() -> Vec<(&'static str, Message)> {
 }
 
 /// Returns a record of every type, covering every quirk of the layout.
-pub fn records() -> Vec<ReplicaRecord> {
+pub(crate) fn records() -> Vec<ReplicaRecord> {
     let ip = |text: &str| text.parse::<Ipv4Addr>().expect("a good address");
     let member = |owner, address| ReplicaMember { owner: ip(owner), address: ip(address) };
     let record = |text: &str, version, addresses| {

@@ -13,7 +13,7 @@ pub(super) enum BrowserInvariant {
 }
 
 /// The short names of the invariants, in the order of the `BrowserInvariant` variants.
-pub const NAMES: [&str; 5] = [
+pub(crate) const NAMES: [&str; 5] = [
     "one-master",
     "elections-end",
     "name-goes-with-role",

@@ -44,7 +44,7 @@ pub(super) struct MailslotProgram {
 /// Returns the receivers of a packet on port 138, or `None` if it is not for this program.
 ///
 /// Writes to the program's mailslot qualify, and so do fragments, whose mailslot is unknown.
-pub fn addressees(payload: &[u8]) -> Option<Addressees> {
+pub(crate) fn addressees(payload: &[u8]) -> Option<Addressees> {
     let write = peek_destination(payload).and_then(|(_, data)| MailslotWrite::decode(data).ok());
     write.is_none_or(|write| write.name == MAILSLOT).then_some(Addressees::All(TOPIC))
 }

@@ -61,7 +61,7 @@ impl ListAudit {
 
     /// Returns the number of missing entries. If there is no list, every server counts as missing
     /// once.
-    pub fn missing(&self) -> u64 {
+    pub(crate) fn missing(&self) -> u64 {
         self.whole() - self.right
     }
 
@@ -70,7 +70,7 @@ impl ListAudit {
     }
 
     /// Returns a missing server, and a browser whose list lacks it if any list exists.
-    pub fn first_missing(&self) -> Option<(usize, Option<BrowserId>)> {
+    pub(crate) fn first_missing(&self) -> Option<(usize, Option<BrowserId>)> {
         let lists = self.lists.len().max(1) as u32;
         let server = self.servers.iter().position(|it| it.in_reach > 0 && it.copies < lists)?;
         Some((server, self.lists.iter().find(|(_, has)| !has[server]).map(|(id, _)| *id)))

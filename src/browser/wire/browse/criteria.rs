@@ -12,15 +12,15 @@ pub struct Criteria(pub u32);
 
 impl Criteria {
     /// Role bit: a running backup browser.
-    pub const RUNNING_BACKUP: u8 = 0x01;
+    pub(crate) const RUNNING_BACKUP: u8 = 0x01;
     /// Role bit: MaintainServerList is Yes.
     pub const MAINTAINS_LIST: u8 = 0x02;
     /// Role bit: the running master.
-    pub const RUNNING_MASTER: u8 = 0x04;
+    pub(crate) const RUNNING_MASTER: u8 = 0x04;
     /// Role bit: a preferred master.
     pub const PREFERRED_MASTER: u8 = 0x08;
     /// Role bit: the candidate's transport can use WINS.
-    pub const WINS_CLIENT: u8 = 0x20;
+    pub(crate) const WINS_CLIENT: u8 = 0x20;
     /// Role bit: the primary domain controller.
     pub const PDC: u8 = 0x80;
 

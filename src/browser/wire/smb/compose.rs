@@ -20,18 +20,18 @@ const fn data_offset(words: usize) -> usize {
 }
 
 /// Appends a message without words or bytes, such as an error response or a tree disconnect.
-pub fn empty_message(header: SmbHeader, out: &mut Vec<u8>) {
+pub(crate) fn empty_message(header: SmbHeader, out: &mut Vec<u8>) {
     header.encode(&[(&[], &[])], out);
 }
 
 /// Appends a negotiate request that offers only NT LM 0.12.
-pub fn negotiate(header: SmbHeader, out: &mut Vec<u8>) {
+pub(crate) fn negotiate(header: SmbHeader, out: &mut Vec<u8>) {
     header.encode(&[(&[], &[DIALECT])], out);
 }
 
 /// Appends a negotiate response that accepts the dialect at this index, or rejects all dialects if
 /// `None`.
-pub fn negotiate_response(header: SmbHeader, dialect: Option<u16>, out: &mut Vec<u8>) {
+pub(crate) fn negotiate_response(header: SmbHeader, dialect: Option<u16>, out: &mut Vec<u8>) {
     let Some(dialect) = dialect else { return header.encode(&[(&[NO_DIALECT], &[])], out) };
     // Passwords are never checked, so clients should send none: use share-level security without a
     // challenge.
@@ -48,7 +48,7 @@ pub fn negotiate_response(header: SmbHeader, dialect: Option<u16>, out: &mut Vec
 }
 
 /// Appends an anonymous session setup request.
-pub fn session_setup(header: SmbHeader, out: &mut Vec<u8>) {
+pub(crate) fn session_setup(header: SmbHeader, out: &mut Vec<u8>) {
     // Use virtual circuit 1, because 0 would make Windows drop this host's other sessions.
     header.encode(
         &[(
@@ -63,7 +63,7 @@ const IPC_CONNECTED: (&[u16], &[&[u8]]) = (&[NO_ANDX_COMMAND, 0, 0], &[b"IPC\0\0
 
 /// Appends a session setup response that admits a guest. If `with_tree` is set, also answers a
 /// chained tree connect.
-pub fn session_setup_response(header: SmbHeader, with_tree: bool, out: &mut Vec<u8>) {
+pub(crate) fn session_setup_response(header: SmbHeader, with_tree: bool, out: &mut Vec<u8>) {
     let (bytes, next) = ([NATIVE_NAMES, b"\0"], (data_offset(3) + NATIVE_NAMES.len() + 1) as u16);
     match with_tree {
         true => header.encode(&[(&[TREE_CONNECT.into(), next, 1], &bytes), IPC_CONNECTED], out),
@@ -72,17 +72,17 @@ pub fn session_setup_response(header: SmbHeader, with_tree: bool, out: &mut Vec<
 }
 
 /// Appends a tree connect request for the `IPC$` share of `server`.
-pub fn tree_connect(header: SmbHeader, server: &[u8], out: &mut Vec<u8>) {
+pub(crate) fn tree_connect(header: SmbHeader, server: &[u8], out: &mut Vec<u8>) {
     header.encode(&[(&[NO_ANDX_COMMAND, 0, 0, 1], &[b"\0\\\\", server, b"\\IPC$\0IPC\0"])], out);
 }
 
 /// Appends a successful tree connect response.
-pub fn tree_connect_response(header: SmbHeader, out: &mut Vec<u8>) {
+pub(crate) fn tree_connect_response(header: SmbHeader, out: &mut Vec<u8>) {
     header.encode(&[IPC_CONNECTED], out);
 }
 
 /// Appends a logoff response.
-pub fn logoff_response(header: SmbHeader, out: &mut Vec<u8>) {
+pub(crate) fn logoff_response(header: SmbHeader, out: &mut Vec<u8>) {
     header.encode(&[(&[NO_ANDX_COMMAND, 0], &[])], out);
 }
 
@@ -100,7 +100,7 @@ pub fn transaction(header: SmbHeader, parameters: &[u8], out: &mut Vec<u8>) {
 
 /// Appends a transaction response, split into messages that fit the client's `buffer` size in
 /// bytes.
-pub fn transaction_response(
+pub(crate) fn transaction_response(
     header: SmbHeader,
     parameters: &[u8; 8],
     data: &[u8],

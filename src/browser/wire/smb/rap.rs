@@ -7,15 +7,15 @@ use crate::wire::browse::{ServerType, before_nul};
 /// ERROR_INVALID_FUNCTION: the request asked for both domains and servers.
 pub const INVALID_FUNCTION: u16 = 1;
 /// ERROR_NOT_SUPPORTED: the request is not a supported call.
-pub const CALL_NOT_SUPPORTED: u16 = 50;
+pub(crate) const CALL_NOT_SUPPORTED: u16 = 50;
 /// ERROR_REQ_NOT_ACCEP: the host does not maintain a browse list.
 pub const NOT_ACCEPTED: u16 = 71;
 /// ERROR_MORE_DATA: the list was truncated.
-pub const MORE_DATA: u16 = 234;
+pub(crate) const MORE_DATA: u16 = 234;
 /// NERR_InternalError.
-pub const INTERNAL_ERROR: u16 = 2140;
+pub(crate) const INTERNAL_ERROR: u16 = 2140;
 /// ERROR_NO_BROWSER_SERVERS_FOUND: the host has no list for the requested domain.
-pub const NO_BROWSERS: u16 = 6118;
+pub(crate) const NO_BROWSERS: u16 = 6118;
 
 const ENUM2: u16 = 104;
 const ENUM3: u16 = 215;
@@ -38,7 +38,7 @@ pub struct ServerEntry<'a> {
 
 /// The parameters of a NetServerEnum2 or NetServerEnum3 request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct ServerEnum<'a> {
+pub(crate) struct ServerEnum<'a> {
     /// `true` for information level 1; `false` for level 0, which returns only names.
     pub has_details: bool,
     /// The maximum size of the response data in bytes.
@@ -56,7 +56,7 @@ fn text<'a>(reader: &mut SmbReader<'a>) -> Result<&'a [u8], MalformedSmb> {
 }
 
 /// Encodes the parameter block of a response.
-pub fn response_parameters(status: u16, returned: u16, available: u16) -> [u8; 8] {
+pub(crate) fn response_parameters(status: u16, returned: u16, available: u16) -> [u8; 8] {
     let [[a, b], [c, d], [e, f]] = [status, returned, available].map(u16::to_le_bytes);
     [a, b, 0, 0, c, d, e, f]
 }
@@ -67,7 +67,7 @@ impl<'a> ServerEnum<'a> {
     /// # Errors
     ///
     /// Returns [`MalformedSmb`] if the call or level is unsupported or the parameters are truncated.
-    pub fn decode(parameters: &'a [u8]) -> Result<ServerEnum<'a>, MalformedSmb> {
+    pub(crate) fn decode(parameters: &'a [u8]) -> Result<ServerEnum<'a>, MalformedSmb> {
         let reader = &mut SmbReader::new(parameters);
         let (call, shape, _) = (reader.u16()?, text(reader)?, text(reader)?);
         let (level, buffer, types) = (reader.u16()?, reader.u16()?, ServerType(reader.u32()?));
@@ -81,7 +81,7 @@ impl<'a> ServerEnum<'a> {
     }
 
     /// Encodes the request as transaction parameters.
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = Vec::from(if self.first.is_some() { ENUM3 } else { ENUM2 }.to_le_bytes());
         out.extend_from_slice(if self.first.is_some() { b"WrLehDzz\0" } else { b"WrLehDz\0" });
         out.extend_from_slice(if self.has_details { b"B16BBDz\0" } else { b"B16\0" });
@@ -95,7 +95,7 @@ impl<'a> ServerEnum<'a> {
 
     /// Returns the parameters and data of a response that holds as many of `entries` as fit in the
     /// client's buffer.
-    pub fn answer<'e>(
+    pub(crate) fn answer<'e>(
         &self,
         mut entries: impl Iterator<Item = ServerEntry<'e>>,
     ) -> ([u8; 8], Vec<u8>) {
@@ -145,7 +145,7 @@ impl<'a> ServerEnum<'a> {
 ///
 /// Returns [`MalformedSmb`] if the parameters are truncated or `data` holds fewer entries than they
 /// specify.
-pub fn decode_response<'a>(
+pub(crate) fn decode_response<'a>(
     parameters: &[u8],
     data: &'a [u8],
 ) -> Result<(u16, impl Iterator<Item = ServerEntry<'a>> + use<'a>), MalformedSmb> {

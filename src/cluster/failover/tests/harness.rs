@@ -15,14 +15,14 @@ use winstorm_base::{SimDuration, SimTime};
 
 /// The actual state of a resource on a node.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum ActualState {
+pub(crate) enum ActualState {
     Starting,
     Running,
     Stopping,
 }
 
 #[derive(Debug)]
-pub enum HarnessEvent {
+pub(crate) enum HarnessEvent {
     Deadline,
     Commit { node: NodeId, life: u32, asker: Proposer, update: Update },
     Deliver { at: usize },
@@ -39,7 +39,7 @@ pub enum HarnessEvent {
 }
 
 #[derive(Default)]
-pub struct Node {
+pub(crate) struct Node {
     pub failover: Failover,
     pub database: Database,
     /// The incarnation of the service. Events for an older incarnation are stale.
@@ -54,10 +54,10 @@ pub struct Node {
     pub stopped: bool,
 }
 
-pub type FailoverLab = Lab<FailoverEnvironment>;
+pub(super) type FailoverLab = Lab<FailoverEnvironment>;
 
 #[derive(Default)]
-pub struct FailoverEnvironment {
+pub(crate) struct FailoverEnvironment {
     pub nodes: BTreeMap<NodeId, Node>,
     pub members: NodeSet,
     order: Vec<(NodeId, u32, Proposer, Update)>,
@@ -103,11 +103,11 @@ impl Harness for FailoverEnvironment {
 impl FailoverLab {
     /// Creates a cluster that the first node has formed and the others have joined, with all
     /// resources online.
-    pub fn new(config: ClusterConfig) -> FailoverLab {
+    pub(crate) fn new(config: ClusterConfig) -> FailoverLab {
         FailoverLab::with_delays(config, 0, 1)
     }
 
-    pub fn with_delays(config: ClusterConfig, delay_ms: u64, seed: u64) -> FailoverLab {
+    pub(crate) fn with_delays(config: ClusterConfig, delay_ms: u64, seed: u64) -> FailoverLab {
         let database = Database::initial(&config);
         let node = |id| (id, Node { database: database.clone(), ..Node::default() });
         let nodes = config.node_ids().map(node).collect();
@@ -126,7 +126,7 @@ impl FailoverLab {
     }
 
     /// Starts a node's service, which joins the existing cluster or forms a new one.
-    pub fn start(&mut self, id: NodeId) {
+    pub(crate) fn start(&mut self, id: NodeId) {
         let node = self.harness.nodes.get_mut(&id).unwrap();
         assert!(!node.up, "{id:?} is up");
         node.up = true;
@@ -195,13 +195,13 @@ impl FailoverLab {
     }
 
     /// Returns `true` if the node is up and has joined in its current incarnation.
-    pub fn is_member(&self, id: NodeId) -> bool {
+    pub(crate) fn is_member(&self, id: NodeId) -> bool {
         let node = &self.nodes[&id];
         self.members.contains(id) && node.up && node.joined == node.incarnation
     }
 
     /// Cuts the node's power.
-    pub fn crash(&mut self, id: NodeId) {
+    pub(crate) fn crash(&mut self, id: NodeId) {
         let node = self.harness.nodes.get_mut(&id).unwrap();
         assert!(node.up);
         node.up = false;
@@ -215,12 +215,12 @@ impl FailoverLab {
     }
 
     /// Asks the node's service to stop gracefully.
-    pub fn stop(&mut self, id: NodeId, shutting_down: bool) {
+    pub(crate) fn stop(&mut self, id: NodeId, shutting_down: bool) {
         self.act(id, |failover, _, step| failover.stop(shutting_down, step));
     }
 
     /// Halts the node's service immediately. The disk driver gives up the disks.
-    pub fn halt(&mut self, id: NodeId) {
+    pub(crate) fn halt(&mut self, id: NodeId) {
         let resources = &self.config.resources;
         let node = self.harness.nodes.get_mut(&id).unwrap();
         node.real.retain(|r, _| resources.get(usize::from(r.0)).is_some_and(|r| r.name != "disk"));
@@ -246,7 +246,7 @@ impl FailoverLab {
         }
     }
 
-    pub fn control(&mut self, at: NodeId, control: Control) -> u32 {
+    pub(crate) fn control(&mut self, at: NodeId, control: Control) -> u32 {
         self.requests += 1;
         let request = self.requests;
         self.act(at, |failover, _, step| failover.control(request, &control, step));
@@ -254,40 +254,40 @@ impl FailoverLab {
     }
 
     /// Submits a request and waits for the answer.
-    pub fn ask(&mut self, at: NodeId, control: Control) -> Result<(), u32> {
+    pub(crate) fn ask(&mut self, at: NodeId, control: Control) -> Result<(), u32> {
         let request = self.control(at, control);
         self.run(SimDuration::from_millis(20 + 10 * self.delay_ms));
         self.answers[&request].map_err(|error| error.0)
     }
 
-    pub fn event(&mut self, at: NodeId, id: ResourceId, event: ResourceEvent) {
+    pub(crate) fn event(&mut self, at: NodeId, id: ResourceId, event: ResourceEvent) {
         self.act(at, |failover, _, step| failover.resource(id, event, step));
     }
 
-    pub fn propose(&mut self, at: NodeId, update: Update) {
+    pub(crate) fn propose(&mut self, at: NodeId, update: Update) {
         let life = self.nodes[&at].incarnation;
         self.commit(at, life, Proposer::Node(0), update);
     }
 
-    pub fn owner(&self, group: GroupId) -> Option<NodeId> {
+    pub(crate) fn owner(&self, group: GroupId) -> Option<NodeId> {
         let mut owners =
             self.nodes.iter().filter(|(_, node)| node.up && node.owns.contains(&group));
         owners.next().map(|(&id, _)| id)
     }
 
     /// Returns the state of a resource on its group's owner.
-    pub fn state(&self, id: ResourceId) -> ResourceState {
+    pub(crate) fn state(&self, id: ResourceId) -> ResourceState {
         let group = self.config.resources[usize::from(id.0)].group;
         let Some(owner) = self.owner(group) else { return ResourceState::Offline };
         self.nodes[&owner].failover.resources[&id].state()
     }
 
-    pub fn all_online(&self) -> bool {
+    pub(crate) fn all_online(&self) -> bool {
         (0..self.config.resources.len() as u16)
             .all(|id| self.state(ResourceId(id)) == ResourceState::Online)
     }
 
-    pub fn events(&self, id: u16) -> usize {
+    pub(crate) fn events(&self, id: u16) -> usize {
         self.log.iter().filter(|(.., event)| event.id() == id).count()
     }
 
@@ -460,7 +460,7 @@ impl FailoverLab {
     }
 
     /// Runs `act` on a node's failover manager and simulates the outputs and notices that result.
-    pub fn act(
+    pub(crate) fn act(
         &mut self,
         id: NodeId,
         act: impl FnOnce(&mut Failover, &Database, &mut ClusterContext<'_>),

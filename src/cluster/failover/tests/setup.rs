@@ -1,13 +1,13 @@
 //! Cluster configurations for the tests.
 
 use crate::unit_tests::lab::cluster;
-pub use crate::unit_tests::lab::{disk, resource};
+pub(super) use crate::unit_tests::lab::{disk, resource};
 use crate::*;
 
 /// Returns a cluster with two groups: the Cluster Group, with the quorum disk and one service, and
 /// a group with a disk (2), a service that depends on it (3) and a service that depends on that
 /// (4).
-pub fn config(nodes: u8, profile: ClusterProfile) -> ClusterConfig {
+pub(super) fn config(nodes: u8, profile: ClusterProfile) -> ClusterConfig {
     ClusterConfig {
         groups: vec![GroupConfig::new("Cluster Group"), GroupConfig::new("Files")],
         resources: vec![
@@ -21,10 +21,10 @@ pub fn config(nodes: u8, profile: ClusterProfile) -> ClusterConfig {
     }
 }
 
-pub const G: GroupId = GroupId(1);
-pub const DISK: ResourceId = ResourceId(2);
-pub const MIDDLE: ResourceId = ResourceId(3);
-pub const TOP: ResourceId = ResourceId(4);
-pub const A: NodeId = NodeId(1);
-pub const B: NodeId = NodeId(2);
-pub const C: NodeId = NodeId(3);
+pub(super) const G: GroupId = GroupId(1);
+pub(super) const DISK: ResourceId = ResourceId(2);
+pub(crate) const MIDDLE: ResourceId = ResourceId(3);
+pub(super) const TOP: ResourceId = ResourceId(4);
+pub(super) const A: NodeId = NodeId(1);
+pub(super) const B: NodeId = NodeId(2);
+pub(super) const C: NodeId = NodeId(3);

@@ -7,7 +7,7 @@
 use crate::membership::Membership;
 use crate::step::{ClusterContext, Notice};
 use crate::unit_tests::lab::{Harness, Lab, address, cluster};
-pub use crate::unit_tests::lab::{millis, secs};
+pub(super) use crate::unit_tests::lab::{millis, secs};
 use crate::wire::RpcKind;
 use crate::*;
 use std::collections::{BTreeMap, VecDeque};
@@ -16,7 +16,7 @@ use winstorm_base::{Outbox, SimDuration, SimTime};
 
 /// An event in the harness's queue.
 #[derive(Debug)]
-pub enum MembershipLabEvent {
+pub(crate) enum MembershipLabEvent {
     Deadlines(SimTime),
     Datagram { network: NetworkId, from: NodeId, to: NodeId, bytes: Vec<u8> },
     Arbitrated { node: NodeId, life: u32 },
@@ -25,7 +25,7 @@ pub enum MembershipLabEvent {
 
 /// A node of the test cluster.
 #[derive(Debug, Default)]
-pub struct LabNode {
+pub(crate) struct LabNode {
     pub membership: Membership,
     /// Whether the host is running. The service may still be stopped.
     pub up: bool,
@@ -46,11 +46,11 @@ pub struct LabNode {
     generation: u32,
 }
 
-pub type MembershipLab = Lab<MembershipHarness>;
+pub(super) type MembershipLab = Lab<MembershipHarness>;
 
 /// The simulated environment of a test cluster.
 #[derive(Default)]
-pub struct MembershipHarness {
+pub(crate) struct MembershipHarness {
     /// Nodes whose configuration differs from the common one.
     pub config_overrides: BTreeMap<NodeId, Arc<ClusterConfig>>,
     /// Makes joins fail with an error when they are proposed.
@@ -85,7 +85,7 @@ impl Harness for MembershipHarness {
     }
 }
 
-pub fn set(nodes: &[u8]) -> NodeSet {
+pub(super) fn set(nodes: &[u8]) -> NodeSet {
     nodes.iter().map(|&node| NodeId(node)).collect()
 }
 
@@ -95,14 +95,19 @@ impl LabNode {
     }
 
     /// Returns a number that changes whenever the service starts or ends.
-    pub fn generation(&self) -> u32 {
+    pub(crate) fn generation(&self) -> u32 {
         self.generation
     }
 }
 
 impl MembershipLab {
     /// Creates a cluster with internal networks and a quorum disk. No node is started.
-    pub fn new(nodes: u8, networks: u8, profile: ClusterProfile, seed: u64) -> MembershipLab {
+    pub(crate) fn new(
+        nodes: u8,
+        networks: u8,
+        profile: ClusterProfile,
+        seed: u64,
+    ) -> MembershipLab {
         let around = MembershipHarness {
             nodes: (0..nodes).map(|_| LabNode::default()).collect(),
             delay: (SimDuration::from_micros(200), SimDuration::from_micros(400)),
@@ -113,16 +118,16 @@ impl MembershipLab {
         Lab::with_harness(around, cluster(nodes, networks, 0, profile), seed)
     }
 
-    pub fn node(&mut self, n: u8) -> &mut LabNode {
+    pub(crate) fn node(&mut self, n: u8) -> &mut LabNode {
         &mut self.nodes[n as usize - 1]
     }
 
-    pub fn members(&self, n: u8) -> NodeSet {
+    pub(crate) fn members(&self, n: u8) -> NodeSet {
         self.nodes[n as usize - 1].membership.members()
     }
 
     /// Starts node 1, then the others, and waits until all are members.
-    pub fn assembled(mut self) -> MembershipLab {
+    pub(crate) fn assembled(mut self) -> MembershipLab {
         let nodes = self.nodes.len() as u8;
         for n in 1..=nodes {
             self.start(n);
@@ -136,7 +141,7 @@ impl MembershipLab {
         self
     }
 
-    pub fn start(&mut self, n: u8) {
+    pub(crate) fn start(&mut self, n: u8) {
         let node = self.node(n);
         node.membership = Membership::default();
         node.membership.set_account(node.account);
@@ -150,7 +155,7 @@ impl MembershipLab {
     }
 
     /// Crashes the host of node `n`.
-    pub fn crash(&mut self, n: u8) {
+    pub(crate) fn crash(&mut self, n: u8) {
         let node = self.node(n);
         node.up = false;
         node.paused = false;
@@ -160,7 +165,7 @@ impl MembershipLab {
         node.membership = Membership::default();
     }
 
-    pub fn pause(&mut self, n: u8, paused: bool) {
+    pub(crate) fn pause(&mut self, n: u8, paused: bool) {
         self.node(n).paused = paused;
         if paused {
             return;
@@ -176,32 +181,32 @@ impl MembershipLab {
     }
 
     /// Changes the configuration. Call this before starting any node.
-    pub fn setup(mut self, change: impl FnOnce(&mut ClusterConfig)) -> MembershipLab {
+    pub(crate) fn setup(mut self, change: impl FnOnce(&mut ClusterConfig)) -> MembershipLab {
         change(self.configure());
         self
     }
 
     /// Returns `true` if `a` and `b` can each reach the other on some network.
-    pub fn can_talk(&self, a: NodeId, b: NodeId) -> bool {
+    pub(crate) fn can_talk(&self, a: NodeId, b: NodeId) -> bool {
         let one_way =
             |a, b| self.config.internal_networks().any(|net| !self.cuts.contains(&(net, a, b)));
         one_way(a, b) && one_way(b, a)
     }
 
     /// Returns the running nodes that are members of some cluster.
-    pub fn alive(&self) -> NodeSet {
+    pub(crate) fn alive(&self) -> NodeSet {
         let alive = |node: &&LabNode| node.up && !node.membership.members().is_empty();
         let numbered = (1u8..).map(NodeId).zip(&self.nodes);
         numbered.filter(|(_, node)| alive(node)).map(|(node, _)| node).collect()
     }
 
     /// Cuts one direction on a network.
-    pub fn cut(&mut self, network: u8, from: u8, to: u8) {
+    pub(crate) fn cut(&mut self, network: u8, from: u8, to: u8) {
         self.cuts.push((NetworkId(network), NodeId(from), NodeId(to)));
     }
 
     /// Cuts both directions between two groups on all networks.
-    pub fn split(&mut self, one: &[u8], other: &[u8]) {
+    pub(crate) fn split(&mut self, one: &[u8], other: &[u8]) {
         for network in 0..self.config.networks.len() as u8 {
             for (&a, &b) in one.iter().flat_map(|a| other.iter().map(move |b| (a, b))) {
                 self.cut(network, a, b);
@@ -210,7 +215,7 @@ impl MembershipLab {
         }
     }
 
-    pub fn send(&mut self, from: u8, to: u8, body: Vec<u8>) {
+    pub(crate) fn send(&mut self, from: u8, to: u8, body: Vec<u8>) {
         self.act(NodeId(from), |membership, step| {
             membership.send(NodeId(to), RpcKind::Failover, body, step);
         });
@@ -305,7 +310,11 @@ impl MembershipLab {
     }
 
     /// Runs `act` on a node and carries out the resulting outputs.
-    pub fn act(&mut self, me: NodeId, act: impl FnOnce(&mut Membership, &mut ClusterContext<'_>)) {
+    pub(crate) fn act(
+        &mut self,
+        me: NodeId,
+        act: impl FnOnce(&mut Membership, &mut ClusterContext<'_>),
+    ) {
         let its = Arc::clone(self.config_overrides.get(&me).unwrap_or(&self.config));
         let common = std::mem::replace(&mut self.config, its);
         let (out, notices) = self
@@ -405,7 +414,7 @@ impl MembershipLab {
     }
 
     /// Halts the service of node `n`, as another of its components would.
-    pub fn end_service(&mut self, n: u8, reason: HaltReason) {
+    pub(crate) fn end_service(&mut self, n: u8, reason: HaltReason) {
         let node = self.node(n);
         node.membership = Membership::default();
         node.halted = Some(reason);
@@ -413,7 +422,7 @@ impl MembershipLab {
     }
 
     /// Records that a node's service has ended, and schedules its restart if one is configured.
-    pub fn on_service_ended(&mut self, me: NodeId) {
+    pub(crate) fn on_service_ended(&mut self, me: NodeId) {
         self.node(me.0).generation += 1;
         if let Some(after) = self.restart {
             self.after(after, MembershipLabEvent::Start(me));

@@ -8,9 +8,9 @@ mod checks;
 mod draft;
 mod groups;
 mod profile;
-pub mod refs;
+pub(super) mod refs;
 pub(super) mod resources;
-pub mod servers;
+pub(super) mod servers;
 
 use super::CLUSTER_KEY;
 use super::explain::describe_profile;
@@ -281,7 +281,7 @@ fn read_signature(
 }
 
 /// Parses a disk signature of eight hexadecimal digits.
-pub fn signature_in(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<u32> {
+pub(crate) fn signature_in(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<u32> {
     let text = node.text()?;
     let digits = text.len() == 8 && text.bytes().all(|b| b.is_ascii_hexdigit());
     if !digits {
@@ -292,7 +292,7 @@ pub fn signature_in(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<u32> {
 }
 
 /// Reads the service's start switches from `table`.
-pub fn start_switches(
+pub(crate) fn start_switches(
     builder: &mut PlanBuilder<'_>,
     cluster: &ClusterPlan,
     table: &Table,
@@ -329,7 +329,7 @@ fn node_list(builder: &mut PlanBuilder<'_>, cluster: &ClusterPlan, node: &Item) 
 
 /// Returns the node ID of `host` in `cluster`. Reports an error if the host is not one of its
 /// nodes.
-pub fn node_of(
+pub(crate) fn node_of(
     builder: &mut PlanBuilder<'_>,
     cluster: &ClusterPlan,
     host: HostRef,

@@ -27,7 +27,7 @@ type Listing<T> = fn(&ClusterPlan) -> Vec<(T, Vec<String>)>;
 type InCluster<T> = Option<(ClusterRef, T)>;
 
 /// Resolves the cluster that a value names. `true` or an absent value selects the only cluster.
-pub fn cluster_named(
+pub(crate) fn cluster_named(
     builder: &mut PlanBuilder<'_>,
     node: Option<&Item>,
     span: Span,
@@ -88,14 +88,14 @@ fn resolve_object<T>(
     None
 }
 
-pub fn group_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<GroupId> {
+pub(crate) fn group_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<GroupId> {
     resolve_object(builder, "group", node, |cluster| {
         let groups = (0u16..).map(GroupId).zip(&cluster.config.groups);
         groups.map(|(id, g)| (id, vec![group_key(&g.name).to_string(), g.name.clone()])).collect()
     })
 }
 
-pub fn resource_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<ResourceId> {
+pub(crate) fn resource_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<ResourceId> {
     resolve_object(builder, "resource", node, |cluster| {
         let resources = (0u16..).map(ResourceId).zip(&cluster.config.resources);
         let names = resources.map(|(id, r)| {
@@ -107,14 +107,14 @@ pub fn resource_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<R
     })
 }
 
-pub fn disk_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<DiskId> {
+pub(crate) fn disk_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<DiskId> {
     resolve_object(builder, "disk", node, |cluster| {
         let disks = (0u16..).map(DiskId).zip(&cluster.config.disks);
         disks.map(|(id, d)| (id, vec![d.name.clone()])).collect()
     })
 }
 
-pub fn network_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<NetworkId> {
+pub(crate) fn network_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<NetworkId> {
     resolve_object(builder, "network", node, |cluster| {
         let networks = (0u8..).map(NetworkId).zip(&cluster.config.networks);
         networks.map(|(id, n)| (id, vec![n.name.clone()])).collect()
@@ -122,7 +122,7 @@ pub fn network_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<Ne
 }
 
 /// Resolves each name in `list` with `one`, and checks that all belong to the same cluster.
-pub fn all_named<T>(
+pub(crate) fn all_named<T>(
     builder: &mut PlanBuilder<'_>,
     what: &str,
     list: &Item,
@@ -145,12 +145,12 @@ pub fn all_named<T>(
 }
 
 /// Resolves a host name to a node of any cluster.
-pub fn node_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<NodeId> {
+pub(crate) fn node_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<NodeId> {
     let host = builder.host(node)?;
     node_anywhere(builder, host, node.span)
 }
 
-pub fn node_anywhere(
+pub(crate) fn node_anywhere(
     builder: &mut PlanBuilder<'_>,
     host: HostRef,
     span: Span,
@@ -167,14 +167,14 @@ pub fn node_anywhere(
 }
 
 /// Resolves nodes of one cluster, given by name or as a dynamic target.
-pub fn node_target(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<HostTarget> {
+pub(crate) fn node_target(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<HostTarget> {
     let target = builder.target(node)?;
     let cluster = one_cluster(builder, &target, node.span)?;
     Some((cluster, target))
 }
 
 /// Returns the cluster that all hosts of `target` are nodes of, or reports an error.
-pub fn one_cluster(
+pub(crate) fn one_cluster(
     builder: &mut PlanBuilder<'_>,
     target: &HostTarget,
     span: Span,
@@ -192,7 +192,7 @@ pub fn one_cluster(
 }
 
 /// Resolves a host name to a node of `cluster`.
-pub fn read_member(
+pub(crate) fn read_member(
     builder: &mut PlanBuilder<'_>,
     cluster: ClusterRef,
     node: &Item,
@@ -204,7 +204,7 @@ pub fn read_member(
 
 /// Resolves a dynamic target: `quorum-owner`, `owner-of files` or `both-nodes`. The prefix
 /// `all but` selects the other nodes. Returns `None` if `text` is none of these.
-pub fn dynamic_node_target(
+pub(crate) fn dynamic_node_target(
     builder: &mut PlanBuilder<'_>,
     text: &str,
     span: Span,
@@ -267,6 +267,6 @@ fn read_among(
 }
 
 /// Returns the scenario key of the group with this display name.
-pub fn group_key(name: &str) -> &str {
+pub(crate) fn group_key(name: &str) -> &str {
     if name == CLUSTER_GROUP.1 { CLUSTER_GROUP.0 } else { name }
 }

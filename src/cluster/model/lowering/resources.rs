@@ -20,7 +20,7 @@ use winstorm_wire::CodePage;
 /// A resource type with its required keys and its optional keys.
 type Properties = (&'static str, &'static [&'static str], &'static [&'static str]);
 
-pub const PROPERTIES: [Properties; 9] = [
+pub(crate) const PROPERTIES: [Properties; 9] = [
     ("physical-disk", &[], &["disk", "skip_chkdsk", "conditional_mount"]),
     ("ip-address", &["address"], &["network", "netbios"]),
     ("network-name", &["name"], &[]),
@@ -408,7 +408,7 @@ fn physical_disk(disk: DiskId, table: &Table) -> ResourceKind {
 
 /// Reads a resource whose type refers to nothing else in its cluster. Returns `None` for other
 /// types.
-pub fn plain_kind(word: &str, table: &Table, page: CodePage) -> Option<ResourceKind> {
+pub(crate) fn plain_kind(word: &str, table: &Table, page: CodePage) -> Option<ResourceKind> {
     let text = |key| table.text(key).unwrap_or_default().to_string();
     let (database_path, use_network_name) =
         (text("database_path"), table.is_on("use_network_name"));

@@ -11,7 +11,7 @@ use winstorm_scenario::document::Table;
 use winstorm_scenario::{HostRef, PlanBuilder, WorldPlan};
 
 /// Reads the partners, parameters and mappings of each cluster's WINS server.
-pub fn clustered_servers(builder: &mut PlanBuilder<'_>) {
+pub(crate) fn clustered_servers(builder: &mut PlanBuilder<'_>) {
     for (place, table) in wins_tables(builder) {
         let cluster = &builder.plan.clusters()[place];
         let nodes = cluster.hosts.clone();
@@ -49,7 +49,7 @@ pub fn clustered_servers(builder: &mut PlanBuilder<'_>) {
 }
 
 /// Reports settings of clustered WINS servers that have no effect.
-pub fn check_ineffective_cluster_settings(builder: &mut PlanBuilder<'_>) {
+pub(crate) fn check_ineffective_cluster_settings(builder: &mut PlanBuilder<'_>) {
     for (place, table) in wins_tables(builder) {
         let cluster = &builder.plan.clusters()[place];
         let stays = !builder.is_varied(&format!("cluster.{}", cluster.name));
@@ -60,7 +60,7 @@ pub fn check_ineffective_cluster_settings(builder: &mut PlanBuilder<'_>) {
 }
 
 /// Returns the tables of the WINS resources, each with the index of its cluster.
-pub fn wins_tables<'a>(builder: &PlanBuilder<'a>) -> Vec<(usize, &'a Table)> {
+pub(crate) fn wins_tables<'a>(builder: &PlanBuilder<'a>) -> Vec<(usize, &'a Table)> {
     let clusters = builder.named("cluster").iter().filter_map(|entry| entry.node.table());
     let mut found = Vec::new();
     for (place, cluster) in clusters.enumerate() {
@@ -78,7 +78,7 @@ pub fn wins_tables<'a>(builder: &PlanBuilder<'a>) -> Vec<(usize, &'a Table)> {
 
 /// Resolves a clustered WINS server by its address, a network name in its group, its group or its
 /// resource. A group or resource may be prefixed with the cluster.
-pub fn clustered_server(plan: &WorldPlan, text: &str) -> Option<HostRef> {
+pub(crate) fn clustered_server(plan: &WorldPlan, text: &str) -> Option<HostRef> {
     let text = text.trim();
     let address = text.parse::<Ipv4Addr>().ok();
     let all = plan.clusters().iter().filter(|cluster| cluster.wins.is_some());

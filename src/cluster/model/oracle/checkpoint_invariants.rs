@@ -69,7 +69,7 @@ pub(super) struct CheckpointChecker {
 
 impl CheckpointChecker {
     /// Forgets the state of a node whose service has ended.
-    pub fn down(&mut self, node: NodeId) {
+    pub(super) fn down(&mut self, node: NodeId) {
         self.starting.retain(|(of, _), _| *of != node);
         self.content.retain(|(of, _), _| *of != node);
         self.unsaved.retain(|(of, _), _| *of != node);
@@ -80,7 +80,7 @@ impl CheckpointChecker {
     }
 
     /// Processes an entry in a node's event log.
-    pub fn logged(&mut self, at: SimTime, node: NodeId, id: u16, profile: &ClusterProfile) {
+    pub(super) fn logged(&mut self, at: SimTime, node: NodeId, id: u16, profile: &ClusterProfile) {
         // Event 1080: a quorum file could not be written.
         if id == 1080 {
             self.writing.retain(|(of, ..)| *of != node);
@@ -97,7 +97,7 @@ impl CheckpointChecker {
     }
 
     /// Reports the changes whose save should have started by now.
-    pub fn overdue(&mut self, scene: &mut CheckContext) {
+    pub(super) fn overdue(&mut self, scene: &mut CheckContext) {
         let CheckContext { at, look, .. } = *scene;
         let is_late = |&(node, _): &(NodeId, u64), due: &mut SimTime| {
             *due < at && !self.writing.iter().any(|(of, ..)| *of == node) && look.is_up(node, at)
@@ -115,7 +115,7 @@ impl CheckpointChecker {
     }
 
     /// Processes an event on a key in a node's registry.
-    pub fn key(&mut self, scene: &mut CheckContext, key: u64, event: KeyEvent, digest: u64) {
+    pub(super) fn key(&mut self, scene: &mut CheckContext, key: u64, event: KeyEvent, digest: u64) {
         let CheckContext { at, node, look, .. } = *scene;
         let of = (node, key);
         let before = self.content.insert(of, digest);
@@ -170,7 +170,7 @@ impl CheckpointChecker {
     }
 
     /// Processes an observation from a node's service.
-    pub fn observed(&mut self, scene: &mut CheckContext, observation: ClusterObservation) {
+    pub(super) fn observed(&mut self, scene: &mut CheckContext, observation: ClusterObservation) {
         let CheckContext { at, node, look, .. } = *scene;
         match observation {
             ClusterObservation::CheckpointSaving { resource, number, digest, .. } => {
@@ -300,7 +300,7 @@ impl CheckpointChecker {
     }
 
     /// Checks the preconditions when a resource's code starts.
-    pub fn runs(&mut self, scene: &mut CheckContext, resource: ResourceId) {
+    pub(super) fn runs(&mut self, scene: &mut CheckContext, resource: ResourceId) {
         let CheckContext { node, look, .. } = *scene;
         let Some(before) = self.starting.remove(&(node, resource)) else { return };
         let listed = if before.is_empty() { Vec::new() } else { look.listed(node) };
@@ -327,7 +327,7 @@ impl CheckpointChecker {
 
     /// Checks at the end of the run that deletions left nothing behind. `holder` is the quorum
     /// owner.
-    pub fn end(
+    pub(super) fn end(
         at: SimTime,
         holder: NodeId,
         look: &dyn ClusterInspector,

@@ -6,7 +6,7 @@ use crate::{ClusterConfig, ClusterObservation, GiveUpReason, GroupId, HaltReason
 use winstorm_sim::shared::Signature;
 
 /// Describes the reason why a cluster service halted.
-pub fn describe_halt(why: HaltReason) -> &'static str {
+pub(crate) fn describe_halt(why: HaltReason) -> &'static str {
     match why {
         HaltReason::LostRegroup => "the others go on without this node",
         HaltReason::Pruned => "others cannot talk with this node",
@@ -21,12 +21,12 @@ pub fn describe_halt(why: HaltReason) -> &'static str {
 }
 
 /// Describes a write to a disk that the node `last` has mounted since.
-pub fn describe_overwrite(disk: Signature, last: &str) -> String {
+pub(crate) fn describe_overwrite(disk: Signature, last: &str) -> String {
     format!("writes on disk {:08X}, which {last} has mounted since", disk.0)
 }
 
 /// Describes why a failed resource is not restarted.
-pub fn describe_give_up(why: GiveUpReason) -> String {
+pub(crate) fn describe_give_up(why: GiveUpReason) -> String {
     match why {
         GiveUpReason::NeverRestarted => "its RestartAction is not to restart it".into(),
         GiveUpReason::Restarts { allowed, within } => {
@@ -43,7 +43,7 @@ pub fn describe_give_up(why: GiveUpReason) -> String {
 }
 
 /// Describes an event as the cause of a condition becoming true or false.
-pub fn cause(event: &ClusterProtocolEvent, host: &str, config: &ClusterConfig) -> String {
+pub(super) fn cause(event: &ClusterProtocolEvent, host: &str, config: &ClusterConfig) -> String {
     match *event {
         ClusterProtocolEvent::Key { event: KeyEvent::Restored, .. } => {
             format!("a key was restored on {host}")
@@ -84,7 +84,7 @@ fn describe_observation(
 }
 
 /// Returns the phrase that follows a resource's name to describe its state.
-pub fn describe_state(state: ResourceState) -> &'static str {
+pub(crate) fn describe_state(state: ResourceState) -> &'static str {
     match state {
         ResourceState::Offline => "is offline",
         ResourceState::OnlinePending => "goes online",

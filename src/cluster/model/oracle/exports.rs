@@ -11,7 +11,12 @@ use winstorm_sim::World;
 const CALLER: Caller<'static> = Caller { process: "winstorm", account: "SYSTEM" };
 
 /// Appends the name and content of each exported checkpoint to `files`.
-pub fn checkpoints(plan: &Plan, world: &World, site: usize, files: &mut Vec<(String, Vec<u8>)>) {
+pub(super) fn checkpoints(
+    plan: &Plan,
+    world: &World,
+    site: usize,
+    files: &mut Vec<(String, Vec<u8>)>,
+) {
     let (cluster, place) = (&plan.clusters()[site], &world.clusters()[site]);
     let Some(disk) = cluster.config.quorum_disk().and_then(|disk| place.signature(disk)) else {
         return;

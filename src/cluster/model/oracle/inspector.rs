@@ -84,17 +84,22 @@ pub(super) struct CheckContext<'a> {
 }
 
 impl<'a> CheckContext<'a> {
-    pub fn profile(&self) -> &'a ClusterProfile {
+    pub(super) fn profile(&self) -> &'a ClusterProfile {
         &self.plan.config.profile
     }
 
     /// Records a violation at the current time. `quirk` is the article that explains it, if any.
-    pub fn violation(&mut self, name: &'static str, quirk: Option<&'static str>, detail: String) {
+    pub(super) fn violation(
+        &mut self,
+        name: &'static str,
+        quirk: Option<&'static str>,
+        detail: String,
+    ) {
         self.found.push(ClusterViolation { at: self.at, name, quirk, detail });
     }
 
     /// Records a violation by the current node, where `action` describes its action.
-    pub fn blame(&mut self, name: &'static str, quirk: Option<&'static str>, action: &str) {
+    pub(super) fn blame(&mut self, name: &'static str, quirk: Option<&'static str>, action: &str) {
         self.violation(name, quirk, format!("{} {action}", self.look.node(self.node)));
     }
 }
@@ -114,11 +119,11 @@ impl ClusterStateView<'_> {
         self.site.host(node).map(|host| self.world.host(host))
     }
 
-    pub fn service(&self, node: NodeId) -> Option<&ClusterNode> {
+    pub(super) fn service(&self, node: NodeId) -> Option<&ClusterNode> {
         self.host(node)?.cluster()?.service()
     }
 
-    pub fn registry(&self, node: NodeId) -> Option<&Registry> {
+    pub(super) fn registry(&self, node: NodeId) -> Option<&Registry> {
         Some(self.host(node)?.system()?.registry())
     }
 }

@@ -76,7 +76,7 @@ pub(super) struct Invariants {
 
 impl Invariants {
     /// Processes one event from a node of this cluster.
-    pub fn on_event(
+    pub(super) fn on_event(
         &mut self,
         at: SimTime,
         what: HostEventKind,
@@ -419,7 +419,7 @@ impl Invariants {
     }
 
     /// Runs the final checks at the end of the run.
-    pub fn end(&mut self, at: SimTime, plan: &ClusterPlan, look: &dyn ClusterInspector) {
+    pub(super) fn end(&mut self, at: SimTime, plan: &ClusterPlan, look: &dyn ClusterInspector) {
         let holder = plan.config.node_ids().find(|&node| look.holds_quorum(node));
         if let Some(holder) = holder.filter(|&node| look.is_up(node, at)) {
             CheckpointChecker::end(at, holder, look, &mut self.violations);

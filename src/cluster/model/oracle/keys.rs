@@ -111,12 +111,12 @@ pub(super) struct KeyTracker {
 
 impl KeyTracker {
     /// Creates a tracker for a cluster's initial checkpoints.
-    pub fn new(config: &ClusterConfig) -> KeyTracker {
+    pub(super) fn new(config: &ClusterConfig) -> KeyTracker {
         KeyTracker { listed: listed(&Database::initial(config)), ..KeyTracker::default() }
     }
 
     /// Processes one event from a node.
-    pub fn on_event(&mut self, node: NodeId, what: HostEventKind, now: &ClusterStateView) {
+    pub(super) fn on_event(&mut self, node: NodeId, what: HostEventKind, now: &ClusterStateView) {
         match (what, what.protocol_event()) {
             (HostEventKind::Up, _) => self.reset_baseline(node, &KeyPath::root(), now),
             (HostEventKind::Down(_), _) | (_, Some(&ClusterProtocolEvent::Down(_))) => {
@@ -259,7 +259,7 @@ impl KeyTracker {
     }
 
     /// Records the registry changes made at the instant that has just ended.
-    pub fn record_changes(&mut self, now: &ClusterStateView) {
+    pub(crate) fn record_changes(&mut self, now: &ClusterStateView) {
         for node in std::mem::take(&mut self.touched) {
             for key in self.keys() {
                 let has = content(node, &key, now);
@@ -387,7 +387,7 @@ impl KeyTracker {
 
     /// Records, at the end of the run, the losses of changes that former owners made after another
     /// node took over.
-    pub fn end(&mut self, now: &ClusterStateView) {
+    pub(super) fn end(&mut self, now: &ClusterStateView) {
         for (node, id) in self.watched.clone() {
             self.record_losses(node, id, false, now);
         }

@@ -49,7 +49,7 @@ struct ObservedGroup {
 
 /// A period during which a previously online group was not online.
 #[derive(Clone, Debug)]
-pub struct GroupOutage {
+pub(crate) struct GroupOutage {
     pub from: SimTime,
     until: SimTime,
     /// The event that started the outage.
@@ -79,7 +79,7 @@ pub struct ObservedCluster {
 
 /// The oracle that observes all clusters of a run.
 #[derive(Debug)]
-pub struct ClusterOracle {
+pub(crate) struct ClusterOracle {
     plan: Arc<Plan>,
     /// The cluster index and node ID of each host that is a node, indexed by host.
     nodes: Vec<Option<(usize, NodeId)>>,
@@ -218,7 +218,7 @@ impl ObservedCluster {
 
     /// Returns a group's longest continuous outage within an interval, together with its length in
     /// that interval.
-    pub fn longest_outage(
+    pub(crate) fn longest_outage(
         &self,
         group: GroupId,
         stretch: (SimTime, SimTime),
@@ -230,7 +230,7 @@ impl ObservedCluster {
     }
 
     /// Returns `true` if the group has ever been online.
-    pub fn was_online(&self, group: GroupId) -> bool {
+    pub(crate) fn was_online(&self, group: GroupId) -> bool {
         let watch = self.groups.get(usize::from(group.0));
         watch.is_some_and(|group| group.online || group.down.is_some())
     }

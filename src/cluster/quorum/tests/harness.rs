@@ -8,29 +8,29 @@ use super::super::Quorum;
 use crate::disks::DiskDriver;
 use crate::step::{ClusterContext, Notice};
 use crate::unit_tests::devices::Storage;
-pub use crate::unit_tests::devices::Tear;
+pub(super) use crate::unit_tests::devices::Tear;
 use crate::unit_tests::lab::{Harness, Lab, cluster, disk, millis};
 use crate::*;
 use winstorm_base::{RngStream, SimDuration, SimTime};
 
-pub const QUORUM_DISK: DiskId = DiskId(0);
-pub const DATA_DISK: DiskId = DiskId(1);
+pub(super) const QUORUM_DISK: DiskId = DiskId(0);
+pub(crate) const DATA_DISK: DiskId = DiskId(1);
 
 /// Returns the configuration of a cluster with a quorum disk and a data disk.
-pub fn config(nodes: u8, profile: ClusterProfile) -> ClusterConfig {
+pub(super) fn config(nodes: u8, profile: ClusterProfile) -> ClusterConfig {
     let resources = vec![disk(QUORUM_DISK.0, 0), disk(DATA_DISK.0, 0)];
     ClusterConfig { resources, ..cluster(nodes, 0, 2, profile) }
 }
 
 /// Returns a database change that is unique to `number`.
-pub fn change(number: u32, size: usize) -> Vec<DbChange> {
+pub(super) fn change(number: u32, size: usize) -> Vec<DbChange> {
     let name = format!("Value{}", number % 7);
     let data = DbData::Text(format!("{number}:{}", "x".repeat(size)));
     vec![DbChange::SetValue { key: format!("Groups\\G{}", number % 3), name, data }]
 }
 
 #[derive(Debug)]
-pub enum QuorumLabEvent {
+pub(crate) enum QuorumLabEvent {
     /// A command reaches the bus.
     Command {
         ticket: Ticket,
@@ -57,7 +57,7 @@ pub enum QuorumLabEvent {
 
 /// A test node: its quorum component, its disk driver and the notices they raised.
 #[derive(Default)]
-pub struct Node {
+pub(crate) struct Node {
     pub up: bool,
     pub generation: u32,
     pub paused_until: Option<SimTime>,
@@ -72,10 +72,10 @@ pub struct Node {
     armed: Option<SimTime>,
 }
 
-pub type QuorumLab = Lab<QuorumHarness>;
+pub(super) type QuorumLab = Lab<QuorumHarness>;
 
 #[derive(Default)]
-pub struct QuorumHarness {
+pub(crate) struct QuorumHarness {
     pub nodes: Vec<Node>,
     pub storage: Storage,
 }
@@ -126,7 +126,7 @@ impl Harness for QuorumHarness {
 }
 
 impl QuorumLab {
-    pub fn new(config: ClusterConfig, rng: RngStream) -> QuorumLab {
+    pub(crate) fn new(config: ClusterConfig, rng: RngStream) -> QuorumLab {
         let database = Database::initial(&config);
         let node = |_| Node {
             clusdb: Some(database.save()),
@@ -141,7 +141,7 @@ impl QuorumLab {
     }
 
     /// Starts the service on a node.
-    pub fn boot(&mut self, node: usize, switches: StartSwitches) {
+    pub(crate) fn boot(&mut self, node: usize, switches: StartSwitches) {
         let it = &mut self.harness.nodes[node];
         it.up = true;
         it.generation += 1;
@@ -158,7 +158,7 @@ impl QuorumLab {
     }
 
     /// Cuts the power to a node. Its reservations remain.
-    pub fn crash(&mut self, node: usize) {
+    pub(crate) fn crash(&mut self, node: usize) {
         let it = &mut self.harness.nodes[node];
         it.up = false;
         it.generation += 1;
@@ -166,25 +166,29 @@ impl QuorumLab {
     }
 
     /// Cuts the power to all nodes and disks, which clears the reservations.
-    pub fn blackout(&mut self) {
+    pub(crate) fn blackout(&mut self) {
         (0..self.nodes.len()).for_each(|node| self.crash(node));
         self.storage.reserved.clear();
         self.queue.clear();
         self.storage.cut = None;
     }
 
-    pub fn pause(&mut self, node: usize, span: SimDuration) {
+    pub(crate) fn pause(&mut self, node: usize, span: SimDuration) {
         self.nodes[node].paused_until = Some(self.now + span);
         self.nodes[node].armed = None;
         self.at(self.now + span, (node, QuorumLabEvent::Deadline));
     }
 
-    pub fn is_paused(&self, node: usize) -> bool {
+    pub(crate) fn is_paused(&self, node: usize) -> bool {
         self.nodes[node].paused_until.is_some_and(|until| until > self.now)
     }
 
     /// Runs `act` on a node if it is up.
-    pub fn act(&mut self, node: usize, act: impl FnOnce(&mut Node, &mut ClusterContext<'_>)) {
+    pub(crate) fn act(
+        &mut self,
+        node: usize,
+        act: impl FnOnce(&mut Node, &mut ClusterContext<'_>),
+    ) {
         if !self.nodes[node].up {
             return;
         }
@@ -245,7 +249,7 @@ impl QuorumLab {
     }
 
     /// Runs until a node raises a matching notice, and returns `true` if it did so within `span`.
-    pub fn wait(
+    pub(crate) fn wait(
         &mut self,
         node: usize,
         span: SimDuration,
@@ -264,7 +268,7 @@ impl QuorumLab {
     }
 
     /// Boots a node, arbitrates and forms a cluster. Returns the error code if forming fails.
-    pub fn form(&mut self, node: usize, switches: StartSwitches) -> Result<(), u32> {
+    pub(crate) fn form(&mut self, node: usize, switches: StartSwitches) -> Result<(), u32> {
         self.boot(node, switches);
         let members = NodeSet::only(NodeId(node as u8 + 1));
         self.act(node, |it, step| it.quorum.arbitrate((members, 0), &mut it.disks, step));
@@ -284,12 +288,12 @@ impl QuorumLab {
     }
 
     /// Returns the number of bus resets so far.
-    pub fn resets(&self) -> usize {
+    pub(crate) fn resets(&self) -> usize {
         self.storage.reset_log.len()
     }
 
     /// Returns the IDs of the events that a node has logged since it started.
-    pub fn events(&self, node: usize) -> Vec<u16> {
+    pub(crate) fn events(&self, node: usize) -> Vec<u16> {
         self.logged(node as u8 + 1).iter().map(|(_, event)| event.id()).collect()
     }
 }

@@ -11,7 +11,7 @@ use std::cell::Cell;
 use winstorm_base::{RngFactory, RngStream, SimDuration};
 use winstorm_registry::KeyPath;
 
-pub const SWITCHES: StartSwitches = StartSwitches {
+pub(crate) const SWITCHES: StartSwitches = StartSwitches {
     fix_quorum: false,
     no_quorum_logging: false,
     reset_quorum_log: false,
@@ -20,7 +20,7 @@ pub const SWITCHES: StartSwitches = StartSwitches {
 };
 
 /// A cluster of nodes with identical databases, and the model that it is compared with.
-pub struct Cluster {
+pub(super) struct Cluster {
     pub lab: QuorumLab,
     members: NodeSet,
     owner: usize,
@@ -50,7 +50,7 @@ impl Cluster {
         Some(cluster)
     }
 
-    pub fn new(nodes: u8, profile: ClusterProfile, rng: RngStream) -> Cluster {
+    pub(super) fn new(nodes: u8, profile: ClusterProfile, rng: RngStream) -> Cluster {
         let lab = QuorumLab::new(config(nodes, profile), rng);
         let states = vec![lab.nodes[0].database.digest()];
         Cluster {
@@ -67,7 +67,7 @@ impl Cluster {
     }
 
     /// Makes a node form the cluster. The database it recovers must be one of the allowed states.
-    pub fn form(&mut self, node: usize, switches: StartSwitches) -> Result<(), u32> {
+    pub(super) fn form(&mut self, node: usize, switches: StartSwitches) -> Result<(), u32> {
         self.lab.form(node, switches)?;
         self.members = NodeSet::only(NodeId(node as u8 + 1));
         self.owner = node;
@@ -77,13 +77,13 @@ impl Cluster {
     }
 
     /// Returns the index of the latest model state that matches a node's database.
-    pub fn state(&self, node: usize) -> Option<usize> {
+    pub(super) fn state(&self, node: usize) -> Option<usize> {
         let digest = self.lab.nodes[node].database.digest();
         let doubtful = self.in_doubt.iter().find(|(doubt, _)| *doubt == digest).map(|(_, at)| *at);
         self.states.iter().rposition(|state| *state == digest).or(doubtful)
     }
 
-    pub fn join(&mut self, node: usize) -> bool {
+    pub(super) fn join(&mut self, node: usize) -> bool {
         self.lab.boot(node, SWITCHES);
         let database = self.lab.nodes[self.owner].database.clone();
         self.lab.nodes[node].clusdb = Some(database.save());
@@ -95,17 +95,17 @@ impl Cluster {
     }
 
     /// Returns the node that owns the quorum.
-    pub fn owner(&self) -> usize {
+    pub(super) fn owner(&self) -> usize {
         self.owner
     }
 
     /// Returns the current members.
-    pub fn up(&self) -> Vec<usize> {
+    pub(super) fn up(&self) -> Vec<usize> {
         members(self)
     }
 
     /// Continues from the state that the forming node recovered, discarding all later states.
-    pub fn continue_from(&mut self, state: usize) {
+    pub(crate) fn continue_from(&mut self, state: usize) {
         let former = self.lab.nodes[self.owner].database.digest();
         if self.states[state] != former {
             // An in-doubt change was recovered.
@@ -134,7 +134,7 @@ impl Cluster {
     }
 
     /// Crashes a node that is not the owner.
-    pub fn lose(&mut self, node: usize) -> bool {
+    pub(super) fn lose(&mut self, node: usize) -> bool {
         self.lab.crash(node);
         let mut left = self.members;
         left.remove(NodeId(node as u8 + 1));
@@ -143,7 +143,7 @@ impl Cluster {
 
     /// Crashes the owner and lets another node take over. If `logged` is set, the owner first logs
     /// a change that no other node has.
-    pub fn lose_owner(&mut self, logged: bool) -> bool {
+    pub(crate) fn lose_owner(&mut self, logged: bool) -> bool {
         if logged {
             let (owner, number) = (self.owner, self.changes + 1000);
             let sequence = self.sequence + 1;
@@ -177,7 +177,7 @@ impl Cluster {
     }
 
     /// Moves the quorum gracefully to `node`.
-    pub fn move_to(&mut self, node: usize) -> bool {
+    pub(super) fn move_to(&mut self, node: usize) -> bool {
         let owner = self.owner;
         if owner == node {
             return true;
@@ -196,12 +196,12 @@ impl Cluster {
         self.alive()
     }
 
-    pub fn alive(&self) -> bool {
+    pub(super) fn alive(&self) -> bool {
         members(self).iter().all(|node| self.lab.nodes[*node].up)
     }
 
     /// Commits a database change, which is logged first and then applied by every member.
-    pub fn commit(&mut self, size: usize) -> Result<(), u32> {
+    pub(super) fn commit(&mut self, size: usize) -> Result<(), u32> {
         self.changes += 1;
         self.commit_these(&change(self.changes, size))
     }

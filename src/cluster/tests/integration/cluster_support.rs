@@ -25,28 +25,28 @@ use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{CodePage, NameError};
 
 /// The Cluster Group.
-pub const CLUSTER_GROUP: GroupId = GroupId(0);
+pub(crate) const CLUSTER_GROUP: GroupId = GroupId(0);
 /// The group that contains the application.
-pub const APP_GROUP: GroupId = GroupId(1);
+pub(crate) const APP_GROUP: GroupId = GroupId(1);
 /// The resource IDs, starting with the quorum disk.
-pub const QUORUM_DISK: ResourceId = ResourceId(0);
-pub const CLUSTER_ADDRESS: ResourceId = ResourceId(1);
-pub const APP_DISK: ResourceId = ResourceId(3);
-pub const APP_ADDRESS: ResourceId = ResourceId(4);
-pub const APP_NAME: ResourceId = ResourceId(5);
-pub const APP: ResourceId = ResourceId(6);
+pub(crate) const QUORUM_DISK: ResourceId = ResourceId(0);
+pub(crate) const CLUSTER_ADDRESS: ResourceId = ResourceId(1);
+pub(crate) const APP_DISK: ResourceId = ResourceId(3);
+pub(crate) const APP_ADDRESS: ResourceId = ResourceId(4);
+pub(crate) const APP_NAME: ResourceId = ResourceId(5);
+pub(crate) const APP: ResourceId = ResourceId(6);
 
 /// The checkpointed key.
-pub const KEY: &str = r"Software\Lab\App";
+pub(crate) const KEY: &str = r"Software\Lab\App";
 
 /// A world with one cluster, and its event history.
-pub struct HandmadeWorld {
+pub(crate) struct HandmadeWorld {
     pub kernel: Kernel,
     pub inner: Inner,
 }
 
 /// The event loop's view of the world.
-pub struct Inner {
+pub(crate) struct Inner {
     pub world: World,
 }
 
@@ -67,7 +67,7 @@ fn resource(
 }
 
 /// Returns the configuration of the test cluster.
-pub fn config(profile: ClusterProfile, nodes: u8) -> ClusterConfig {
+pub(crate) fn config(profile: ClusterProfile, nodes: u8) -> ClusterConfig {
     let disk = |disk| ResourceKind::PhysicalDisk {
         disk: DiskId(disk),
         skip_chkdsk: false,
@@ -114,7 +114,7 @@ pub fn config(profile: ClusterProfile, nodes: u8) -> ClusterConfig {
 }
 
 /// Returns the two-node configuration with WINS instead of the application.
-pub fn config_with_wins(profile: ClusterProfile) -> ClusterConfig {
+pub(crate) fn config_with_wins(profile: ClusterProfile) -> ClusterConfig {
     let mut config = config(profile, 2);
     let app = &mut config.resources[APP.0 as usize];
     app.kind = ResourceKind::Wins {
@@ -149,7 +149,7 @@ fn hardware() -> HardwareSpec {
 }
 
 /// Returns the WINS server that runs as a cluster resource.
-pub fn wins() -> WinsInstall {
+pub(crate) fn wins() -> WinsInstall {
     let profile =
         winstorm_netbios::wins::WinsProfile::new(winstorm_netbios::wins::WinsVersion::W2k, 2);
     WinsInstall {
@@ -169,7 +169,7 @@ pub fn wins() -> WinsInstall {
 
 /// Returns a configuration with four nodes and `groups` groups of four resources, plus the Cluster
 /// Group.
-pub fn large(groups: u16) -> ClusterConfig {
+pub(crate) fn large(groups: u16) -> ClusterConfig {
     let mut config = config(ClusterProfile::w2k(2), 4);
     config.groups.truncate(1);
     config.resources.truncate(3);
@@ -202,7 +202,7 @@ pub fn large(groups: u16) -> ClusterConfig {
 }
 
 /// Returns the program of the resource [`APP`], which increments a counter in the registry.
-pub fn program() -> ProgramSpec {
+pub(crate) fn program() -> ProgramSpec {
     let seconds = |s| (SimDuration::from_secs(s), SimDuration::from_secs(s));
     ProgramSpec {
         name: "App".into(),
@@ -226,19 +226,23 @@ pub fn program() -> ProgramSpec {
 }
 
 /// Returns the path of the checkpointed key.
-pub fn key() -> KeyPath {
+pub(crate) fn key() -> KeyPath {
     KeyPath::parse(KEY).expect("a path")
 }
 
 impl HandmadeWorld {
     /// Creates a cluster with all nodes powered off. Host 0 is node 1.
-    pub fn new(config: ClusterConfig, seed: u64) -> HandmadeWorld {
+    pub(crate) fn new(config: ClusterConfig, seed: u64) -> HandmadeWorld {
         HandmadeWorld::with_wins(config, seed, None)
     }
 
     /// Creates a powered-off cluster with a WINS server for its WINS resource, and a client that
     /// uses only that server.
-    pub fn with_wins(config: ClusterConfig, seed: u64, wins: Option<WinsInstall>) -> HandmadeWorld {
+    pub(crate) fn with_wins(
+        config: ClusterConfig,
+        seed: u64,
+        wins: Option<WinsInstall>,
+    ) -> HandmadeWorld {
         let streams = RngFactory::new(seed);
         let mut kernel = Kernel::new();
         let nodes = config.nodes.len();
@@ -312,12 +316,12 @@ impl HandmadeWorld {
     }
 
     /// Creates a cluster, boots the nodes one after another, and runs until they are up.
-    pub fn up(config: ClusterConfig, seed: u64) -> HandmadeWorld {
+    pub(crate) fn up(config: ClusterConfig, seed: u64) -> HandmadeWorld {
         HandmadeWorld::new(config, seed).started()
     }
 
     /// Boots every host.
-    pub fn started(self) -> HandmadeWorld {
+    pub(crate) fn started(self) -> HandmadeWorld {
         let mut lab = self;
         for host in 0..lab.inner.world.hosts().len() as u32 {
             lab.boot(host, SimDuration::from_secs(30 + 60 * u64::from(host)));
@@ -327,30 +331,30 @@ impl HandmadeWorld {
     }
 
     /// Boots a host, which needs `takes` to come up.
-    pub fn boot(&mut self, host: u32, takes: SimDuration) {
+    pub(crate) fn boot(&mut self, host: u32, takes: SimDuration) {
         self.kernel.set_lane(ActorId(host));
         self.inner.world.boot(HostId(host), takes, &mut self.kernel);
     }
 
     /// Advances the simulation by `seconds`.
-    pub fn run_for(&mut self, seconds: u64) {
+    pub(crate) fn run_for(&mut self, seconds: u64) {
         let end = self.now() + SimDuration::from_secs(seconds);
         self.kernel.run_until(end, &mut self.inner);
     }
 
-    pub fn now(&self) -> SimTime {
+    pub(crate) fn now(&self) -> SimTime {
         use winstorm_base::Scheduler;
         self.kernel.now()
     }
 
     /// Runs `act` on the world as if it were an event of `host`.
-    pub fn act(&mut self, host: u32, act: impl FnOnce(&mut World, &mut Kernel)) {
+    pub(crate) fn act(&mut self, host: u32, act: impl FnOnce(&mut World, &mut Kernel)) {
         self.kernel.set_lane(ActorId(host));
         act(&mut self.inner.world, &mut self.kernel);
     }
 
     /// Sends a control request to the cluster service on `host`.
-    pub fn ask(&mut self, host: u32, control: Control) {
+    pub(crate) fn ask(&mut self, host: u32, control: Control) {
         self.act(host, |world, kernel| {
             assert!(
                 world.send_cluster_control(HostId(host), 1, &control, kernel),
@@ -359,17 +363,17 @@ impl HandmadeWorld {
         });
     }
 
-    pub fn world(&self) -> &World {
+    pub(crate) fn world(&self) -> &World {
         &self.inner.world
     }
 
     /// Returns the actual owner of a group.
-    pub fn owner(&self, group: GroupId) -> Option<NodeId> {
+    pub(crate) fn owner(&self, group: GroupId) -> Option<NodeId> {
         self.world().clusters()[0].owner(group)
     }
 
     /// Returns the state of a resource on its owner.
-    pub fn state(&self, resource: ResourceId) -> ResourceState {
+    pub(crate) fn state(&self, resource: ResourceId) -> ResourceState {
         let group = self.world().clusters()[0].spec().config.resources[resource.0 as usize].group;
         let host = self.owner(group).and_then(|node| self.world().clusters()[0].host(node));
         let part = host.and_then(|host| self.world().host(host).cluster());
@@ -377,19 +381,19 @@ impl HandmadeWorld {
     }
 
     /// Returns `true` if every resource is online.
-    pub fn all_online(&self) -> bool {
+    pub(crate) fn all_online(&self) -> bool {
         let count = self.world().clusters()[0].spec().config.resources.len() as u16;
         (0..count).all(|r| self.state(ResourceId(r)) == ResourceState::Online)
     }
 
     /// Returns the value of the program's counter on `host`.
-    pub fn count(&self, host: u32) -> Option<u32> {
+    pub(crate) fn count(&self, host: u32) -> Option<u32> {
         let registry = self.world().host(HostId(host)).system().expect("a system").registry();
         registry.get(&key(), "Count").and_then(Value::as_dword)
     }
 
     /// Returns the cluster's events, one per line.
-    pub fn history(&self) -> String {
+    pub(crate) fn history(&self) -> String {
         use winstorm_sim::HostEventKind;
         let mut lines = String::new();
         for HostEvent { at, host, kind: what } in self.inner.world.events.iter() {

@@ -17,7 +17,8 @@ pub use operations::{install_clustered_wins, install_names};
 pub use ports::open_ports;
 pub use store::SimulatedStore;
 pub use table_store::TableStore;
-pub use wins::{DATABASE_FILE, ServiceStop};
+pub use wins::DATABASE_FILE;
+pub(crate) use wins::ServiceStop;
 
 use super::netbt_keys::NetBtKeys;
 use super::{NameHost, NbtInstall};
@@ -41,7 +42,7 @@ use winstorm_wire::name_service::{NamePacket, NodeType, Opcode, PORT};
 
 /// The service that runs NetBT, and WINS if it is installed, on a simulated host.
 #[derive(Debug, Default)]
-pub struct NetbiosNameService {
+pub(crate) struct NetbiosNameService {
     install: Option<Box<NbtInstall>>,
     /// NetBT's registry values at the time the host was set up.
     keys: Option<Box<NetBtKeys>>,
@@ -76,23 +77,23 @@ enum AddressSlot {
 
 impl NetbiosNameService {
     /// Returns the host's own NetBT client while the host is running.
-    pub fn netbt(&self) -> Option<&NbtClient> {
+    pub(crate) fn netbt(&self) -> Option<&NbtClient> {
         self.own.netbt()
     }
 
     /// Returns the WINS server if it is running.
     #[inline]
-    pub fn wins(&self) -> Option<&WinsServer> {
+    pub(crate) fn wins(&self) -> Option<&WinsServer> {
         self.wins_name_host().wins()
     }
 
     /// Returns the reason why WINS is stopped, if its host is up and the service is not.
-    pub fn wins_stopped(&self) -> Option<&ServiceStop> {
+    pub(crate) fn wins_stopped(&self) -> Option<&ServiceStop> {
         self.wins.as_ref().and_then(|part| part.stopped.as_ref())
     }
 
     /// Returns whether the WINS server belongs to a cluster.
-    pub fn is_clustered(&self) -> bool {
+    pub(crate) fn is_clustered(&self) -> bool {
         self.wins.as_ref().is_some_and(|part| part.install.clustered)
     }
 

@@ -31,7 +31,7 @@ pub const DATABASE_FILE: &str = "wins/wins.mdb";
 
 /// The reason why the WINS service is not running on a host that is up.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum ServiceStop {
+pub(crate) enum ServiceStop {
     /// The database could not be opened or written.
     Database(String),
     /// The service crashed (Q155701).

@@ -16,7 +16,7 @@ pub(super) struct MappingRun {
 }
 
 impl MappingRun {
-    pub fn push(&mut self, line: LmhostsMapping) {
+    pub(super) fn push(&mut self, line: LmhostsMapping) {
         for name in
             [Some(line.name), line.keywords.domain, line.keywords.group].into_iter().flatten()
         {
@@ -27,7 +27,10 @@ impl MappingRun {
     }
 
     /// Returns the lines that contain `name` with any suffix, in file order.
-    pub fn mentioning(&self, name: NetbiosName) -> impl Iterator<Item = &(LmhostsMapping, u32)> {
+    pub(crate) fn mentioning(
+        &self,
+        name: NetbiosName,
+    ) -> impl Iterator<Item = &(LmhostsMapping, u32)> {
         let key = name.with_suffix(Suffix::SERVER);
         self.index.range((key, 0)..=(key, usize::MAX)).map(|&(_, place)| &self.lines[place])
     }

@@ -21,7 +21,7 @@ use winstorm_scenario::{
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{ParsedName, ScopeId, Suffix};
 
-pub fn read_domains(builder: &mut PlanBuilder<'_>) {
+pub(crate) fn read_domains(builder: &mut PlanBuilder<'_>) {
     for entry in builder.named("domain") {
         let netbios = netbios_uppercase(
             entry.node.or_key("name").and_then(Item::text).unwrap_or(""),
@@ -41,7 +41,12 @@ pub fn read_domain(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<DomainR
 
 /// Gives a new host the default client of its version, unless NetBT is disabled, and records its
 /// additional names.
-pub fn new_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table, number: &str) {
+pub(crate) fn new_client(
+    builder: &mut PlanBuilder<'_>,
+    host: HostRef,
+    table: &Table,
+    number: &str,
+) {
     if table.switch("nbt") != Some(false) && builder.plan.nbt_of(host).is_none() {
         let fresh = fresh_client(builder.plan.group_of(host).profile, table.text("profile"));
         builder.plan.set_part_of_group(host, fresh);
@@ -66,7 +71,7 @@ pub fn new_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table, n
 }
 
 /// Configures the client of a host and of the other hosts in its group.
-pub fn read_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let own = builder.plan.hosts[host.index()].address;
     let runs_wins = builder.plan.own_wins(host).is_some();
     let Some(mut nbt) = builder.plan.nbt_of(host).cloned() else { return };
@@ -171,7 +176,7 @@ pub(super) fn client_from_registry(
 
 /// Warns about values that a step writes to the registries of `hosts` and that NetBT would reject
 /// or ignore.
-pub fn check_client_edit(
+pub(crate) fn check_client_edit(
     builder: &mut PlanBuilder<'_>,
     hosts: &[HostRef],
     text: &RegistryValues<'_>,
@@ -210,7 +215,7 @@ fn read_suffix(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Suffix> {
 
 /// Reads the `scope` key of `table`. Returns the scope and the phrase that follows the name in a
 /// description.
-pub fn scope_of_name(builder: &mut PlanBuilder<'_>, table: &Table) -> (ScopeId, String) {
+pub(crate) fn scope_of_name(builder: &mut PlanBuilder<'_>, table: &Table) -> (ScopeId, String) {
     let scope =
         table.get("scope").and_then(|node| builder.netbios_scope(node, false)).unwrap_or_default();
     let words = in_scope(&scope);
@@ -234,7 +239,7 @@ pub fn netbt_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
 
 /// Returns the hosts of a condition. The default is every client that can resolve names or, if
 /// there is none, every other host that can.
-pub fn querying_hosts(builder: &mut PlanBuilder<'_>, table: &Table) -> Vec<HostRef> {
+pub(crate) fn querying_hosts(builder: &mut PlanBuilder<'_>, table: &Table) -> Vec<HostRef> {
     if let Some(node) = table.get("hosts") {
         return builder.host_set(node);
     }

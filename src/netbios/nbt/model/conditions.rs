@@ -28,7 +28,7 @@ use winstorm_wire::NetbiosName;
 const SECOND: SimDuration = SimDuration::from_secs(1);
 
 /// The NetBT conditions, most frequently used first.
-pub static CONDITIONS: &[Keyword<Condition>] = &[
+pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("hosts_resolve", Table(&HOSTS_RESOLVE), RESOLVE_DOC),
         "Whoever looks for the machine finds it where it is now.",

@@ -7,7 +7,7 @@ use crate::wins::model::descriptions::describe_server;
 use winstorm_scenario::amounts::plural;
 use winstorm_scenario::{Cells, Describer, HostRef, WorldPlan, changes};
 
-pub fn describe_targets(describer: &Describer<'_>, targets: &[LookupTarget]) -> String {
+pub(crate) fn describe_targets(describer: &Describer<'_>, targets: &[LookupTarget]) -> String {
     let hosts: Vec<HostRef> = targets.iter().filter_map(|t| t.host).collect();
     let bare = targets.iter().filter(|t| t.host.is_none());
     let mut names: Vec<String> =
@@ -34,7 +34,7 @@ pub fn domains(plan: &WorldPlan) -> Vec<Cells> {
 
 /// Describes the configuration of a host's client, line by line. `whose` prefixes the changed
 /// parameters.
-pub fn client_lines(describer: &Describer<'_>, host: HostRef, whose: &str) -> Vec<String> {
+pub(crate) fn client_lines(describer: &Describer<'_>, host: HostRef, whose: &str) -> Vec<String> {
     match describer.plan.nbt_of(host) {
         Some(nbt) => {
             [client(describer, host, nbt)].into_iter().chain(changes(whose, &nbt.changed)).collect()

@@ -11,7 +11,7 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// An index of the live hosts that hold each registered unique name.
 #[derive(Debug, Default)]
-pub struct UniqueNameHolders {
+pub(crate) struct UniqueNameHolders {
     numbers: NameInterner,
     /// The longest-standing holder of each name, by name number. Nearly every name has only one
     /// holder and needs no list.
@@ -24,7 +24,7 @@ pub struct UniqueNameHolders {
 
 impl UniqueNameHolders {
     /// Returns the hosts that hold `name`.
-    pub fn of(&self, name: &NetbiosName) -> &[HostRef] {
+    pub(super) fn of(&self, name: &NetbiosName) -> &[HostRef] {
         let number = || self.numbers.find(name.as_bytes());
         let only = || number().map_or(&[][..], |number| self.first[number].as_slice());
         self.several.get(name).map_or_else(only, Vec::as_slice)
@@ -35,7 +35,7 @@ impl UniqueNameHolders {
     }
 
     /// Returns the names that `host` holds.
-    pub fn names_of(&self, host: HostRef) -> Vec<NetbiosName> {
+    pub(super) fn names_of(&self, host: HostRef) -> Vec<NetbiosName> {
         self.by_host
             .get(host.index())
             .into_iter()
@@ -45,17 +45,17 @@ impl UniqueNameHolders {
     }
 
     /// Returns every name that has a holder.
-    pub fn names(&self) -> impl Iterator<Item = NetbiosName> {
+    pub(super) fn names(&self) -> impl Iterator<Item = NetbiosName> {
         (0..self.first.len()).filter(|&it| self.first[it].is_some()).map(|it| self.name(it))
     }
 
     /// Returns the names that have several holders, in sorted order.
-    pub fn shared_names(&self) -> impl Iterator<Item = &NetbiosName> {
+    pub(crate) fn shared_names(&self) -> impl Iterator<Item = &NetbiosName> {
         self.several.keys()
     }
 
     /// Records that `host` holds `name`.
-    pub fn hold(&mut self, host: HostRef, name: NetbiosName) {
+    pub(super) fn hold(&mut self, host: HostRef, name: NetbiosName) {
         let number = self.numbers.intern(name.as_bytes());
         self.first.resize(self.numbers.names().len(), None);
         self.by_host.resize_with(self.by_host.len().max(host.index() + 1), Vec::new);
@@ -70,7 +70,7 @@ impl UniqueNameHolders {
     }
 
     /// Records that `host` no longer holds `name`.
-    pub fn release(&mut self, host: HostRef, name: NetbiosName) {
+    pub(super) fn release(&mut self, host: HostRef, name: NetbiosName) {
         let Some(number) = self.numbers.find(name.as_bytes()) else { return };
         let holds = |own: &&mut Vec<u32>| own.contains(&(number as u32));
         let Some(own) = self.by_host.get_mut(host.index()).filter(holds) else { return };
@@ -86,13 +86,13 @@ impl UniqueNameHolders {
     }
 
     /// Returns whether any name has two conflicting live holders.
-    pub fn any_contested(&self, world: &World) -> bool {
+    pub(crate) fn any_contested(&self, world: &World) -> bool {
         self.several.keys().any(|name| self.is_contested(name, world))
     }
 
     /// Returns whether a unique name has two live holders in one scope. Each subnet has its own
     /// `<1D>` name, so its holders conflict only if they share a subnet.
-    pub fn is_contested(&self, name: &NetbiosName, world: &World) -> bool {
+    pub(crate) fn is_contested(&self, name: &NetbiosName, world: &World) -> bool {
         let mut places: Vec<(ScopeId, Option<SubnetId>)> = Vec::new();
         for holder in self.several.get(name).into_iter().flatten() {
             let host = world.host(holder.id());

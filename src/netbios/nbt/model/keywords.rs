@@ -133,17 +133,18 @@ pub static DOMAIN: Spec = spec(
 );
 
 /// The key that selects the hosts of a lookup condition.
-pub const QUERYING_HOSTS: Key = key("hosts", Hosts, "Who asks. Default: every client.");
+pub(crate) const QUERYING_HOSTS: Key = key("hosts", Hosts, "Who asks. Default: every client.");
 
 /// The key for the name that a step, probe or condition refers to.
-pub const QUERIED_NAME: Key =
+pub(crate) const QUERIED_NAME: Key =
     required_key("name", Text, "A host, or a NetBIOS name with its suffix.");
 
 /// The key for the NetBIOS scope of a name.
-pub const NAME_SCOPE: Key = key("scope", Text, "The NetBIOS scope of the name. Default: none.");
+pub(crate) const NAME_SCOPE: Key =
+    key("scope", Text, "The NetBIOS scope of the name. Default: none.");
 
 /// Returns the phrase that follows a name to state its scope, or an empty string if there is no
 /// scope.
-pub fn in_scope(scope: &ScopeId) -> String {
+pub(crate) fn in_scope(scope: &ScopeId) -> String {
     if scope.is_none() { String::new() } else { format!(" in scope {}", scope.text()) }
 }

@@ -26,7 +26,7 @@ use winstorm_wire::Suffix;
 use winstorm_wire::name_calls::CallerKind;
 
 /// The lookup workload.
-pub static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
+pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
     key("lookups", Table(&LOOKUPS), "Hosts look names up."),
     "Ordinary work: people open files on a server, print, and start programs that look for a database. Each time \
      a name has to become an address.",
@@ -34,7 +34,7 @@ pub static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
 )];
 
 /// The step that performs a single lookup.
-pub const LOOKUP: Keyword<Step> = table_keyword(
+pub(crate) const LOOKUP: Keyword<Step> = table_keyword(
     key("lookup", Table(&ONE_LOOKUP), "Hosts look a name up."),
     "Somebody types `net use` or `ping FILES`, once.",
     |builder, table| {
@@ -62,7 +62,7 @@ pub const LOOKUP: Keyword<Step> = table_keyword(
 );
 
 /// The probes for lookups and registrations.
-pub static PROBES: &[Keyword<Probe>] = &[
+pub(super) static PROBES: &[Keyword<Probe>] = &[
     keyword(
         key("success", Hosts, "Share of successful look-ups by these hosts."),
         "How many of those who look for something find it: what people complain about when it falls.",
@@ -261,7 +261,7 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
 
 /// Makes `client` look up `target`. If `use_cache` is `false`, the client's caches are cleared
 /// first.
-pub fn look_up(
+pub(super) fn look_up(
     context: &mut ActionContext<'_>,
     client: HostRef,
     target: LookupTarget,

@@ -62,7 +62,7 @@ pub struct NbtPlan {
 
 impl NbtPlan {
     /// Returns the client configuration that would apply if the host's registry were empty.
-    pub fn plain_config(&self) -> NbtConfig {
+    pub(crate) fn plain_config(&self) -> NbtConfig {
         let PlainNbt { profile, node_type, servers, scope } = self.plain.clone();
         NbtConfig {
             keeps_node_type: node_type.is_some()

@@ -27,7 +27,7 @@ pub struct LookupTarget {
 }
 
 /// A plan fact: the names that a step, workload or probe looks up.
-pub struct LookedUpNames(pub Vec<LookupTarget>);
+pub(crate) struct LookedUpNames(pub Vec<LookupTarget>);
 
 /// A plan fact that assigns a name to a holder.
 ///
@@ -58,7 +58,7 @@ pub enum Assignee {
 pub struct NetbiosAlias(pub NetbiosName, pub HostRef);
 
 /// A plan fact: a step deletes the record of this name or releases the name.
-pub struct NameWithdrawal(pub NetbiosName);
+pub(crate) struct NameWithdrawal(pub NetbiosName);
 
 /// The possible holders of one name.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -76,13 +76,13 @@ pub struct Holders {
 
 impl Holders {
     /// Returns whether the name never has a holder.
-    pub fn is_never_held(&self) -> bool {
+    pub(crate) fn is_never_held(&self) -> bool {
         self.hosts.is_empty() && self.addresses.is_empty()
     }
 
     /// Returns whether a lookup of `name` requires a live holder, which is the case for group names
     /// and domain names.
-    pub fn requires_live_holder(&self, name: &NetbiosName) -> bool {
+    pub(crate) fn requires_live_holder(&self, name: &NetbiosName) -> bool {
         self.group || name.suffix().is_domain_suffix()
     }
 }
@@ -91,7 +91,7 @@ impl Holders {
 type HolderVisitor<'a> = dyn FnMut(NameAssignment, SimTime) + 'a;
 
 /// Derives from a [`Plan`] which names are looked up and who may hold them.
-pub trait NameHoldersExt {
+pub(crate) trait NameHoldersExt {
     /// Returns every lookup target in the scenario.
     fn looked_up_names(&self) -> impl Iterator<Item = &LookupTarget>;
 

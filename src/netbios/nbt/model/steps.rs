@@ -25,7 +25,7 @@ use winstorm_wire::{NetbiosName, Suffix};
 const TRUNCATED_PACKET: &[u8] = &[0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
 
 /// The NetBT steps, most frequently used first.
-pub static STEPS: &[Keyword<Step>] = &[
+pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("malformed_packet", Table(&MALFORMED), "Sends what is no packet to port 137."),
         "A scanner, a broken driver or a curious student sends rubbish to the name service port.",

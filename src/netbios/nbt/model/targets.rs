@@ -19,7 +19,11 @@ struct NameReference {
 
 /// Resolves `text` to lookup targets. The text is either a NetBIOS name such as `CORP#1C`, or
 /// selects hosts and then stands for their server names.
-pub fn lookup_targets(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<LookupTarget> {
+pub(crate) fn lookup_targets(
+    builder: &mut PlanBuilder<'_>,
+    text: &str,
+    span: Span,
+) -> Vec<LookupTarget> {
     let targets = targets_of(builder, text, span);
     for target in targets.iter().filter(|target| target.resource.is_none()) {
         builder.plan.parts.of_mut().push(NameReference {
@@ -32,7 +36,7 @@ pub fn lookup_targets(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> 
 }
 
 /// Resolves `node` to a single name whose holders are checked but which is not looked up.
-pub fn held_name(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<NetbiosName> {
+pub(crate) fn held_name(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<NetbiosName> {
     let targets = targets_of(builder, node.text()?, node.span);
     let target = only_one(builder, targets, node.span)?;
     if target.resource.is_none() {
@@ -44,7 +48,7 @@ pub fn held_name(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<NetbiosNa
 
 /// Warns about names that are never held. Such a name is usually a typo and makes every expectation
 /// about it vacuous.
-pub fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
+pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
     let (mut asked, mut counted) = (BTreeMap::new(), BTreeMap::new());
     for NameReference { name, span, is_looked_up: is_asked } in
         std::mem::take(builder.plan.parts.of_mut())

@@ -32,7 +32,7 @@ const BROADCAST_KEYS: &[&str] =
     &["broadcast_timeout", "broadcast_tries", "overwrite_demand", "repeats_broadcast_claim"];
 
 /// Checks the finished plan and adds all warnings about NetBT clients.
-pub fn warn_about_clients(builder: &mut PlanBuilder<'_>) {
+pub(crate) fn warn_about_clients(builder: &mut PlanBuilder<'_>) {
     warn_unheld_names(builder);
     warn_names_without_netbios(builder);
     warn_misplaced_users(builder);

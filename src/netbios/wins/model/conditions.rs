@@ -28,7 +28,7 @@ use winstorm_sim::{HostEventKind, World};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The WINS condition keywords, most frequently used first.
-pub static CONDITIONS: &[Keyword<Condition>] = &[
+pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key("databases_agree", Either(SERVERS), "Active records of servers are the same."),
         "Whoever is asked gives the same answer: replication has brought every change to every server.",

@@ -11,14 +11,18 @@ use winstorm_sim::{Host, HostId, World};
 
 /// Returns the host that currently runs `server`. For a clustered server that is not running, this
 /// is the first node.
-pub fn current_host(server: HostRef, plan: &WorldPlan, world: &World) -> HostId {
+pub(crate) fn current_host(server: HostRef, plan: &WorldPlan, world: &World) -> HostId {
     let nodes = plan.wins_cluster(server).map_or(&[][..], |cluster| &cluster.hosts);
     let runs = |host: &HostId| world.host(*host).wins().is_some();
     nodes.iter().map(|node| node.id()).find(runs).unwrap_or(server.id())
 }
 
 /// Returns the state machine of `server`, or `None` if it is not running.
-pub fn wins_at<'a>(server: HostRef, plan: &WorldPlan, world: &'a World) -> Option<&'a WinsServer> {
+pub(crate) fn wins_at<'a>(
+    server: HostRef,
+    plan: &WorldPlan,
+    world: &'a World,
+) -> Option<&'a WinsServer> {
     world.host(current_host(server, plan, world)).wins()
 }
 
@@ -40,7 +44,7 @@ pub fn record_count(
 
 /// Returns the number of name changes waiting for the host's processor, or NaN while the host is
 /// off.
-pub fn queue_length(host: &Host) -> f64 {
+pub(crate) fn queue_length(host: &Host) -> f64 {
     let server = host.hardware().filter(|_| host.is_up());
     server.map_or(f64::NAN, |server| server.cpu().waiting(NAME_CHANGES) as f64)
 }

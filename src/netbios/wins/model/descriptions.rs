@@ -14,7 +14,7 @@ pub fn describe_server(describer: &Describer<'_>, server: HostRef) -> String {
 }
 
 /// Returns the names of several WINS servers as a list.
-pub fn describe_servers(describer: &Describer<'_>, servers: &[HostRef]) -> String {
+pub(crate) fn describe_servers(describer: &Describer<'_>, servers: &[HostRef]) -> String {
     match servers.iter().any(|server| describer.plan.wins_cluster(*server).is_some()) {
         true => {
             servers.iter().map(|s| describe_server(describer, *s)).collect::<Vec<_>>().join(", ")
@@ -24,7 +24,7 @@ pub fn describe_servers(describer: &Describer<'_>, servers: &[HostRef]) -> Strin
 }
 
 /// Returns the name of the host or server at `address`, or else the address itself.
-pub fn name_of_address(describer: &Describer<'_>, address: Ipv4Addr) -> String {
+pub(crate) fn name_of_address(describer: &Describer<'_>, address: Ipv4Addr) -> String {
     let host = describer.plan.hosts.iter().find(|host| host.address == address);
     let name = host.map(|host| host.name.clone());
     name.or_else(|| {
@@ -33,7 +33,7 @@ pub fn name_of_address(describer: &Describer<'_>, address: Ipv4Addr) -> String {
     .unwrap_or_else(|| address.to_string())
 }
 
-pub fn describe_mapping(describer: &Describer<'_>, mapping: &StaticMapping) -> String {
+pub(crate) fn describe_mapping(describer: &Describer<'_>, mapping: &StaticMapping) -> String {
     let name = match mapping.exact {
         true => mapping.name.to_string(),
         false => mapping.name.text(),
@@ -81,7 +81,7 @@ pub fn server_lines(describer: &Describer<'_>, wins: &WinsPlan) -> Vec<String> {
 }
 
 /// Describes how a server pulls from the partner `host`.
-pub fn describe_pull(pull: &PullPartner, host: &str) -> String {
+pub(crate) fn describe_pull(pull: &PullPartner, host: &str) -> String {
     let mut text = format!("pulls from {host}");
     match pull.interval {
         Some(interval) => text.push_str(&format!(" every {}", time(interval))),
@@ -96,7 +96,7 @@ pub fn describe_pull(pull: &PullPartner, host: &str) -> String {
 }
 
 /// Describes how a server notifies the partner `host`.
-pub fn describe_push(push: &PushPartner, host: &str) -> String {
+pub(crate) fn describe_push(push: &PushPartner, host: &str) -> String {
     let mut text = format!("notifies {host}");
     match push.update_count {
         Some(count) => text.push_str(&format!(" after {}", plural(count as usize, "change"))),

@@ -48,7 +48,7 @@ pub(super) fn events() -> Vec<LogEntry> {
 
 /// A record as a client would see it, reduced to a fingerprint.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum RecordView {
+pub(super) enum RecordView {
     /// Queries for the record are answered. The fingerprint covers its name, kind and addresses.
     Active(u64),
     /// The owner has released the record, which partners cannot know (MS-WINSRA 3.2.5.1). The
@@ -60,7 +60,7 @@ pub enum RecordView {
 
 impl RecordView {
     /// Returns the fingerprint of the record as partners see it, or `None` if it is gone.
-    pub fn fingerprint(self) -> Option<u64> {
+    pub(super) fn fingerprint(self) -> Option<u64> {
         match self {
             RecordView::Active(print) | RecordView::Released(print) => Some(print),
             RecordView::Gone => None,
@@ -68,7 +68,7 @@ impl RecordView {
     }
 
     /// Returns the view of `record`. `None` counts as gone.
-    pub fn of(record: Option<&NameRecord>) -> RecordView {
+    pub(super) fn of(record: Option<&NameRecord>) -> RecordView {
         let Some(record) = record else { return RecordView::Gone };
         match record.state {
             RecordState::Released => RecordView::Released(fingerprint(record)),
@@ -107,7 +107,7 @@ impl DatabaseFingerprint {
 ///
 /// Looking each record up again would cost as much as storing it.
 #[derive(Debug, Default)]
-pub struct FingerprintTracker {
+pub(crate) struct FingerprintTracker {
     /// The previous view of the record that is about to change.
     before: Option<RecordView>,
     /// For released records that partners see differently: the fingerprint that partners know, if
@@ -119,7 +119,7 @@ pub struct FingerprintTracker {
 impl FingerprintTracker {
     /// Processes a store operation. For each change, call this with the [`WinsOutput::Undo`]
     /// operation and then with the [`WinsOutput::Store`] operation.
-    pub fn follow(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
+    pub(crate) fn follow(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         let look = match *op {
             StoreOp::Put { record } => {
                 RecordView::of(NameRecord::decode(out.bytes(record)).ok().as_ref())
@@ -143,7 +143,7 @@ impl FingerprintTracker {
 
     /// Returns and resets the accumulated difference, or `None` if nothing has changed since the
     /// last call.
-    pub fn take_difference(&mut self) -> Option<DatabaseFingerprint> {
+    pub(crate) fn take_difference(&mut self) -> Option<DatabaseFingerprint> {
         Some(std::mem::take(&mut self.difference))
             .filter(|it| *it != DatabaseFingerprint::default())
     }

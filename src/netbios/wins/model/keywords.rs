@@ -210,7 +210,7 @@ pub static SERVER: Spec = Spec {
 };
 
 /// The keys of a static mapping.
-pub static STATIC: Spec = spec(
+pub(crate) static STATIC: Spec = spec(
     "a static mapping",
     &[
         required_key("name", Name, "The name; with a suffix, only that record is made."),

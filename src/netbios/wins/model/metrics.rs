@@ -72,7 +72,7 @@ pub(super) enum ServerFinding {
 /// A name, and `true` if a running server has it as its holder does or if no server needs to have
 /// it.
 #[derive(Clone, Debug)]
-pub struct NameKnown(pub NetbiosName, pub bool);
+pub(crate) struct NameKnown(pub NetbiosName, pub bool);
 
 impl ProtocolEvent for ServerFinding {}
 impl ProtocolEvent for NameKnown {}

@@ -22,8 +22,9 @@ pub mod warnings;
 use winstorm_scenario::metrics::{Caption, Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
-pub use events::{FingerprintTracker, WinsProtocolEvent};
-pub use metrics::NameKnown;
+pub(crate) use events::FingerprintTracker;
+pub use events::WinsProtocolEvent;
+pub(crate) use metrics::NameKnown;
 use steps::RecordChanged;
 
 /// The WINS plugin.

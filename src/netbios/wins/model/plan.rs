@@ -57,7 +57,7 @@ pub struct StaticFile {
 }
 
 /// The fact that a step changes the partners of this WINS server.
-pub struct NewPartners(pub HostRef);
+pub(crate) struct NewPartners(pub HostRef);
 
 /// A WINS server that runs as a cluster resource. The cluster plugin adds it to the plan's parts.
 #[derive(Debug)]
@@ -232,7 +232,11 @@ pub fn wins_install(plan: &WorldPlan, wins: &WinsPlan, address: Ipv4Addr) -> Win
 }
 
 /// Converts planned partners to the server's form: one entry per address, covering both directions.
-pub fn partners_of(plan: &WorldPlan, pulls: &[PullPlan], pushes: &[PushPlan]) -> Vec<Partner> {
+pub(crate) fn partners_of(
+    plan: &WorldPlan,
+    pulls: &[PullPlan],
+    pushes: &[PushPlan],
+) -> Vec<Partner> {
     let mut partners: Vec<Partner> = Vec::new();
     for host in pulls.iter().map(|p| p.host).chain(pushes.iter().map(|p| p.host)) {
         let address = plan.server_address(host);

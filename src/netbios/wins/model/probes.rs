@@ -9,7 +9,7 @@ use winstorm_scenario::grammar::key;
 use winstorm_scenario::{Keyword, Probe, ProbeSource, keyword};
 
 /// The WINS probe keywords, most frequently used first.
-pub static PROBES: &[Keyword<Probe>] = &[
+pub(super) static PROBES: &[Keyword<Probe>] = &[
     keyword(
         key("records", Hosts, "Active records in these servers' databases."),
         "The number that WINS Manager shows: how many names a server knows.",

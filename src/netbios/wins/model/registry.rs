@@ -183,7 +183,7 @@ pub(super) fn registry_limit(
 }
 
 /// Validates the WINS values that a step writes to the registries of `hosts`.
-pub fn check_server_edit(
+pub(crate) fn check_server_edit(
     builder: &mut PlanBuilder<'_>,
     hosts: &[HostRef],
     text: &RegistryValues<'_>,

@@ -29,7 +29,7 @@ const SKIPS_SHOWN: usize = 5;
 pub type Partners = (Vec<PullPlan>, Vec<PushPlan>);
 
 /// Gives a new host the default WINS server for its Windows version.
-pub fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+pub(crate) fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let profile = builder.plan.group_of(host).profile;
     if table.switch("nbt") == Some(false) {
         builder.report_error(table.span("nbt"), "a WINS server needs NetBIOS over TCP/IP");
@@ -47,7 +47,7 @@ pub fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Tab
 }
 
 /// Resolves a reference to one WINS server, either standalone or clustered.
-pub fn wins_host(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<HostRef> {
+pub(crate) fn wins_host(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<HostRef> {
     if let Some(server) = clustered_named(builder, node) {
         return Some(server);
     }
@@ -56,7 +56,7 @@ pub fn wins_host(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<HostRef> 
 }
 
 /// Resolves a reference to any number of WINS servers.
-pub fn wins_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
+pub(crate) fn wins_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
     if matches!(node.text(), Some("wins-servers" | "wins servers")) {
         let all: Vec<HostRef> = builder.plan.wins_servers().collect();
         if !all.is_empty() {
@@ -80,7 +80,7 @@ pub fn wins_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
 /// Resolves WINS servers whose service is to be started or stopped by hand.
 ///
 /// Reports an error for a clustered server, because the cluster controls its service.
-pub fn wins_services(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
+pub(crate) fn wins_services(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
     let servers = wins_hosts(builder, node);
     if let Some(&clustered) = servers.iter().find(|&&s| builder.plan.wins_cluster(s).is_some()) {
         let name = builder.plan.server_name(clustered);
@@ -114,7 +114,7 @@ fn require_wins(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) -> boo
 }
 
 /// Checks that `server` runs WINS and that `client` can reach it at `address`.
-pub fn check_server(
+pub(crate) fn check_server(
     builder: &mut PlanBuilder<'_>,
     client: HostRef,
     server: HostRef,
@@ -285,7 +285,7 @@ fn update_count(builder: &mut PlanBuilder<'_>, table: &Table, key: &str) -> Opti
 }
 
 /// Reads a static mapping from a server's table or from a step.
-pub fn static_mapping(
+pub(crate) fn static_mapping(
     builder: &mut PlanBuilder<'_>,
     table: &Table,
     span: Span,
@@ -322,7 +322,7 @@ pub fn static_mapping(
 }
 
 /// Reads and validates an LMHOSTS file.
-pub fn read_lmhosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<StaticFile> {
+pub(crate) fn read_lmhosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<StaticFile> {
     let path = node.text()?;
     let text = builder.read_file(node, "")?;
     match parse_lmhosts(&text, builder.plan.code_page) {

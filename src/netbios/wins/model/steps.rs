@@ -26,7 +26,7 @@ use winstorm_sim::{HostId, HostState, World};
 use winstorm_wire::NetbiosName;
 
 /// The WINS step keywords, most frequently used first.
-pub static STEPS: &[Keyword<Step>] = &[
+pub(super) static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("add_static", Table(&ADD_STATIC), "Types a static mapping in."),
         "An administrator opens WINS Manager and types in a machine that does not register by itself, such as a \
@@ -185,7 +185,7 @@ pub static STEPS: &[Keyword<Step>] = &[
 ];
 
 /// The fact that a step adds a record to a server or removes one.
-pub struct RecordChanged {
+pub(crate) struct RecordChanged {
     /// The server whose database changes.
     pub server: HostRef,
     /// The name of the record.

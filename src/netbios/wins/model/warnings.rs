@@ -15,7 +15,7 @@ use winstorm_scenario::{HostRef, PlanBuilder};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// Emits the WINS warnings for the finished plan.
-pub fn warn_about_wins_servers(builder: &mut PlanBuilder<'_>) {
+pub(crate) fn warn_about_wins_servers(builder: &mut PlanBuilder<'_>) {
     for (host, table) in builder.unchanging_hosts() {
         warn_unused_partner_settings(builder, host, table.inner("wins"));
     }

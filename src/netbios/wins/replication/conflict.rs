@@ -193,7 +193,7 @@ const fn with_cell(
 
 impl ConflictRules {
     /// Returns the rules for a server with `profile`.
-    pub fn for_profile(profile: &WinsProfile) -> ConflictRules {
+    pub(crate) fn for_profile(profile: &WinsProfile) -> ConflictRules {
         ConflictRules {
             replica: match (profile.replica_beats_own, profile.multihomed_replicas_stick) {
                 (true, true) => &REPLICA_NT35,
@@ -307,7 +307,7 @@ fn decide_static(
 ///
 /// A member is accounted for by its address. Under the MS-WINSRA rules it is also accounted for by
 /// its owner if either record is multihomed (C3 and C5).
-pub fn challenge_targets(
+pub(crate) fn challenge_targets(
     rules: &ConflictRules,
     stored: &NameRecord,
     incoming: &NameRecord,
@@ -328,7 +328,7 @@ pub fn challenge_targets(
 
 /// The action to take after a challenge.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum ChallengeVerdict {
+pub(crate) enum ChallengeVerdict {
     /// Store the replica.
     Replace {
         /// Whether to send release demands to the previous holders.
@@ -350,7 +350,7 @@ pub enum ChallengeVerdict {
 ///
 /// `answer` holds the addresses in the positive response, or is `None` if the response was negative
 /// or missing.
-pub fn after_challenge(
+pub(crate) fn after_challenge(
     rules: &ConflictRules,
     stored: &NameRecord,
     incoming: &NameRecord,

@@ -6,7 +6,7 @@ use crate::wins::record::{NameRecord, Owner};
 
 /// The result of merging two special groups.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Merge {
+pub(super) enum Merge {
     /// The stored record already contains all the information.
     Keep,
     /// The incoming record replaces the stored one.
@@ -22,7 +22,7 @@ pub enum Merge {
 
 /// The owner of a merged record.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum MergedOwner {
+pub(super) enum MergedOwner {
     /// This server, with a new version.
     Own,
     /// The incoming record's owner, with its version.
@@ -36,7 +36,12 @@ pub enum MergedOwner {
 /// Members that belong to the incoming record's owner and that it no longer lists are removed. For
 /// an address in both lists, the incoming member's owner wins. `takes_over` is `true` if this
 /// server may take ownership of a replica that it added members to (4.0 SP4 and later).
-pub fn merge(takes_over: bool, own: Owner, stored: &NameRecord, incoming: &NameRecord) -> Merge {
+pub(super) fn merge(
+    takes_over: bool,
+    own: Owner,
+    stored: &NameRecord,
+    incoming: &NameRecord,
+) -> Merge {
     let (ours, theirs) = (stored.members.as_slice(), incoming.members.as_slice());
     let is_own = stored.owner == own;
     let leaves = |member: &crate::wins::record::Member| {

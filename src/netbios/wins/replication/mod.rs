@@ -62,7 +62,7 @@ use winstorm_base::{SimDuration, SimTime, earliest};
 pub const REQUEST_TIMEOUT: SimDuration = SimDuration::from_secs(60);
 /// The maximum time between two requests from a notified peer that is pulling over the same
 /// connection.
-pub const NOTIFIED_PEER_TIMEOUT: SimDuration = SimDuration::from_mins(10);
+pub(crate) const NOTIFIED_PEER_TIMEOUT: SimDuration = SimDuration::from_mins(10);
 /// The maximum number of simultaneous associations. Further connections are closed immediately
 /// (events 4265 and 4266 in version 3.5).
 pub const ASSOCIATIONS_MAX: usize = 256;
@@ -74,7 +74,7 @@ pub const JOBS_MAX: usize = 256;
 const DEFERRED_MAX: usize = 10_000;
 /// The number of pull intervals to skip once the retries for a partner are exhausted. The value
 /// that Windows uses is unknown.
-pub const BACKOFF_INTERVALS: u32 = 3;
+pub(crate) const BACKOFF_INTERVALS: u32 = 3;
 
 /// The run-time state of a configured partner.
 #[derive(Clone, Debug, Default)]

@@ -20,9 +20,9 @@ use winstorm_base::SimDuration;
 
 /// The maximum number of failures within [`FAILURES_WINDOW`] with which a partner is still notified
 /// (MS-WINSRA `<11>`).
-pub const FAILURES_MAX: usize = 2;
+pub(super) const FAILURES_MAX: usize = 2;
 /// The period over which failures count towards [`FAILURES_MAX`].
-pub const FAILURES_WINDOW: SimDuration = SimDuration::from_mins(5);
+pub(crate) const FAILURES_WINDOW: SimDuration = SimDuration::from_mins(5);
 
 /// A notification to be sent.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -15,7 +15,7 @@ use std::net::Ipv4Addr;
 ///
 /// The limit keeps a response below the maximum accepted message size, whatever the records
 /// contain.
-pub const RESPONSE_RECORDS_MAX: usize = 30_000;
+pub(crate) const RESPONSE_RECORDS_MAX: usize = 30_000;
 
 impl Replication {
     /// Returns the owner-version map to announce: every known owner with its highest version.

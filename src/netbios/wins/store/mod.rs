@@ -55,7 +55,7 @@ use super::io::{StoreOp, WinsOutput};
 use super::record::VersionId;
 use super::server::LoadedStore;
 use options::CACHE_BYTES;
-pub use options::{CommitSummary, FORMAT, StoreOptions, VERSION_JUMP};
+pub use options::{CommitSummary, StoreOptions, VERSION_JUMP};
 use redb::{Builder, Database, StorageBackend, TableHandle};
 use std::io;
 use std::net::Ipv4Addr;

@@ -8,7 +8,7 @@ use std::net::Ipv4Addr;
 const JOURNAL_STEP: u64 = 1 << 19;
 
 /// The file format version that this program writes. Files in any other format are refused.
-pub const FORMAT: u64 = 2;
+pub(super) const FORMAT: u64 = 2;
 
 /// The page cache size of a simulated database. The server keeps every record in memory and reads
 /// the file only at start-up, so a few pages for the upper levels of the tree suffice.

@@ -8,54 +8,54 @@ use crate::wire::replication::{
 };
 
 /// The first partner of the server under test.
-pub const A: Ipv4Addr = OTHER;
-pub const B: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 3);
+pub(super) const A: Ipv4Addr = OTHER;
+pub(super) const B: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 3);
 /// A server that is not a partner.
-pub const STRANGER: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 9);
-pub const INTERVAL: SimDuration = SimDuration::from_mins(30);
+pub(super) const STRANGER: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 9);
+pub(super) const INTERVAL: SimDuration = SimDuration::from_mins(30);
 /// The association handle that scripted peers use.
-pub const PEER_HANDLE: u32 = 0x77;
+pub(crate) const PEER_HANDLE: u32 = 0x77;
 
-pub fn profile(version: WinsVersion, sp: u8) -> WinsProfile {
+pub(super) fn profile(version: WinsVersion, sp: u8) -> WinsProfile {
     WinsProfile::new(version, sp)
 }
 
-pub fn w2k3() -> WinsProfile {
+pub(super) fn w2k3() -> WinsProfile {
     profile(WinsVersion::W2k3, 0)
 }
 
 /// Returns a push and pull partner with no pull at start-up.
-pub fn partner(address: Ipv4Addr) -> Partner {
+pub(super) fn partner(address: Ipv4Addr) -> Partner {
     let mut partner = Partner::both_ways(address, INTERVAL);
     partner.pull.as_mut().unwrap().at_start = false;
     partner
 }
 
 /// Returns an active unique record for host `n`.
-pub fn unique(text: &str, version: u64, n: u8) -> ReplicaRecord {
+pub(super) fn unique(text: &str, version: u64, n: u8) -> ReplicaRecord {
     let address = ReplicaAddresses::Unique(host(n));
     ReplicaRecord::new(name(text), ScopeId::none(), version, address)
 }
 
-pub fn tombstone(text: &str, version: u64, n: u8) -> ReplicaRecord {
+pub(super) fn tombstone(text: &str, version: u64, n: u8) -> ReplicaRecord {
     ReplicaRecord { state: ReplicaState::Tombstone, ..unique(text, version, n) }
 }
 
 /// Returns an owner-version map entry with the given highest version.
-pub fn up_to(owner: Ipv4Addr, version: u64) -> OwnerRecord {
+pub(crate) fn up_to(owner: Ipv4Addr, version: u64) -> OwnerRecord {
     OwnerRecord::new(owner, 0, version)
 }
 
 /// A connection from the peer's point of view: the stream, and the handle to put in messages.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Conn {
+pub(crate) struct Conn {
     pub stream: StreamId,
     pub handle: u32,
 }
 
 impl Bench {
     /// Creates a server with the given partners, started at 10:00.
-    pub fn with_partners(profile: WinsProfile, partners: Vec<Partner>) -> Bench {
+    pub(crate) fn with_partners(profile: WinsProfile, partners: Vec<Partner>) -> Bench {
         let mut bench = Bench::stopped(profile);
         bench.server.replication = replication::Replication::new(partners);
         bench.server.load(LoadedStore::default());
@@ -65,7 +65,7 @@ impl Bench {
     }
 
     /// Returns the highest version of owner `of` that was written to the store.
-    pub fn stored_maximum(&self, of: Ipv4Addr) -> u64 {
+    pub(crate) fn stored_maximum(&self, of: Ipv4Addr) -> u64 {
         let last = self.stored.iter().rev().find_map(|op| match op {
             StoreOp::OwnerMaximum { owner, version } if owner.0 == of => Some(version.0),
             _ => None,
@@ -73,13 +73,13 @@ impl Bench {
         last.expect("a maximum was stored")
     }
 
-    pub fn operate(&mut self, action: OperatorAction) {
+    pub(crate) fn operate(&mut self, action: OperatorAction) {
         self.give(WinsInput::Operator(action));
     }
 
     /// Advances time until the server opens a connection. Returns the time waited, or `None` if
     /// `limit` passes first.
-    pub fn wait_for_connect(&mut self, limit: SimDuration) -> Option<SimDuration> {
+    pub(crate) fn wait_for_connect(&mut self, limit: SimDuration) -> Option<SimDuration> {
         let start = self.now.time;
         let end = start + limit;
         while self.connects.is_empty() {
@@ -89,28 +89,28 @@ impl Bench {
         Some(self.now.time.since(start))
     }
 
-    pub fn send_message(&mut self, stream: StreamId, message: &Message) {
+    pub(crate) fn send_message(&mut self, stream: StreamId, message: &Message) {
         let mut bytes = Vec::new();
         message.encode(&mut bytes);
         self.give(WinsInput::StreamData { stream, bytes: &bytes });
     }
 
     /// Removes and returns the messages sent on `stream` since the last call, in order.
-    pub fn take_messages(&mut self, stream: StreamId) -> Vec<Message> {
+    pub(crate) fn take_messages(&mut self, stream: StreamId) -> Vec<Message> {
         let (mine, others) = self.streamed.drain(..).partition(|(on, _)| *on == stream);
         self.streamed = others;
         let mine: Vec<(StreamId, Message)> = mine;
         mine.into_iter().map(|(_, message)| message).collect()
     }
 
-    pub fn take_one_message(&mut self, stream: StreamId) -> Message {
+    pub(crate) fn take_one_message(&mut self, stream: StreamId) -> Message {
         let mut all = self.take_messages(stream);
         assert_eq!(all.len(), 1, "{all:?}");
         all.remove(0)
     }
 
     /// Connects `peer` without sending a start request.
-    pub fn connect_from(&mut self, peer: Ipv4Addr) -> StreamId {
+    pub(crate) fn connect_from(&mut self, peer: Ipv4Addr) -> StreamId {
         self.accepted += 1;
         let stream = StreamId(self.accepted);
         self.give(WinsInput::StreamOpened { stream, peer });
@@ -118,7 +118,7 @@ impl Bench {
     }
 
     /// Connects `peer` and starts an association.
-    pub fn associate(&mut self, peer: Ipv4Addr, minor: u16) -> Conn {
+    pub(crate) fn associate(&mut self, peer: Ipv4Addr, minor: u16) -> Conn {
         let stream = self.connect_from(peer);
         self.send_message(stream, &Message::start_request(PEER_HANDLE, minor));
         let answer = self.take_one_message(stream);
@@ -128,7 +128,7 @@ impl Bench {
     }
 
     /// Accepts the server's connection to `peer` and responds to its start request.
-    pub fn take_connect(&mut self, peer: Ipv4Addr, minor: u16) -> Conn {
+    pub(crate) fn take_connect(&mut self, peer: Ipv4Addr, minor: u16) -> Conn {
         let at = self.connects.iter().position(|(.., to)| *to == peer);
         let (_, stream, _) = self.connects.remove(at.expect("the server connects to this peer"));
         self.give(WinsInput::StreamConnected { stream });
@@ -143,7 +143,7 @@ impl Bench {
     }
 
     /// Serves a pull with the given map and records. Returns the ranges that the server requested.
-    pub fn pulled(
+    pub(crate) fn pulled(
         &mut self,
         peer: Ipv4Addr,
         map: &[OwnerRecord],
@@ -154,7 +154,7 @@ impl Bench {
     }
 
     /// Serves a pull on an open connection whose map request is pending.
-    pub fn pulled_on(
+    pub(crate) fn pulled_on(
         &mut self,
         conn: Conn,
         map: &[OwnerRecord],
@@ -190,7 +190,7 @@ impl Bench {
     }
 
     /// Triggers a pull from `peer` and supplies `records` for `owner`.
-    pub fn feed(&mut self, peer: Ipv4Addr, owner: Ipv4Addr, records: &[ReplicaRecord]) {
+    pub(crate) fn feed(&mut self, peer: Ipv4Addr, owner: Ipv4Addr, records: &[ReplicaRecord]) {
         let top = records.iter().map(|record| record.version).max().unwrap_or(0);
         self.operate(OperatorAction::PullNow { partner: Some(peer) });
         let map = [up_to(owner, top)];
@@ -205,12 +205,12 @@ impl Bench {
         };
     }
 
-    pub fn maximum(&self, owner: Ipv4Addr) -> u64 {
+    pub(crate) fn maximum(&self, owner: Ipv4Addr) -> u64 {
         self.server.core().names.maximum(Owner(owner)).0
     }
 
     /// Returns the subject of the first log entry for `event`.
-    pub fn about(&self, event: WinsEvent) -> Option<EventSubject> {
+    pub(crate) fn about(&self, event: WinsEvent) -> Option<EventSubject> {
         self.seen.iter().find_map(|seen| match seen {
             Observation::Logged(logged, about) if *logged == event => Some(*about),
             _ => None,

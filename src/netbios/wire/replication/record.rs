@@ -82,7 +82,7 @@ pub struct ReservedBytes {
 
 impl ReplicaRecord {
     /// The encoded length in bytes of a record with one address and no scope.
-    pub const LEN_MIN: usize = 48;
+    pub(crate) const LEN_MIN: usize = 48;
 
     /// Creates an active, dynamic record for a B node.
     pub fn new(
@@ -266,7 +266,7 @@ impl ReplicaState {
 
 impl ReplicaAddresses {
     /// Returns the two-bit wire encoding of the record type.
-    pub const fn type_bits(&self) -> u8 {
+    pub(crate) const fn type_bits(&self) -> u8 {
         match self {
             ReplicaAddresses::Unique(_) => 0,
             ReplicaAddresses::NormalGroup(_) => 1,

@@ -201,7 +201,10 @@ impl TcpConfig {
 /// without a stack use this function too.
 ///
 /// Returns `None` if the packet is not TCP or is itself a reset.
-pub fn reset_for_unknown_stream(header: &PacketHeader, payload_len: usize) -> Option<PacketHeader> {
+pub(crate) fn reset_for_unknown_stream(
+    header: &PacketHeader,
+    payload_len: usize,
+) -> Option<PacketHeader> {
     let Transport::Tcp(segment) = header.transport else { return None };
     if segment.has(TcpSegment::RST) {
         return None;

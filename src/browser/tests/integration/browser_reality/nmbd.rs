@@ -8,7 +8,7 @@ use winstorm_browser::wire::browse::FrameKind::*;
 use winstorm_wire::name_service::{Opcode, peek, peek_name};
 use winstorm_wire::{Suffix, name_service};
 
-pub const LABORATORIES: &[fn(u64, &mut Figures)] =
+pub(super) const LABORATORIES: &[fn(u64, &mut Figures)] =
     &[master_goes, equals, member, criteria, far_subnet, preferred_masters, ageing, alone];
 
 const PREFERRED: &str = "browser = { preferred_master = true, os_level = 33 }";

@@ -5,7 +5,7 @@ use super::laboratory::{LabScenario, nth};
 use super::{ELECTION, Figures, IDLE};
 use winstorm_browser::wire::browse::FrameKind::*;
 
-pub const LABORATORIES: &[fn(u64, &mut Figures)] =
+pub(super) const LABORATORIES: &[fn(u64, &mut Figures)] =
     &[periods, elections, gaps, on_a_subnet, in_a_domain];
 
 const MEMBER: &str = "browser.maintain_server_list = 'no'";
