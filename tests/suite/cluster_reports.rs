@@ -422,3 +422,15 @@ fn a_never_condition_during_a_fault_is_violated_by_any_occurrence() {
     };
     assert_eq!([never("1s"), never("170s")], [Verdict::Fail, Verdict::Pass]);
 }
+
+#[test]
+fn a_resource_is_created_through_the_node_that_the_step_names() {
+    let is_refused = |node: &str| {
+        let resource = "resource = 'tool', type = 'generic-application', command = 'tool.exe'";
+        let create =
+            format!("create_resource = {{ group = 'stock', {resource}, through = '{node}' }}");
+        let story = step("00:10", &create) + "[[fault]]\nat = '00:05'\ncrash = 'node-2'\n";
+        timeline(&run_with(&story)).contains("the node cannot create the resource")
+    };
+    assert_eq!([is_refused("node-1"), is_refused("node-2")], [false, true]);
+}

@@ -9,7 +9,8 @@ const PROTOCOLS: [&str; 5] = ["netbios", "dhcp", "dns", "browser", "cluster"];
 const PROTOCOL_INDEPENDENT: [&str; 4] = ["sim", "scenario", "explore", "report"];
 const SIMULATOR: [&str; 2] = ["sim", "scenario"];
 
-/// Checks that no crate depends on a forbidden one, directly or indirectly.
+/// Checks that no crate depends on a forbidden one, directly or indirectly, and that the files
+/// within a crate form no large import cycle.
 pub(crate) fn check(sh: &Shell) -> Result<()> {
     for name in PROTOCOL_INDEPENDENT {
         forbid(sh, name, "--all-features", &PROTOCOLS)?;
@@ -17,7 +18,8 @@ pub(crate) fn check(sh: &Shell) -> Result<()> {
     for name in PROTOCOLS {
         forbid(sh, name, "--no-default-features", &SIMULATOR)?;
     }
-    forbid(sh, "serve", "--all-features", &SIMULATOR)
+    forbid(sh, "serve", "--all-features", &SIMULATOR)?;
+    Ok(cmd!(sh, "python3 xtask/cycles.py").run()?)
 }
 
 /// Compiles the state machines of each protocol without the simulator.
