@@ -54,9 +54,11 @@ pub mod machine {
 /// Simulated hosts, the services that run on them and the events that they emit.
 pub mod sim {
     pub use winstorm_base::{CpuWork, Scheduler};
+    pub use winstorm_registry::{KeyPath, Registry, Value};
     pub use winstorm_sim::kernel::Kernel;
     pub use winstorm_sim::net::{
-        InterfaceId, PacketHeader, StreamError, StreamEvent, SubnetId, TcpStreamId, Transport,
+        InterfaceId, PacketHeader, StreamError, StreamEvent, SubnetId, TcpConfig, TcpStreamId,
+        Transport,
     };
     pub use winstorm_sim::{
         Adapter, Addressees, Host, HostContext, HostEvent, HostEventKind, HostId, HostNotice,
@@ -67,10 +69,12 @@ pub mod sim {
 
 /// The keys of the scenario language, the parsed document and errors about it.
 pub mod language {
+    pub use winstorm_base::parse::ParseError;
     pub use winstorm_scenario::document::{Entry, Item, Span, Table, Toml};
     pub use winstorm_scenario::grammar::{
         Choice, ContributedKeys, Key, Kind, Spec, Synonyms, key, required_key, spec,
     };
+    pub use winstorm_scenario::parameters::Setting;
     pub use winstorm_scenario::{Diagnostic, Keyword, KeywordReader, keyword, table_keyword};
 
     /// Parsers for the values of the corresponding [`Kind`]s, for use with [`Table::parse`].
@@ -86,13 +90,13 @@ pub mod plugin {
     pub use winstorm_scenario::metrics::catalogue::InvariantGroup;
     pub use winstorm_scenario::{
         ActionContext, BuiltinInvariants, CompletedLookup, Condition, ConditionEvaluation,
-        Describer, DynamicTarget, EntityKind, ExplainSections, Facts, Fault, FaultPlan, HostPlan,
-        HostRef, HostTarget, HostView, IdleService, InstalledPlan, InstalledService,
-        Instrumentation, IntervalCondition, Invariant, InvariantChecker, InvariantContext,
-        InvariantSet, KeywordMatch, Keywords, NextWork, Occurrence, Oracle, OracleSink,
-        PerHostCondition, Plan, PlanBuilder, PlanPart, Plugin, Port, Probe, ProbeSource, ReadPass,
-        RegistryValues, Reporting, Selection, Setup, Step, Tally, Undo, View, WorkPace, Workload,
-        WorldBuilder, WorldPlan,
+        Describer, DynamicTarget, EffectCheck, EntityKind, EventFilter, ExplainSections, Facts,
+        Fault, FaultPlan, HostPlan, HostRef, HostTarget, HostView, IdleService, InstalledPlan,
+        InstalledService, Instrumentation, IntervalCondition, Invariant, InvariantChecker,
+        InvariantContext, InvariantSet, KeywordMatch, Keywords, Level, MetricCondition, NextWork,
+        Occurrence, Oracle, OracleSink, PerHostCondition, Plan, PlanBuilder, PlanPart, Plugin,
+        Port, Probe, ProbeSource, ReadPass, RegistryValues, Reporting, Selection, Setup, Step,
+        Tally, Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan,
     };
     pub use winstorm_wire::NameError;
 }
@@ -103,6 +107,7 @@ pub mod metrics {
         Better, MetricDefinition, MetricRequirement, metrics,
     };
     pub use winstorm_scenario::metrics::distribution::Distribution;
+    pub use winstorm_scenario::metrics::lookups::LookupResult;
     pub use winstorm_scenario::metrics::{
         Caption, Collector, Counts, Heading, Histogram, IncidentKind, LaneMarker, LaneTone, Metric,
         PacketDescription, Rank, Readings, Series, StateTableHeader, StateTables,

@@ -60,7 +60,10 @@ macro_rules! telltale {
 }
 
 telltale! {
-    Export { file database_of records servers dhcp lmhosts zones clients lookups answers warnings; format code_page }
+    Export {
+        file database_of records servers dhcp lmhosts zones clients lookups answers warnings;
+        format code_page
+    }
     Citation { file; line }
     RecordFact { at name scope addresses owner; kind state is_static node_type version expires }
     WinsServerFact { at name address settings partners persona_non_grata; is_samba is_silent }

@@ -62,7 +62,7 @@ impl Registry {
     ///
     /// # Errors
     ///
-    /// Fails if `path` is the root or does not exist, the account lacks [`Rights::READ`] on any key
+    /// Fails if `path` is the root or does not exist, the account lacks `Rights::READ` on any key
     /// in the subtree, the hive is corrupt, or the subtree is too large.
     pub fn save(&self, path: &KeyPath, caller: Caller<'_>) -> Result<Vec<u8>, RegistryError> {
         if path.is_root() {

@@ -106,7 +106,7 @@ impl<W: Write> CaptureWriter<W> {
     ///
     /// # Errors
     ///
-    /// Returns an error if the interface is unknown, a datagram exceeds [`DATAGRAM_LEN_MAX`], or
+    /// Returns an error if the interface is unknown, a datagram exceeds `DATAGRAM_LEN_MAX`, or
     /// the write fails.
     pub fn frame(
         &mut self,

@@ -55,9 +55,9 @@ pub enum ConditionEvaluation {
 }
 
 /// A filter that returns `true` for host events that may change a condition's value.
-pub(crate) type EventFilter = fn(&HostEventKind) -> bool;
+pub type EventFilter = fn(&HostEventKind) -> bool;
 /// A function that computes a value from the current [`View`].
-pub(crate) type ViewFn<T> = Box<dyn Fn(&View<'_>) -> T + Send + Sync>;
+pub type ViewFn<T> = Box<dyn Fn(&View<'_>) -> T + Send + Sync>;
 
 /// A state predicate that is true or false at every instant.
 pub struct Level {

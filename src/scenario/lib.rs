@@ -77,8 +77,8 @@ mod workload;
 mod world_plan;
 
 pub use condition::{
-    Condition, ConditionEvaluation, IntervalCondition, MetricCondition, PerHostCondition, Tally,
-    View, first_mismatch,
+    Condition, ConditionEvaluation, EventFilter, IntervalCondition, Level, MetricCondition,
+    PerHostCondition, Tally, View, ViewFn, first_mismatch,
 };
 pub use diagnose::{Diagnostic, Diagnostics, closing_line, nearest};
 pub use document::Span;

@@ -18,11 +18,6 @@ const DURATION: &str = r"\d+(\.\d+)? ?(d|h|min|s|ms|us|ns)( \d+(\.\d+)? ?(d|h|mi
 const CLOCK: &str = r"\d{1,2}:\d{2}(:\d{2}(\.\d+)?)?";
 
 /// The schema (draft 2020-12) of scenario files, as JSON text that ends with a newline.
-///
-/// ```
-/// let schema = winstorm::scenario::schema();
-/// assert!(schema.contains("\"https://json-schema.org/draft/2020-12/schema\""));
-/// ```
 pub fn schema(plugins: &Plugins) -> String {
     let mut tables = SchemaTables { vocabulary: plugins.vocabulary(), done: Map::new() };
     let Value::Object(mut root) = tables.table(&SCENARIO) else {

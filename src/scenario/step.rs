@@ -68,7 +68,8 @@ impl Step {
     }
 
     /// Creates a step that runs `act` on each of `hosts`. If `why_not` returns a reason why the
-    /// step has no effect on a host, the reason is noted.
+    /// step has no effect on a host, the timeline shows the host's name followed by the reason, such
+    /// as "is off".
     pub fn at_each(
         hosts: &[HostRef],
         description: String,

@@ -61,7 +61,7 @@ pub enum HostEventKind<'a> {
     /// The host made a write that it was not allowed to make.
     Violated(BusViolation),
     /// A protocol-specific event, with its type ID cached because every observer tests it. See
-    /// [`HostEventKind::news`].
+    /// [`HostEventKind::protocol_event`].
     Protocol(TypeId, &'a dyn ProtocolEvent),
 }
 

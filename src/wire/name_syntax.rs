@@ -10,15 +10,21 @@
 //! ```
 //!
 //! A name does not know its [`CodePage`]. The methods whose names end in `_in` take one. All others,
-//! including `Display` and `FromStr`, use ASCII and write every other byte as an escape, which is
-//! exact in every page; [`CodePage::decode_escapes`] turns those escapes into characters where a
-//! message leaves the simulator. Parsing a displayed name yields the same 16 bytes.
+//! including `Display` and `FromStr`, write every non-ASCII byte as an escape, which is exact in
+//! every page, and enclose such a name in invisible marks. Where a message leaves the simulator,
+//! [`CodePage::decode_escapes`] converts the marked names, and no other text, to the page's
+//! characters. Parsing a displayed name yields the same 16 bytes.
 
 use super::code_page::CodePage;
 use super::name::{NameError, NetbiosName, ScopeId, Suffix};
 use std::fmt;
 use std::fmt::Write;
 use std::str::FromStr;
+
+/// Encloses a non-ASCII name that was written without a code page. The character has no width.
+const NAME_MARK: char = '\u{2060}';
+/// Encloses a non-ASCII scope that was written without a code page. The character has no width.
+const SCOPE_MARK: char = '\u{2063}';
 
 /// A name parsed from text, in which the suffix is optional.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -66,6 +72,9 @@ impl ParsedName {
     }
 
     fn parse(text: &str, page: Option<CodePage>) -> Result<ParsedName, NameError> {
+        if text.contains(NAME_MARK) {
+            return ParsedName::parse(&text.replace(NAME_MARK, ""), page);
+        }
         let (body, mut suffix) = split_suffix(text)?;
         let whole = || text.to_string();
         let inside = match body.strip_prefix('"').map(|rest| rest.strip_suffix('"')) {
@@ -224,9 +233,10 @@ impl NetbiosName {
         let upper = |byte: u8| page.map_or(byte.to_ascii_uppercase(), |it| it.to_uppercase(byte));
         let is_exact = |&byte: &u8| upper(byte) != byte || b" #<>".contains(&byte);
         let quote = if bytes.iter().any(is_exact) { "\"" } else { "" };
-        out.write_str(quote)?;
+        let mark = (page.is_none() && !bytes.is_ascii()).then_some(NAME_MARK);
+        mark.into_iter().chain(quote.chars()).try_for_each(|letter| out.write_char(letter))?;
         write_escaped(bytes, page, out)?;
-        out.write_str(quote)?;
+        quote.chars().chain(mark).try_for_each(|letter| out.write_char(letter))?;
         // Escape one space of padding, or the text would parse as empty or as the zero-padded
         // wildcard.
         if matches!(bytes, [] | [b'*']) { out.write_str("\\x20") } else { Ok(()) }
@@ -242,12 +252,13 @@ impl ScopeId {
     /// Fails if `text` cannot be encoded in `page` or is rejected by
     /// [`ScopeId::new`].
     pub fn parse_in(text: &str, page: CodePage) -> Result<ScopeId, NameError> {
-        ScopeId::new(&encode_text(text, false, text, Some(page))?)
+        ScopeId::new(&encode_text(&text.replace(SCOPE_MARK, ""), false, text, Some(page))?)
     }
 
     /// Returns the scope as ASCII text, without a leading dot.
     pub fn text(&self) -> String {
-        written(|out| write_escaped(self.as_bytes(), None, out))
+        let text = written(|out| write_escaped(self.as_bytes(), None, out));
+        if self.as_bytes().is_ascii() { text } else { format!("{SCOPE_MARK}{text}{SCOPE_MARK}") }
     }
 
     /// Returns the scope as text in `page`, without a leading dot.
@@ -257,27 +268,27 @@ impl ScopeId {
 }
 
 impl CodePage {
-    /// Replaces the escapes of non-ASCII bytes in the names of a message with this page's characters.
-    ///
-    /// An escape stays if its byte has no visible character, or if it is a lower-case letter outside
-    /// quotes, which would parse as a different name.
+    /// Rewrites in this page's characters the names and scopes in `message` that were formatted
+    /// without a page. All other text stays as it is, even if it looks like an escape.
     pub fn decode_escapes(self, message: &mut String) {
-        if !message.contains(r"\x") {
-            return;
-        }
-        let mut parts = message.split(r"\x");
-        let mut decoded = parts.next().unwrap_or_default().to_string();
-        for part in parts {
-            let is_quoted = decoded.matches('"').count() % 2 == 1;
-            let byte = part.get(..2).and_then(Suffix::from_hex).map(|Suffix(byte)| byte);
-            let byte =
-                byte.filter(|&it| !it.is_ascii() && (is_quoted || self.to_uppercase(it) == it));
-            match byte.and_then(|byte| self.decode(byte)).filter(|&letter| is_visible(letter)) {
-                Some(letter) => decoded.extend([letter].into_iter().chain(part[2..].chars())),
-                None => decoded.extend([r"\x", part]),
-            }
-        }
-        *message = decoded;
+        replace_marked(message, NAME_MARK, |text| {
+            Some(NetbiosName::new(text, Suffix::SERVER).ok()?.text_in(self))
+        });
+        replace_marked(message, SCOPE_MARK, |text| {
+            let bytes = encode_text(text, true, text, None).ok()?;
+            Some(written(|out| write_escaped(&bytes, Some(self), out)))
+        });
+    }
+}
+
+/// Removes every `mark` from `message`, and applies `convert` to the text between each pair.
+fn replace_marked(message: &mut String, mark: char, convert: impl Fn(&str) -> Option<String>) {
+    if message.contains(mark) {
+        let parts = message.split(mark).enumerate().map(|(index, part)| {
+            let converted = (index % 2 == 1).then(|| convert(part)).flatten();
+            converted.unwrap_or_else(|| part.to_string())
+        });
+        *message = parts.collect();
     }
 }
 
@@ -341,9 +352,15 @@ mod tests {
     fn names_are_ascii_until_a_page_decodes_them() {
         let [upper, lower, quoted] = ["MÜLLER", "\"MüLLER\"", "\"müller\""].map(read);
         let mut message = format!("{upper} {lower} {quoted} {}", NetbiosName::MSBROWSE.text());
-        assert!(message.is_ascii() && "MÜLLER".parse::<NetbiosName>().is_err());
+        message += r" C:\xab";
+        assert!(
+            message.replace(NAME_MARK, "").is_ascii() && "MÜLLER".parse::<NetbiosName>().is_err()
+        );
         CodePage::DEFAULT.decode_escapes(&mut message);
-        assert_eq!(message, r#"MÜLLER<20> M\x81LLER<20> "müller"<20> \x01\x02__MSBROWSE__\x02"#);
+        assert_eq!(
+            message,
+            r#"MÜLLER<20> "MüLLER"<20> "müller"<20> \x01\x02__MSBROWSE__\x02 C:\xab"#
+        );
     }
 
     #[test]

@@ -618,9 +618,12 @@ fn names_of_a_scenario_go_through_its_code_page() {
     assert!(!explained.contains("code page"), "it does not matter there: {explained}");
     scenario("files", "code_page = 932");
     assert!(stderr(&expect_code(2, &["check", text(&file)])).contains("`932` is no code page"));
+    scenario("files", "");
+    expect_code(0, &["sweep", text(&file), "--seeds", "1..2", "--vary", "code_page=850,866"]);
     scenario("müller", "");
     expect_code(0, &["sweep", text(&file), "--seeds", "1..2", "--vary", "code_page=850,1252"]);
-    let refused = expect_code(2, &["sweep", text(&file), "--vary", "code_page=850,866"]);
+    let refused =
+        expect_code(2, &["sweep", text(&file), "--seeds", "1..2", "--vary", "code_page=850,866"]);
     assert!(stderr(&refused).contains("code page 866 has no `ü`"));
 }
 

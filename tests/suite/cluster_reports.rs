@@ -5,6 +5,7 @@
 use crate::lab;
 use std::path::Path;
 use std::sync::Arc;
+use winstorm_cluster::model::plan::ClusterPlanExt;
 use winstorm_explore::{RunOptions, run};
 use winstorm_scenario::load;
 use winstorm_scenario::metrics::{EventOrigin, ExpectationResult, RunResult, Verdict};
@@ -433,4 +434,12 @@ fn a_resource_is_created_through_the_node_that_the_step_names() {
         timeline(&run_with(&story)).contains("the node cannot create the resource")
     };
     assert_eq!([is_refused("node-1"), is_refused("node-2")], [false, true]);
+}
+
+#[test]
+fn a_generated_disk_signature_avoids_the_declared_ones() {
+    let declared = ["cluster.mars.disk.quorum.signature='57430002'".to_string()];
+    let plan = lab::file_plan("scenarios/cluster/split-brain-w2k.toml", &declared);
+    let disks = &plan.clusters()[0].config.disks;
+    assert_eq!([disks[0].signature, disks[1].signature], [0x5743_0002, 0x5743_0003]);
 }

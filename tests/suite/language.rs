@@ -6,7 +6,7 @@ use winstorm::plugins;
 use winstorm_scenario::grammar::{Kind, Spec};
 use winstorm_scenario::language::{AliasTarget, SCENARIO, all_tables, resolve_alias, synonyms};
 use winstorm_scenario::metrics::catalogue::describe_event;
-use winstorm_scenario::{explain, load_file, schema};
+use winstorm_scenario::{explain, load, load_file, schema};
 use winstorm_sim::LogEntry;
 use winstorm_test_support::generated;
 
@@ -224,4 +224,15 @@ fn every_shipped_scenario_fits_a_hundred_columns() {
             assert!(line.chars().count() <= 100, "{path}: {line}");
         }
     }
+}
+
+#[test]
+fn errors_quote_the_file_exactly_and_tell_a_set_from_a_host() {
+    let error = |rest: &str| {
+        let text = format!("title = 't'\nduration = '1min'\nsubnet.lan = '10.0.0.0/24'\n{rest}");
+        load(&plugins(), "t", &text, &[], &|_| Err(String::new())).unwrap_err().to_string()
+    };
+    assert!(error(r"host.a.on = 'C:\xab'").contains(r"unknown subnet `C:\xab`"));
+    let set = error("host.'a-{1..2}' = { on = 'lan', nbt.servers = ['a-*'] }");
+    assert!(set.contains("`a-*` is a set of hosts"), "{set}");
 }

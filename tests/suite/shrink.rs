@@ -57,7 +57,7 @@ impl ShrinkFixture {
     }
 
     fn plan(&self, file: &str) -> Arc<Plan> {
-        Arc::new(lab::file_plan(&self.path(file), &[]))
+        Arc::new(lab::file_plan(self.path(file), &[]))
     }
 
     /// Runs the command, asserts its exit code and returns its output.

@@ -138,12 +138,13 @@ fn what_only_unix_has_stands_under_cfg_unix_beside_another_way() {
     const PATHS: [&str; 6] = ["\"/dev/", "\"/proc/", "\"/sys/", "\"/tmp", "\"/etc/", "\"/bin/"];
     let (mut complaints, mut guarded) = (Vec::new(), 0);
     for (file, text) in sources("src") {
-        let has_other_way = text.contains("#[cfg(windows)]") || text.contains("#[cfg(not(unix))]");
+        let has_other_way = text.contains("#[cfg(windows)]") || text.contains("#[cfg(not(");
         // Of `serve` alone, and they do without the file.
         let may_try = ["serve/sockets.rs", "serve/settings.rs"].contains(&file.as_str());
         let mut is_guarded = false;
         for line in text.lines() {
-            is_guarded |= has_other_way && line == "#[cfg(unix)]";
+            is_guarded |=
+                has_other_way && ["#[cfg(unix)]", "#[cfg(target_os = \"linux\")]"].contains(&line);
             let is_unix = NAMES.iter().any(|it| line.contains(it) && code(line).contains(it))
                 || !may_try && PATHS.iter().any(|it| line.contains(it));
             guarded += usize::from(is_unix && is_guarded);

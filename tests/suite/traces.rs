@@ -14,7 +14,7 @@ use winstorm_sim::net::PacketEvent;
 const OUTAGE: &str = "[[fault]]\nat = \"15min\"\nlasts = \"3min\"\npower_cut = \"wins-a\"\n";
 
 fn shipped(name: &str) -> Arc<Plan> {
-    Arc::new(lab::file_plan(&format!("scenarios/{name}.toml"), &[]))
+    Arc::new(lab::file_plan(format!("scenarios/{name}.toml"), &[]))
 }
 
 fn minutes(n: u64) -> SimTime {

@@ -76,7 +76,7 @@ pub enum BrowseFrame<'a> {
     },
     /// Opcode 0x0E: instructs a browser to give up its role (MS-BRWS 2.2.9).
     ResetState {
-        /// A combination of [`RESET_STOP_MASTER`], [`RESET_CLEAR_ALL`] and [`RESET_STOP`].
+        /// A combination of `RESET_STOP_MASTER`, [`RESET_CLEAR_ALL`] and [`RESET_STOP`].
         options: u8,
     },
     /// Opcode 0x0F: announces the master browser of a subnet (MS-BRWS 2.2.10).

@@ -51,7 +51,7 @@ type SmbReader<'a> = ByteReader<'a, MalformedSmb>;
 /// The fields of an SMB header that winstorm uses.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct SmbHeader {
-    /// The SMB command code, such as [`NEGOTIATE`].
+    /// The SMB command code, such as `NEGOTIATE`.
     pub command: u8,
     /// An error code, or 0 for success.
     pub status: u32,

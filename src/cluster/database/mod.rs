@@ -68,7 +68,7 @@ impl Database {
 
     /// Imports the keys below `HKLM\Cluster` from another registry, such as an export.
     ///
-    /// The keys and values that identify this cluster are not changed; see [`Database::is_protected`].
+    /// The keys and values that identify this cluster are not changed; see `Database::is_protected`.
     pub fn import(&mut self, other: &Registry) {
         let mut open = vec![hive_path()];
         while let Some(path) = open.pop() {

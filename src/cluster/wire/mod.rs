@@ -153,7 +153,7 @@ pub enum ClusterBody<'a> {
     Probe(Applicant),
     /// The positive reply to a probe.
     Offer {
-        /// [`OFFER_READY`] or [`OFFER_BUSY`].
+        /// [`OFFER_READY`] or `OFFER_BUSY`.
         state: u8,
         /// The current members, as a node mask.
         members: u64,

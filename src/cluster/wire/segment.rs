@@ -5,7 +5,7 @@
 //! | 0 | 8 | sequence number, from 1; zero for a bare acknowledgement |
 //! | 8 | 8 | cumulative acknowledgement: all segments up to this number were received |
 //! | 16 | 8 | selective acknowledgement: bit i covers the cumulative number plus 2 + i |
-//! | 24 | 1 | message kind: an [`super::RpcKind`] or [`super::KIND_JOIN`] |
+//! | 24 | 1 | message kind: an [`super::RpcKind`] or `KIND_JOIN` |
 //! | 25 | 1 | bit 0: last segment of the message; other bits are preserved |
 //! | 26 | 2 | payload length |
 //! | 28 | | payload |
@@ -24,7 +24,7 @@ pub struct Segment<'a> {
     pub ack: u64,
     /// The selective acknowledgement: bit `i` acknowledges segment `ack + 2 + i`.
     pub selective_ack: u64,
-    /// The code of an [`super::RpcKind`], or [`super::KIND_JOIN`].
+    /// The code of an [`super::RpcKind`], or `KIND_JOIN`.
     pub kind: u8,
     /// Flag bits. Bit 0 marks the last segment of a message.
     pub flags: u8,

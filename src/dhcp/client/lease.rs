@@ -20,7 +20,7 @@ pub struct Lease {
     pub options: Arc<LeaseOptions>,
     /// The time at which the lease was obtained, by the host's clock.
     pub obtained: WallTime,
-    /// The lease duration in seconds, or [`Lease::INFINITE`] for an infinite lease.
+    /// The lease duration in seconds, or `Lease::INFINITE` for an infinite lease.
     pub duration_secs: u32,
     /// The seconds after which the client asks its server to renew the lease (T1).
     pub renewal_secs: u32,

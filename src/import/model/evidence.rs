@@ -212,8 +212,11 @@ impl ImportedNetwork {
             counted(self.uncertainties.contradictions.len(), "contradiction")
                 .map(|it| format!("{it} between sources: see the end of the file")),
         ];
+        let page = self.code_page;
         let hidden = hidden.into_iter().map(|(why, names)| {
-            format!("only WINS was seen to answer for {}, but here {why}", abbreviate_list(names))
+            let mut names = abbreviate_list(names);
+            page.decode_escapes(&mut names);
+            format!("only WINS was seen to answer for {names}, but here {why}")
         });
         self.uncertainties.caveats.extend(hidden.chain(all.into_iter().flatten()));
     }

@@ -269,7 +269,7 @@ impl Core {
     }
 
     /// Clears a replica's undecided mark just before it is decided or deferred again. Call
-    /// [`Core::settle_maximum`] afterwards.
+    /// `Core::settle_maximum` afterwards.
     pub fn decide(&mut self, replica: &NameRecord) {
         self.undecided.remove(&(replica.owner, replica.version));
     }

@@ -167,7 +167,17 @@ impl PlanBuilder<'_> {
     pub fn host(&mut self, node: &Item) -> Option<HostRef> {
         let text = node.text()?;
         let found = self.hosts_by_name.get(text).copied();
-        if found.is_none() {
+        let is_set = || {
+            self.host_selectors().contains(&text)
+                || self.hosts_by_name.keys().any(|name| expand::matches(text, name))
+        };
+        if found.is_none() && is_set() {
+            self.out.refuse(
+                node.span,
+                format!("`{text}` is a set of hosts"),
+                "name exactly one host",
+            );
+        } else if found.is_none() {
             self.unknown_host(text, node.span);
         }
         found

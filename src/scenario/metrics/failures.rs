@@ -48,7 +48,7 @@ fn without_digits(detail: &str) -> String {
 pub struct FailureGroup {
     /// Index of the combination.
     pub combination: u32,
-    /// The expectation's name, or [`PROGRAM`].
+    /// The expectation's name, or `PROGRAM`.
     pub expectation: String,
     /// The failure message with its numbers masked.
     pub signature: String,
@@ -70,7 +70,7 @@ impl FailureGroup {
 }
 
 impl Sweep {
-    /// Returns the name of the expectation `id`, or [`PROGRAM`] for `None`.
+    /// Returns the name of the expectation `id`, or `PROGRAM` for `None`.
     ///
     /// # Panics
     ///

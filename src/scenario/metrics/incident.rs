@@ -28,6 +28,7 @@ pub enum IncidentKind {
     /// Routine protocol activity.
     Routine,
     /// A host or a service starts or ends.
+    #[serde(rename = "life")]
     Lifecycle,
     /// A state machine changes its role or the data it holds.
     Change,

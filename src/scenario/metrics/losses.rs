@@ -11,7 +11,7 @@
 //! registered, but no running name server has an active record of it with the host's address.
 //! Nothing counts as lost while no server is running: that time is unresolved time, and the
 //! surviving database is evaluated when a server runs again. A name that reappears within
-//! [`LOST_AFTER`] is considered to have been in transit.
+//! `LOST_AFTER` is considered to have been in transit.
 
 use super::definition::metrics;
 use super::lookups::{Lookup, LookupResult};

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Metric {
     /// The dotted name, such as `lookup.time` or `fault.power-cut-of-wins-a.detect_time` (see
-    /// [`FaultSpan::slug`]). In JSON, it is the key of the object that holds the other fields.
+    /// `FaultSpan::slug`). In JSON, it is the key of the object that holds the other fields.
     #[serde(skip)]
     pub name: String,
     /// The unit, such as `s`, `ms`, `1` (a count), `%` or `names`.

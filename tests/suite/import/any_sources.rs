@@ -191,7 +191,11 @@ fn holds_its_records(export: &Export) -> Result<(), String> {
     load(&winstorm::plugins(), "imported", &text, &[], &|_| Err(String::new()))
         .map_err(|it| format!("{it}\n{text}"))?;
     let marked = unwrap_comments(text.split_once("---- Records that differ").map_or("", |it| it.1));
-    let is_marked = |name: &str| marked.contains(&format!(" {} ", unwrap_comments(name)));
+    let is_marked = |name: &str| {
+        let mut name = name.to_string();
+        export.code_page.decode_escapes(&mut name);
+        marked.contains(&format!(" {} ", unwrap_comments(&name)))
+    };
     let mut held = databases(&text).remove(&SERVER).ok_or(format!("no server\n{text}"))?;
     for live in &export.records {
         let name = format!("{}.{}", live.name, live.scope.text());

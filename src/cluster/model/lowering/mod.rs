@@ -270,7 +270,11 @@ fn read_signature(
     disk: &Table,
     place: usize,
 ) -> u32 {
-    let Some(node) = disk.get("signature") else { return FIRST_SIGNATURE + place as u32 };
+    let Some(node) = disk.get("signature") else {
+        // An earlier disk may have declared the signature that this one would get.
+        let is_free = |own: &u32| draft.config().disks.iter().all(|it| it.signature != *own);
+        return (FIRST_SIGNATURE + place as u32..).find(is_free).expect("disks are few");
+    };
     let Some(signature) = signature_in(builder, node) else { return 0 };
     if let Some(other) = draft.config().disks.iter().find(|d| d.signature == signature) {
         let message = format!("disk `{}` has this signature already", other.name);

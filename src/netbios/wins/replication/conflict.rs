@@ -32,7 +32,7 @@ pub enum ReplicaDecision {
     /// (Q216585).
     KeepNewVersionPush,
     /// Challenge the holders of the stored record and let their responses decide; see
-    /// [`after_challenge`].
+    /// `after_challenge`.
     Challenge,
     /// Merge the member lists of both records.
     Merge,

@@ -33,7 +33,7 @@ pub const VERSION_JUMP: u64 = 1 << 32;
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct CommitSummary {
     /// The ticket of the last change that the commit made durable, for
-    /// [`super::WinsInput::Durable`].
+    /// `WinsInput::Durable`.
     pub ticket: u64,
     /// The number of records stored or removed.
     pub records: usize,
@@ -53,7 +53,7 @@ pub struct StoreOptions {
     /// Whether the database is an older copy, for example from a restored disk image.
     ///
     /// The versions assigned since are unknown, so the counter advances by [`VERSION_JUMP`]. A
-    /// [`Backup`] is recognized without this flag.
+    /// `Backup` is recognized without this flag.
     pub restored: bool,
     /// The ID to give the database if it has none. Backups inherit it.
     pub id: Option<u64>,
