@@ -95,11 +95,11 @@ mod system {
     }
 
     pub(crate) fn read_exact_at(file: &File, out: &mut [u8], offset: u64) -> io::Result<()> {
-        whole(out.len(), |done| file.seek_read(&mut out[done..], offset + done as u64))
+        transfer_all(out.len(), |done| file.seek_read(&mut out[done..], offset + done as u64))
     }
 
     pub(crate) fn write_all_at(file: &File, data: &[u8], offset: u64) -> io::Result<()> {
-        whole(data.len(), |done| file.seek_write(&data[done..], offset + done as u64))
+        transfer_all(data.len(), |done| file.seek_write(&data[done..], offset + done as u64))
     }
 
     fn transfer_all(
@@ -124,13 +124,13 @@ mod system {
     /// A waker that does nothing. The event loops notice Ctrl-C when they next wake up.
     #[derive(Debug)]
     pub(crate) struct NoWaker;
-    pub use NoWaker as SignalWaker;
+    pub(crate) use NoWaker as SignalWaker;
 
     impl NoWaker {
-        pub fn new(_: &Registry, _: Token, _: Arc<AtomicBool>) -> io::Result<Self> {
+        pub(crate) fn new(_: &Registry, _: Token, _: Arc<AtomicBool>) -> io::Result<Self> {
             Ok(NoWaker)
         }
 
-        pub fn clear(&mut self) {}
+        pub(crate) fn clear(&mut self) {}
     }
 }
