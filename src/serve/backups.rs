@@ -1,11 +1,11 @@
 //! The generations of `--backup`, and the checks that keep a backup from being replaced by a copy
 //! of the wrong database.
 
-use super::restore::sync_parent_dir;
-use super::store_file::{StoreFile, append_to_path, backup_temp_path, journal_path};
+use super::restore::{sync_parent_dir, unused_path};
+use super::store_file::{StoreFile, append_to_path, backup_temp_path, has_content, journal_path};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
-use winstorm_netbios::wins::{Backup, identify, last_commit};
+use winstorm_netbios::wins::{Backup, StoreIdentity, identify, last_commit, salvage_ids};
 
 /// Returns the paths of all generations of `backup`, newest first.
 pub fn backup_generations(backup: &Path) -> [PathBuf; 3] {
@@ -15,7 +15,7 @@ pub fn backup_generations(backup: &Path) -> [PathBuf; 3] {
 /// Returns the generations of `backup` that exist and are not empty, newest first.
 pub(super) fn existing_backups(backup: Option<&Path>) -> Vec<PathBuf> {
     let paths = backup.into_iter().flat_map(backup_generations);
-    paths.filter(|path| path.metadata().is_ok_and(|file| file.len() > 0)).collect()
+    paths.filter(|path| has_content(path)).collect()
 }
 
 /// Checks that a backup can be written to `path`. The first backup may not be due for a day, and a
@@ -29,13 +29,45 @@ pub(super) fn check_backup_path(path: &Path) -> io::Result<()> {
     fs::remove_file(beside)
 }
 
+/// Fails if `backup` shows that there was a database, but `store` must not be restored from it:
+/// either all generations are empty, or `store` may be mistyped. Restoring to a mistyped path would
+/// create a second database with the same ID.
+pub(super) fn check_not_lost(store: &Path, backup: &Path, restored: bool) -> Result<(), String> {
+    let existing = backup_generations(backup).into_iter().find(|path| path.exists());
+    let Some(existing) = existing.filter(|_| !has_content(store)) else { return Ok(()) };
+    let is_absent = !store.exists() && !journal_path(store).exists();
+    let (store, existing) = (store.display(), existing.display());
+    if existing_backups(Some(backup)).is_empty() {
+        Err(format!(
+            "--store {store} is missing or empty, and its backup {existing} is empty. To start \
+             with a new database, remove the empty backups"
+        ))
+    } else if is_absent && !restored {
+        Err(format!(
+            "--store {store} does not exist, but the backup {existing} does. Check the path; if \
+             the database is lost, --restored restores the backup there"
+        ))
+    } else {
+        Ok(())
+    }
+}
+
+fn identity(path: &Path) -> Option<StoreIdentity> {
+    identify(&StoreFile::read_only(path).ok()?).ok()?
+}
+
 /// Fails if one of `backups` was made from a database other than `store`. Files that are too
 /// damaged to tell, and backups from before databases had IDs, pass.
 pub(super) fn check_same_database(store: &Path, backups: &[PathBuf]) -> Result<(), String> {
-    let identity = |path: &Path| identify(&StoreFile::read_only(path).ok()?).ok()?;
-    let Some(own) = identity(store) else { return Ok(()) };
+    if backups.is_empty() {
+        return Ok(());
+    }
+    let salvaged =
+        || salvage_ids(&StoreFile::read_only(store).ok()?).ok().filter(|ids| !ids.is_empty());
+    let own = identity(store).map(|own| Vec::from_iter(own.id)).or_else(salvaged);
+    let Some(own) = own else { return Ok(()) };
     let is_other =
-        |path: &&PathBuf| identity(path).is_some_and(|it| it.id.is_some() && it.id != own.id);
+        |path: &&PathBuf| identity(path).and_then(|it| it.id).is_some_and(|id| !own.contains(&id));
     backups.iter().find(is_other).map_or(Ok(()), |other| {
         Err(format!("{} is a backup of another database, and is not replaced", other.display()))
     })
@@ -60,19 +92,26 @@ pub(super) fn check_not_behind(store: &Path, backups: &[PathBuf]) -> Result<(), 
 /// number of records.
 pub(super) fn write_backup(backup: Backup, path: &Path) -> Result<usize, String> {
     let beside = backup_temp_path(path);
-    let written = StoreFile::replace(&beside)
-        .map_err(|error| error.to_string())
-        .and_then(|file| backup.write(file).map_err(|error| error.to_string()))?;
-    // The check at startup does not cover a volume that was mounted later.
-    check_same_database(&beside, &existing_backups(Some(path)))?;
-    rotate(&beside, path).map_err(|error| error.to_string())?;
-    Ok(written)
+    let file = StoreFile::replace(&beside).map_err(|error| error.to_string())?;
+    let written = backup.write(file).map_err(|error| error.to_string()).and_then(|written| {
+        // The check at startup does not cover a volume that was mounted later.
+        check_same_database(&beside, &existing_backups(Some(path)))?;
+        rotate(&beside, path).map_err(|error| error.to_string())?;
+        Ok(written)
+    });
+    written.inspect_err(|_| drop(fs::remove_file(&beside)))
 }
 
 /// Renames `new` to `path`. Older generations move down as far as the first gap; without a gap, the
 /// oldest is dropped. An interruption leaves a gap and loses nothing else.
 fn rotate(new: &Path, path: &Path) -> io::Result<()> {
     let paths = backup_generations(path);
+    // A backup without an ID may be the only copy of another database, so it leaves the rotation.
+    for old in paths.iter().filter(|path| identity(path).is_some_and(|it| it.id.is_none())) {
+        let kept = unused_path(path, ".old");
+        fs::rename(old, &kept)?;
+        tracing::warn!("{} has no database ID, and is kept as {}", old.display(), kept.display());
+    }
     let gap = paths.iter().position(|path| !path.exists()).unwrap_or(paths.len() - 1);
     for at in (0..gap).rev() {
         fs::rename(&paths[at], &paths[at + 1])?;

@@ -19,6 +19,9 @@ use winstorm_netbios::wins::{
 use winstorm_wire::name_service::PORT;
 use winstorm_wire::{CodePage, NetbiosName};
 
+/// Maximum number of records logged as deleted at startup. Further records are only counted.
+pub(super) const DELETIONS_SHOWN: usize = 20;
+
 /// The I/O resources through which a served host acts.
 #[derive(Debug)]
 pub(super) struct LiveEffects {
@@ -44,6 +47,8 @@ pub(super) struct LiveEffects {
     pub(super) statics_log: LogLimiter,
     /// Limits the log lines about static-only names.
     pub(super) blocked_log: LogLimiter,
+    /// The number of dynamic records of static-only names deleted so far, or `None` after startup.
+    pub(super) deleted_at_start: Option<usize>,
     /// The time of the input being processed.
     pub(super) now: Now,
 }
@@ -148,7 +153,16 @@ impl Effects for LiveEffects {
                 tracing::warn!("static mapping: {error}");
             }
             Observation::NameBlocked { name, from } => {
-                if let Some(left_out) = self.blocked_log.admit(self.now.time) {
+                if let Some(deleted) = &mut self.deleted_at_start {
+                    *deleted += 1;
+                    if *deleted <= DELETIONS_SHOWN {
+                        tracing::warn!(
+                            %name,
+                            address = %from,
+                            "a dynamic record was deleted: this name needs a static mapping (--static-only)"
+                        );
+                    }
+                } else if let Some(left_out) = self.blocked_log.admit(self.now.time) {
                     tracing::warn!(
                         %name,
                         peer = %from,

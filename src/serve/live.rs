@@ -6,11 +6,11 @@
 //! case the changes join the next commit. In strict mode, the host holds each response until its
 //! commit is durable.
 
-use super::backups::check_backup_path;
+use super::backups::{check_backup_path, check_not_lost};
 use super::clock::RealClock;
 use super::commit::Committer;
 use super::counters::LiveCounters;
-use super::effects::LiveEffects;
+use super::effects::{DELETIONS_SHOWN, LiveEffects};
 use super::flood::RateLimiter;
 use super::hook::Hook;
 use super::input::{HostInput, served_host};
@@ -20,7 +20,8 @@ use super::record::Recorder;
 use super::scrape::MetricsPort;
 use super::settings::Settings;
 use super::startup::{
-    SignalFlags, create_poll, finish_recording, is_imported, open_store, read_statics,
+    SignalFlags, back_up_restored, create_poll, finish_recording, is_imported, open_store,
+    read_statics,
 };
 use super::streams::StreamTable;
 use super::{log, metrics, sockets, takeover};
@@ -117,6 +118,8 @@ impl LiveServer {
         })?;
         if let Some(backup) = &options.backup {
             check_backup_path(backup).map_err(|error| ServeError::Backup(backup.clone(), error))?;
+            check_not_lost(&options.store, backup, settings.restored)
+                .map_err(|why| ServeError::Settings(vec![why]))?;
         }
         // Take over only after validation, so that a configuration error cannot first appear once
         // the old server is gone.
@@ -130,6 +133,7 @@ impl LiveServer {
         let (store, recorder) = open_store(options, &config)?;
         let loaded =
             store.load().map_err(|error| ServeError::Store(options.store.clone(), error))?;
+        back_up_restored(options, &store)?;
         let version = config.profile.version;
         let host = served_host(settings, config, loaded)
             .map_err(|source| ServeError::Settings(vec![format!("--name {source}")]))?;
@@ -161,6 +165,7 @@ impl LiveServer {
             hook_log: LogLimiter::default(),
             statics_log: LogLimiter::default(),
             blocked_log: LogLimiter::default(),
+            deleted_at_start: Some(0),
             now,
         };
         let limit = options.flood_limit;
@@ -201,6 +206,10 @@ impl LiveServer {
     /// before any request is handled.
     fn begin(&mut self, settings: &Settings, statics: Vec<Vec<u8>>) -> Result<(), ServeError> {
         self.input(HostInput::Start);
+        let deleted = self.effects.deleted_at_start.take().unwrap_or(0);
+        if let Some(more @ 1..) = deleted.checked_sub(DELETIONS_SHOWN) {
+            tracing::warn!("{more} more dynamic records were deleted (--static-only)");
+        }
         self.commit_and_wait()?;
         self.input(HostInput::Boot);
         for text in statics {

@@ -20,7 +20,7 @@ pub struct LiveOptions {
     /// How the machines behave.
     #[command(flatten)]
     pub settings: Settings,
-    /// The database's file; made if there is none, or restored if there is a --backup.
+    /// The database's file; made if there is neither a database nor a backup.
     #[arg(long, value_name = "FILE", display_order = 0)]
     pub store: PathBuf,
     /// Start from this server's database, by a pull. If --listen is its address: wait until this machine has
@@ -31,8 +31,8 @@ pub struct LiveOptions {
     #[arg(long = "static", value_name = "LMHOSTS", display_order = 7)]
     pub statics: Vec<PathBuf>,
     /// Copy the database into this file, every so often and at the end. The two previous
-    /// copies are kept as FILE.1 and FILE.2. A damaged or missing database is restored from the
-    /// newest usable copy.
+    /// copies are kept as FILE.1 and FILE.2. A damaged database is restored from the newest usable
+    /// copy; one that is missing together with its journal needs --restored. Not with --record.
     #[arg(long, value_name = "FILE", conflicts_with = "record", display_order = 13)]
     pub backup: Option<PathBuf>,
     /// Do not serve: copy what is intact in a damaged database into this new file.

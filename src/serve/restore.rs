@@ -1,7 +1,7 @@
 //! Replaces a damaged database with its backup (Q167806).
 
 use super::platform::sync_folder;
-use super::store_file::{StoreFile, append_to_path, folder_of, journal_path};
+use super::store_file::{StoreFile, append_to_path, folder_of, has_content, journal_path};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 use winstorm_netbios::wins;
@@ -12,7 +12,7 @@ use winstorm_netbios::wins::{StoreError, StoreOptions};
 /// kept.
 ///
 /// Returns the number of records and the path at which the damaged file is kept. The damaged file's
-/// journal is kept next to it.
+/// journal is kept next to it. Empty files are not kept.
 ///
 /// The caller must hold the lock on the damaged file. Even if the process is interrupted, `store`
 /// afterwards names either the damaged file with its journal or the complete new database.
@@ -37,15 +37,17 @@ pub fn restore(
         options,
     );
     let records = records.inspect_err(|_| drop(fs::remove_file(&part)))?;
-    let kept = unused_damaged_path(store);
+    let kept = unused_path(store, ".damaged");
     let moved = || {
         // Link the damaged file under a second name first, so that a database exists at every
         // moment. Move its journal last: the new database already contains the journal's changes,
         // and the damaged one is useless without it.
-        fs::hard_link(store, &kept)?;
+        if has_content(store) {
+            fs::hard_link(store, &kept)?;
+        }
         fs::rename(&part, store)?;
         sync_parent_dir(store)?;
-        if journal.exists() {
+        if has_content(&journal) {
             fs::rename(&journal, journal_path(&kept))?;
         }
         sync_parent_dir(store)
@@ -54,12 +56,12 @@ pub fn restore(
     Ok((records, kept))
 }
 
-/// Returns an unused path for a damaged database, so that earlier ones remain available for
-/// inspection.
-pub(super) fn unused_damaged_path(store: &Path) -> PathBuf {
+/// Returns `store` with `end` appended, and also a number if that path is in use, so that files
+/// that were set aside earlier are not replaced.
+pub(super) fn unused_path(store: &Path, end: &str) -> PathBuf {
     let mut names = (1u32..).map(|number| match number {
-        1 => append_to_path(store, ".damaged"),
-        _ => append_to_path(store, &format!(".damaged-{number}")),
+        1 => append_to_path(store, end),
+        _ => append_to_path(store, &format!("{end}-{number}")),
     });
     let is_free = |path: &PathBuf| !path.exists() && !journal_path(path).exists();
     names.find(is_free).unwrap_or_default()

@@ -64,7 +64,8 @@ pub struct Settings {
     #[arg(long)]
     pub adopt: bool,
     /// The database is an older copy, of the whole disk perhaps: the version counter jumps, so that nothing
-    /// is given out twice. Copies that --backup made are known without it.
+    /// is given out twice. Copies that --backup made are known without it. With --backup: also restore a
+    /// database that is missing together with its journal, and make a backup at once.
     #[arg(long)]
     pub restored: bool,
     /// Time between backups, if any are made; one more is made at the end.

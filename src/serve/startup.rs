@@ -1,12 +1,12 @@
 //! Opens the resources of a live server: signal handlers, event queue, database, recording and
 //! static mappings.
 
-use super::backups::{check_not_behind, check_same_database, existing_backups};
+use super::backups::{check_not_behind, check_same_database, existing_backups, write_backup};
 use super::live::{NAMES, REPLICATION, SIGNALS};
 use super::options::{LiveOptions, ServeError};
 use super::platform::SignalWaker;
 use super::record::Recorder;
-use super::restore::{restore, sync_parent_dir, unused_damaged_path};
+use super::restore::{restore, sync_parent_dir, unused_path};
 use super::store_file::{StoreFile, journal_path};
 use mio::net::{TcpListener, UdpSocket};
 use mio::{Interest, Poll, Registry, Token};
@@ -94,7 +94,7 @@ fn check_backups(options: &LiveOptions, backups: &[PathBuf]) -> Result<(), Serve
     checked.map_err(|why| {
         ServeError::Settings(vec![format!(
             "--backup: {why}. Check --store {}. To serve the backup, move the database and its \
-             journal away; to serve the database, give another --backup",
+             journal away and give --restored; to serve the database, give another --backup",
             store.display()
         )])
     })
@@ -110,6 +110,7 @@ fn open_backup(
 ) -> Result<WinsStore, ServeError> {
     let store_error = |error| ServeError::Store(options.store.clone(), error);
     let store_options = options.settings.store_options();
+    let own_length = why.len();
     let restored = backups.iter().enumerate().find_map(|(at, backup)| {
         let failed = |error: &StoreError| {
             why += &format!("; and the backup {} cannot take its place: {error}", backup.display());
@@ -121,18 +122,36 @@ fn open_backup(
     };
     // Set the unusable generations aside: they may be ahead of the restored database.
     for unusable in &backups[..at] {
-        std::fs::rename(unusable, unused_damaged_path(unusable))
+        std::fs::rename(unusable, unused_path(unusable, ".damaged"))
             .map_err(|error| ServeError::Backup(unusable.clone(), error))?;
     }
     let (store, copy) = (options.store.display(), backups[at].display());
-    tracing::error!(
-        "{store} is damaged: {why}. The backup {copy} takes its place, with everything newer that is intact: \
-         {records} records. The damaged file is kept as {}",
-        kept.display()
+    let outcome = format!(
+        "The backup {copy} takes its place, with everything newer that is intact: {records} records"
     );
+    if kept.exists() {
+        let kept = kept.display();
+        tracing::error!("{store} is damaged: {why}. {outcome}. The damaged file is kept as {kept}");
+    } else {
+        tracing::error!("{store} is missing or empty{}. {outcome}", &why[own_length..]);
+    }
     let file = StoreFile::open(&options.store).map_err(store_error)?;
     let journal = StoreFile::open(&journal_path(&options.store)).map_err(store_error)?;
     WinsStore::open_journaled(file, journal, &store_options).map_err(store_error)
+}
+
+/// Writes a backup of a database that was opened with `--restored`. Otherwise the newest backup
+/// could remain ahead of the database, and the start after a crash would be refused.
+pub(super) fn back_up_restored(options: &LiveOptions, store: &WinsStore) -> Result<(), ServeError> {
+    let Some(path) = options.backup.as_ref().filter(|_| options.settings.restored) else {
+        return Ok(());
+    };
+    let begun = store.begin_backup().map_err(|error| error.to_string());
+    let records = begun
+        .and_then(|backup| write_backup(backup, path))
+        .map_err(|why| ServeError::Backup(path.clone(), io::Error::other(why)))?;
+    tracing::info!(records, "backup in {}", path.display());
+    Ok(())
 }
 
 /// Finishes a recording by writing the digest of the closed database.

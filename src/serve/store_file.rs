@@ -35,6 +35,11 @@ pub(super) fn append_to_path(path: &Path, end: &str) -> PathBuf {
     [path.as_os_str(), end.as_ref()].into_iter().collect::<OsString>().into()
 }
 
+/// Returns `true` if `path` exists and is not empty.
+pub(super) fn has_content(path: &Path) -> bool {
+    path.metadata().is_ok_and(|it| it.len() > 0)
+}
+
 /// Returns the directory that contains `file`.
 pub fn folder_of(file: &Path) -> &Path {
     file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))

@@ -11,7 +11,7 @@ use super::copy::{DatabaseCopy, copy_database, put, reserve_above};
 use super::options::{LiveOptions, ServeError};
 use super::partner::{PullOptions, RECORDS_MAX, pull};
 use super::settings::Settings;
-use super::store_file::{StoreFile, journal_path};
+use super::store_file::{StoreFile, has_content, journal_path};
 use super::{scrape, sockets};
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -112,10 +112,6 @@ fn statics_in_copy(store: &Path, old: Ipv4Addr) -> Result<u64, ServeError> {
         return Err(ServeError::Settings(vec![why + ": give the name of a new file"]));
     }
     Ok(loaded.records.iter().filter(|it| it.is_static()).count() as u64)
-}
-
-fn has_content(path: &Path) -> bool {
-    path.metadata().is_ok_and(|it| it.len() > 0)
 }
 
 /// Returns `true` if `store` is absent, empty, or a copy that no server has claimed.

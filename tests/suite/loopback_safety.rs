@@ -53,6 +53,13 @@ impl Site {
         assert_eq!(fs::read(self.copy()).unwrap(), before);
     }
 
+    /// Overwrites the first page of the database, which leads to its ID.
+    fn destroy_header(&self) {
+        let mut bytes = fs::read(self.folder.store()).unwrap();
+        bytes[..4096].fill(0xAA);
+        fs::write(self.folder.store(), bytes).unwrap();
+    }
+
     fn remove(&self, names: &[&str]) {
         names.iter().for_each(|name| fs::remove_file(self.path(name)).unwrap());
     }
@@ -62,7 +69,11 @@ impl Site {
 fn a_missing_or_empty_database_is_restored() {
     let site = Site::new(244);
     site.remove(&["wins.db", "wins.db.journal"]);
-    assert_eq!(site.run("D", "TERM", &[]), "ABC");
+    // The path may be mistyped.
+    site.assert_refused("--restored restores the backup there");
+    assert_eq!(fs::read_dir(site.folder.path()).unwrap().count(), 3, "only the backups");
+    assert_eq!(site.run("D", "TERM", &["--restored"]), "ABC");
+    assert!(!site.path("wins.db.damaged").exists());
     fs::write(site.folder.store(), "").unwrap();
     assert_eq!(site.run("E", "KILL", &["--take-over", &address(244).to_string()]), "ABCD");
     // The last name is only in the journal.
@@ -70,6 +81,9 @@ fn a_missing_or_empty_database_is_restored() {
     assert_eq!(site.run("F", "KILL", &[]), "ABCDE");
     site.remove(&["wins.db.journal"]);
     assert_eq!(site.run("F", "TERM", &[]), "ABCDE");
+    site.remove(&["wins.db", "wins.db.journal", "copy.1", "copy.2"]);
+    fs::write(site.copy(), "").unwrap();
+    site.assert_refused("remove the empty backups");
 }
 
 #[test]
@@ -91,7 +105,7 @@ fn an_older_generation_stands_in_for_a_damaged_one() {
     assert_eq!(site.run("D", "KILL", &[]), "AB");
     assert!(site.path("copy.damaged").exists());
     site.remove(&["wins.db", "wins.db.journal", "copy.1"]);
-    assert_eq!(site.run("D", "TERM", &[]), "A");
+    assert_eq!(site.run("D", "TERM", &["--restored"]), "A");
 }
 
 #[test]
@@ -104,17 +118,43 @@ fn a_backup_of_another_database_is_never_replaced() {
     fs::copy(site.copy(), &late).unwrap();
     assert_ne!(server.stop("TERM"), Some(0));
     assert_eq!(fs::read(late).unwrap(), fs::read(site.copy()).unwrap());
+    assert!(!site.path("late.new").exists());
     site.assert_refused("a backup of another database");
+    site.destroy_header();
+    site.assert_refused("a backup of another database");
+}
+
+#[test]
+fn a_database_without_a_header_is_restored_from_its_own_backup() {
+    let site = Site::new(248);
+    site.destroy_header();
+    assert_eq!(site.run("D", "TERM", &[]), "ABC");
+}
+
+#[test]
+fn a_backup_without_an_id_leaves_the_rotation() {
+    let site = Site::new(228);
+    let mut old = fs::read(site.copy()).unwrap();
+    while let Some(at) = old.windows(11).position(|key| key == b"database-id") {
+        old[at] = b'e';
+    }
+    for kept in ["copy.old", "copy.old-2"] {
+        fs::write(site.copy(), &old).unwrap();
+        site.run("D", "TERM", &[]);
+        assert!(fs::read(site.path(kept)).unwrap() == old);
+    }
 }
 
 #[test]
 fn a_database_that_is_older_than_its_backup_needs_an_option() {
     let site = Site::new(238);
     let older = fs::read(site.folder.store()).unwrap();
-    site.run("D", "TERM", &[]);
+    for name in ["D", "D1", "D2", "D3"] {
+        site.run(name, "TERM", &[]);
+    }
     fs::write(site.folder.store(), older).unwrap();
     site.assert_refused("newer than the database");
-    assert_eq!(site.run("E", "TERM", &["--restored"]), "ABC");
+    assert_eq!(site.run("E", "KILL", &["--restored"]), "ABC");
     assert_eq!(site.run("F", "TERM", &[]), "ABCE");
 }
 
@@ -134,7 +174,13 @@ fn wpad_is_blocked_by_default_and_every_start_records_a_new_seed() {
             assert_eq!(client.query(name, 0).is_some(), allowed);
         }
         if !allowed {
-            server.wait_for_log("--static-only");
+            server.wait_for_log("was rejected");
+            server.wait_for_log("3 more dynamic records were deleted");
+            let log = server.log();
+            assert_eq!(log.iter().filter(|line| line.contains("was deleted")).count(), 20);
+        }
+        for suffix in 0x40..0x54 {
+            assert_eq!(client.register("WPAD", suffix) == Rcode::Ok, allowed);
         }
         assert_eq!(holder.register("FILES", 0), Rcode::Ok);
         assert_eq!(client.register_against("FILES", 0, &holder, true), Rcode::Active);

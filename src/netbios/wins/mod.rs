@@ -77,7 +77,7 @@ pub use server::{LoadedStore, WinsConfig, WinsServer};
 pub use statics::mappings_from_lmhosts;
 pub use store::{
     Backup, CommitSummary, SalvageReport, StoreCheckpoint, StoreError, StoreIdentity, StoreOptions,
-    VERSION_JUMP, WinsStore, identify, is_database, last_commit, restore, salvage,
+    VERSION_JUMP, WinsStore, identify, is_database, last_commit, restore, salvage, salvage_ids,
 };
 pub use versions::VERSION_RESERVE;
 

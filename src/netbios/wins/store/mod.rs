@@ -44,7 +44,9 @@ mod tables;
 
 pub use self::backup::Backup;
 pub use self::error::StoreError;
-pub use self::salvage::{SalvageReport, StoreIdentity, identify, last_commit, restore, salvage};
+pub use self::salvage::{
+    SalvageReport, StoreIdentity, identify, last_commit, restore, salvage, salvage_ids,
+};
 
 use self::changes::{ChangeBuffer, Changes};
 use self::error::{damaged, from_io, from_redb};

@@ -20,7 +20,7 @@ use super::journal::JournalContents;
 use super::options::{FORMAT, SERVED_CACHE_BYTES, StoreOptions, VERSION_JUMP};
 use super::overlay::Overlay;
 use super::pages::{KeyRange, Pages, Root, Visitor, Widths};
-use super::tables::{CHECK_KEY, FORMAT_KEY, META, Meta, RECORDS, unseal};
+use super::tables::{CHECK_KEY, FORMAT_KEY, ID_KEY, META, Meta, RECORDS, unseal};
 use super::{open_tables, pages, tables};
 use crate::wins::record::{NameRecord, Owner, VersionId};
 use redb::{ReadableDatabase, StorageBackend, TableHandle};
@@ -133,6 +133,24 @@ pub fn identify(file: &impl StorageBackend) -> Result<Option<StoreIdentity>, Sto
     }))
 }
 
+/// Searches every page of a damaged database, current or stale, for copies of its ID. The ID has no
+/// checksum, so some of the copies may be wrong.
+///
+/// # Errors
+///
+/// Returns an error if the file cannot be read.
+pub fn salvage_ids(file: &impl StorageBackend) -> Result<Vec<u64>, StoreError> {
+    let pages = Pages::new(file)?;
+    let mut ids = Vec::new();
+    for at in pages.all() {
+        let bytes = pages.read(at)?;
+        let (entries, whole) = pages::leaf(&bytes, META_WIDTHS);
+        let entry = entries.iter().find(|(key, _)| whole && *key == ID_KEY.as_bytes());
+        ids.extend(entry.and_then(|(_, id)| id.first_chunk()).map(|id| u64::from_le_bytes(*id)));
+    }
+    Ok(ids)
+}
+
 /// Returns the sequence number of the last commit in a database file and its journal, or `None` if
 /// the metadata or a required journal is missing. Neither file is modified.
 ///
@@ -224,6 +242,7 @@ pub fn restore(
 }
 
 const VARIABLE_WIDTHS: Widths = Widths { key: None, value: None };
+const META_WIDTHS: Widths = Widths { key: None, value: Some(8) };
 
 #[derive(Debug, Default)]
 struct Walk {
@@ -282,7 +301,7 @@ fn read_meta(
     }
     let Some(&root) = root else { return Ok(None) };
     let mut numbers = Numbers::default();
-    pages.walk(root, Widths { key: None, value: Some(8) }, &mut numbers)?;
+    pages.walk(root, META_WIDTHS, &mut numbers)?;
     let meta = Meta::from_numbers(&numbers.0);
     // An intact table in another format is not damage.
     match numbers.0.get(FORMAT_KEY) {

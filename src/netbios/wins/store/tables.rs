@@ -32,7 +32,7 @@ pub(super) const SEQUENCE_KEY: &str = "sequence";
 pub(super) const JOURNAL_KEY: &str = "journal";
 /// The key of the random number that identifies a served database and its backups. The entry is
 /// optional and outside the checksum, so that programs that do not know it can read the file.
-const ID_KEY: &str = "database-id";
+pub(super) const ID_KEY: &str = "database-id";
 /// The key of the CRC-32 of all other entries.
 pub(super) const CHECK_KEY: &str = "check";
 
