@@ -7,7 +7,8 @@ use std::net::Ipv4Addr;
 pub trait BinaryFormatError {
     /// Whether integers are stored with the most significant byte first.
     const BIG_ENDIAN: bool;
-    /// Creates the error for an input of `len` bytes in total that ends inside a field.
+    /// Creates the error for an input that ends in the middle of a field. `len` is the length of
+    /// the whole input in bytes.
     fn truncated(len: usize) -> Self;
 }
 

@@ -58,8 +58,8 @@ pub fn hash_bytes(bytes: &[u8]) -> u64 {
     digest.value()
 }
 
-/// Hashes the path of a random stream to its stream number with 64-bit FNV-1a. The result is stable
-/// across versions.
+/// Computes the number of a random stream by hashing the stream's name, `path`, with 64-bit FNV-1a.
+/// The result is stable across versions.
 pub fn hash_path(path: &str) -> u64 {
     path.bytes().fold(0xCBF2_9CE4_8422_2325, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01B3)

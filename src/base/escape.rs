@@ -10,8 +10,8 @@ pub fn escape_controls(text: &str) -> Cow<'_, str> {
     escape_with(text, |c| format!("\\x{:02x}", u32::from(c)))
 }
 
-/// Escapes the control characters that JSON permits in strings, without changing the meaning of the
-/// document.
+/// Replaces the control characters that JSON allows unescaped in strings with `\u` escapes. The
+/// meaning of the document does not change.
 pub fn escape_json_controls(json: &str) -> Cow<'_, str> {
     escape_with(json, |c| format!("\\u{:04x}", u32::from(c)))
 }

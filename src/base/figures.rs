@@ -18,8 +18,9 @@ pub fn seconds_per(unit: &str) -> Option<f64> {
     }
 }
 
-/// Formats a value with its unit, as in `4.5 s`, `99.98 %`, `12,345 names` or `3`. A non-finite
-/// value, meaning not measured, becomes `-`.
+/// Formats a value with its unit, as in `4.5 s`, `99.98 %`, `12,345 names` or `3`.
+///
+/// A non-finite value means that nothing was measured, and is formatted as `-`.
 pub fn value(v: f64, unit: &str) -> String {
     if !v.is_finite() {
         return "-".to_string();
@@ -122,8 +123,10 @@ fn percent(v: f64) -> String {
     trim_zeros(&format!("{shown:.2}")).to_string()
 }
 
-/// Formats a number with thousands separators. Only values below a thousand have decimals, with at
-/// most three significant digits.
+/// Formats a number with thousands separators.
+///
+/// Values of 1,000 or more are rounded to whole numbers. Smaller values keep at most three
+/// significant digits.
 pub fn number(v: f64) -> String {
     if !v.is_finite() {
         return "-".to_string();

@@ -5,8 +5,10 @@
 use std::io::Read;
 use std::path::Path;
 
-/// The maximum size in bytes of a file that a scenario refers to. An export of a whole registry is
-/// about 30 MB, or twice that in UTF-16.
+/// The maximum size in bytes of a file that a scenario refers to.
+///
+/// The limit leaves room for an export of a whole Windows registry, which is about 30 MB, or twice
+/// that in UTF-16.
 pub const NAMED_BYTES_MAX: u64 = 128 << 20;
 
 /// Reads a file, pipe or device, failing if it yields more than `bytes_max` bytes.

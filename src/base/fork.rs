@@ -9,8 +9,9 @@ use super::time::SimTime;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The time at which a run diverges from its seed, and the alternative random sequence that it then
-/// follows.
+/// A point at which a run switches to different random numbers.
+///
+/// Up to the time of the fork, the run is identical to an ordinary run with the same seed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Fork {
     /// The time of the fork. Random choices after this time are drawn afresh.
@@ -18,7 +19,7 @@ pub struct Fork {
     salt: u64,
 }
 
-/// The default fork is never reached.
+/// The default fork lies at the end of time, so a run never switches to different random numbers.
 impl Default for Fork {
     fn default() -> Fork {
         Fork { at: SimTime::MAX, salt: 0 }
@@ -26,17 +27,22 @@ impl Default for Fork {
 }
 
 impl Fork {
-    /// Creates the `n`-th alternative continuation from time `at`.
+    /// Creates a fork at time `at`. Each value of `n` selects a different sequence of random
+    /// numbers for the rest of the run.
     pub fn new(at: SimTime, n: u64) -> Fork {
         Fork { at, salt: mix_bits(n.wrapping_add(1)) }
     }
 }
 
-/// The fork of one run, and whether it currently applies to the run's random streams.
+/// The switch that all random streams of a forked run share. While the switch is active, the
+/// streams yield the fork's numbers instead of their ordinary ones.
 #[derive(Debug)]
 pub(super) struct ForkSwitch {
     pub(super) fork: Fork,
-    /// Atomic only so that streams are `Send`; one thread makes all draws of a run.
+    /// Whether the streams currently yield the fork's numbers.
+    ///
+    /// The flag is atomic only so that streams are `Send`. A single thread makes all draws of a
+    /// run.
     is_active: AtomicBool,
 }
 

@@ -48,7 +48,10 @@ impl HashIndex {
         self.len == 0
     }
 
-    /// Hashes `name` together with `more`, any further bytes that identify it (usually none).
+    /// Hashes `name` together with `more`.
+    ///
+    /// `more` holds any additional bytes that are part of the name's identity, and is usually
+    /// empty.
     #[inline]
     pub fn hash(&self, name: &[u8; 16], more: &[u8]) -> NameHash {
         let [low, high] = *name.as_chunks::<8>().0 else {
@@ -69,7 +72,8 @@ impl HashIndex {
         ((u64::from(hash) * self.buckets.len() as u64) >> 32) as usize
     }
 
-    /// Returns the bucket of the entry that has this hash and whose slot satisfies `is_it`.
+    /// Returns the index of the bucket that holds a matching entry. An entry matches if it has this
+    /// hash and `is_it` returns `true` for its slot number.
     fn find_bucket(&self, hash: NameHash, mut is_it: impl FnMut(u32) -> bool) -> Option<usize> {
         if self.buckets.is_empty() {
             return None;
@@ -88,7 +92,10 @@ impl HashIndex {
         }
     }
 
-    /// Returns the slot that has this hash and satisfies `is_it`, if any.
+    /// Looks up the slot number of a name by its hash.
+    ///
+    /// Different names can have the same hash, so `is_it` is called with each candidate slot and
+    /// must return `true` if that slot holds the wanted name.
     pub fn find(&self, hash: NameHash, is_it: impl FnMut(u32) -> bool) -> Option<u32> {
         self.find_bucket(hash, is_it).map(|at| self.buckets[at] as u32 - 1)
     }
@@ -109,7 +116,8 @@ impl HashIndex {
         self.insert_entry(u64::from(hash.0) << 32 | (u64::from(slot) + 1));
     }
 
-    /// Stores `entry` in the first empty bucket at or after its home bucket.
+    /// Stores `entry` in the first empty bucket, searching from the bucket that the entry's hash
+    /// selects.
     fn insert_entry(&mut self, entry: u64) {
         let mask = self.buckets.len() - 1;
         let mut at = self.home_bucket((entry >> 32) as u32);
@@ -127,7 +135,11 @@ impl HashIndex {
         old.into_iter().filter(|&entry| entry != 0).for_each(|entry| self.insert_entry(entry));
     }
 
-    /// Removes and returns the slot that has this hash and satisfies `is_it`, if any.
+    /// Removes a name from the table and returns its slot number, or `None` if the name is not
+    /// present.
+    ///
+    /// `is_it` is called with each slot that has this hash and must return `true` if that slot
+    /// holds the wanted name.
     pub fn remove(&mut self, hash: NameHash, is_it: impl FnMut(u32) -> bool) -> Option<u32> {
         let mut gap = self.find_bucket(hash, is_it)?;
         let slot = self.buckets[gap] as u32 - 1;

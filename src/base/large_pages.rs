@@ -5,8 +5,9 @@
 //! provides large pages only on request; `results/kernel` records the measured gain. No
 //! request is made on other systems.
 
-/// Minimum allocation size for requesting large pages. Smaller arrays contain at most one whole 2
-/// MB page, and small runs should use little memory.
+/// The minimum size in bytes of an allocation for which large pages are requested.
+///
+/// A smaller array contains at most one whole 2 MB page, and small runs should use little memory.
 const BYTES_MIN: usize = 4 << 20;
 
 /// Reserves capacity for exactly `more` additional items, backed by large pages if the allocation
@@ -26,8 +27,11 @@ pub fn reserve_in_large_pages<T>(list: &mut Vec<T>, more: usize) {
 #[allow(unsafe_code, reason = "measured; see above and the proof below")]
 fn advise(begin: *mut std::ffi::c_void, bytes: usize) {
     const PAGE: usize = 4096;
-    /// Converts memory that is already populated or was moved by reallocation. Requires Linux 6.1.
-    /// `libc` defines this constant only for glibc.
+    /// The `madvise` advice that converts existing memory to large pages. This covers memory that
+    /// is already populated or that reallocation has moved.
+    ///
+    /// The advice requires Linux 6.1. The constant is defined here because `libc` defines it only
+    /// for glibc.
     const MADV_COLLAPSE: libc::c_int = 25;
     // Round outwards to whole pages. Advising only a part would split the allocator's mapping,
     // which then could not grow without being copied.

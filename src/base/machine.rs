@@ -88,9 +88,10 @@ impl<T> Outbox<T> {
     }
 }
 
-/// Storage for an empty [`Outbox`] between uses.
+/// Storage that keeps an empty [`Outbox`] between uses, so that its memory is reused.
 ///
-/// The owner takes the outbox out while it processes the outputs, which only moves a pointer.
+/// The owner takes the outbox out while it processes the outputs. The outbox is boxed, so taking it
+/// moves only a pointer.
 #[derive(Debug)]
 pub struct SpareOutbox<T>(Option<Box<Outbox<T>>>);
 
@@ -128,7 +129,7 @@ pub fn earliest(deadlines: &[Option<SimTime>]) -> Option<SimTime> {
     (first != SimTime::MAX).then_some(first)
 }
 
-/// A category of work that determines its CPU cost.
+/// A category of server work. The category determines how much CPU time the work costs.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[repr(u8)]
 pub enum CpuWork {

@@ -5,7 +5,8 @@ use crate::time::SimDuration;
 /// The error returned when text cannot be parsed as the requested kind of value.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ParseError {
-    /// The reason, if there is more to say than that the value is of the wrong kind.
+    /// An explanation of the error. Empty if the only problem is that the value is of the wrong
+    /// kind.
     pub why: String,
     /// A suggested correction, if one is evident.
     pub meant: Option<String>,
@@ -17,7 +18,8 @@ pub fn parse_error<T>(why: impl Into<String>) -> Parsed<T> {
     Err(ParseError { why: why.into(), meant: None })
 }
 
-/// The longest duration a scenario may name: 100 years, far below the end of `SimTime`.
+/// The longest duration that a scenario may specify, in nanoseconds. The limit is 100 years, far
+/// below the maximum of `SimTime`.
 const DURATION_MAX_NS: u128 = 36_525 * 86_400_000_000_000;
 
 /// The duration units: symbol, length in nanoseconds, and common misspellings.
@@ -31,8 +33,10 @@ const UNITS: [(&str, u64, &[&str]); 7] = [
     ("ns", 1, &[]),
 ];
 
-/// Parses a decimal number with at most nine decimals into a mantissa and the power of ten to
-/// divide it by.
+/// Parses a decimal number with at most nine decimal places.
+///
+/// Returns the number as a fraction: the numerator, then a denominator that is a power of ten. For
+/// example, `1.25` gives `(125, 100)`.
 pub fn decimal(text: &str) -> Option<(u128, u128)> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = |s: &str| s.bytes().all(|b| b.is_ascii_digit());

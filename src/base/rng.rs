@@ -12,12 +12,14 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::sync::Arc;
 
-/// Maximum number of attempts to redraw a pre-drawn time so that it falls after the fork.
+/// The maximum number of attempts that `draw_future_time` makes to draw a replacement time that
+/// falls after the run's fork.
 const REDRAWS_MAX: usize = 1000;
 
 /// A factory for the random streams of one run. Clones share the run's [`Fork`].
 ///
-/// The factory is a single pointer, because every DHCP client and browser holds one.
+/// Every DHCP client and browser holds a factory, so the type is kept to the size of a single
+/// pointer.
 #[derive(Clone, Debug)]
 pub struct RngFactory(Arc<RunRandomness>);
 
@@ -36,7 +38,8 @@ pub struct Odds {
     pub denominator: u32,
 }
 
-/// An independent random number generator, identified by its path.
+/// An independent random number generator. Each stream is identified by a path, which is a name
+/// such as `host/wins-2/challenge`.
 #[derive(Clone, Debug)]
 pub struct RngStream {
     path_hash: u64,
@@ -45,7 +48,9 @@ pub struct RngStream {
     switch: Option<Arc<ForkSwitch>>,
 }
 
-/// A rarely used random stream stored as just its position: 16 bytes instead of a generator's 300.
+/// A compact form of a rarely used random stream.
+///
+/// Only the stream's position is stored, which takes 16 bytes. A full generator takes 300.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct SuspendedRngStream {
     path_hash: u64,
@@ -61,8 +66,8 @@ impl SuspendedRngStream {
 
 /// An indexed collection of random streams.
 ///
-/// Resuming a suspended stream costs as much as 30 draws, so the first streams stay active and only
-/// the remainder are suspended.
+/// The first streams are kept as full generators, because resuming a suspended stream costs as much
+/// as 30 draws. Any further streams are stored in compact, suspended form.
 #[derive(Debug)]
 pub struct RngStreamPool {
     factory: RngFactory,
@@ -95,13 +100,16 @@ impl RngFactory {
         RngFactory::with_fork(seed, Fork::default())
     }
 
-    /// Creates the factory for a run that diverges from its seed at `fork`.
+    /// Creates the factory for a forked run. The run uses the ordinary random numbers of `seed`
+    /// until the time of `fork`, and different ones afterwards.
     pub fn with_fork(seed: u64, fork: Fork) -> RngFactory {
         RngFactory(Arc::new(RunRandomness { seed, switch: ForkSwitch::new(fork) }))
     }
 
-    /// Activates the fork for all streams of this factory until the guard is dropped. Returns `None`
-    /// if `now` is before the fork.
+    /// Makes all streams of this factory yield the fork's random numbers until the returned guard
+    /// is dropped.
+    ///
+    /// Returns `None` if the run has no fork or if `now` is before the fork.
     pub fn activate_fork(&self, now: SimTime) -> Option<ForkGuard> {
         self.0.switch.as_ref().filter(|switch| now >= switch.fork.at).map(ForkSwitch::activate)
     }
@@ -177,10 +185,11 @@ impl RngStream {
         self.switch.as_ref().map_or(bits, |switch| switch.apply(bits))
     }
 
-    /// Draws a future time in advance, taking the run's [`Fork`] into account.
+    /// Calls `draw` to choose the time of a future event, taking the run's [`Fork`] into account.
     ///
-    /// A time after the fork is redrawn with the fork's random numbers until the result is also
-    /// after the fork. If no attempt succeeds, the original time is kept.
+    /// An event that lies after the fork must depend on the fork's random numbers. Such a time is
+    /// therefore drawn again with those numbers, until the new time also lies after the fork. If no
+    /// attempt succeeds, the original time is kept.
     pub fn draw_future_time(&mut self, draw: impl Fn(&mut RngStream) -> SimTime) -> SimTime {
         let drawn = draw(self);
         let Some(switch) = self.switch.as_ref().filter(|switch| drawn > switch.fork.at) else {

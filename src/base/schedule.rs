@@ -8,15 +8,16 @@
 use super::time::{SimDuration, SimTime};
 use std::fmt;
 
-/// The index of an actor. The world defines what each index represents.
+/// The index of an actor, which is a sender and receiver of events. The simulated world that uses
+/// the event loop decides what each index represents.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug)]
 pub struct ActorId(pub u32);
 
-/// An event identifier, unique within a run: the actor that caused the event and that actor's
-/// sequence number.
+/// An event identifier that is unique within a run.
 ///
-/// Packed as lane (24 bits) and sequence (40 bits), so that ids compare by lane first, then by
-/// sequence.
+/// The upper 24 bits hold the lane, which is the actor that caused the event. The lower 40 bits
+/// hold that actor's sequence number. Identifiers therefore compare by lane first, then by sequence
+/// number.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct EventId(pub u64);
 
@@ -30,7 +31,8 @@ pub struct Event {
     pub id: EventId,
     /// The actor that receives the event.
     pub target: ActorId,
-    /// A kind and an index, in an encoding defined by the world.
+    /// The content of the event: an event kind and an index, packed into one number. The simulated
+    /// world defines the encoding.
     pub payload: u32,
 }
 
@@ -62,7 +64,8 @@ pub trait Scheduler {
     fn arm(&mut self, timer: TimerId, at: SimTime);
     /// Cancels the timer's deadline, if it has one.
     fn cancel(&mut self, timer: TimerId);
-    /// Folds `word` into the digests of the running actor and of the whole run.
+    /// Mixes `word` into two running hashes: the digest of the running actor and the digest of the
+    /// whole run.
     fn fold(&mut self, word: u64);
 }
 
@@ -70,7 +73,8 @@ impl EventId {
     /// The exclusive upper bound on actor numbers.
     pub const LANE_MAX: u32 = 1 << 24;
 
-    /// Creates an id from a lane and a sequence number, which is truncated to 40 bits.
+    /// Creates an id from the actor that caused the event (`lane`) and that actor's sequence
+    /// number. The sequence number is truncated to 40 bits.
     pub const fn new(lane: ActorId, sequence: u64) -> EventId {
         EventId(((lane.0 as u64) << 40) | (sequence & ((1 << 40) - 1)))
     }
@@ -78,7 +82,7 @@ impl EventId {
     pub const fn lane(self) -> ActorId {
         ActorId((self.0 >> 40) as u32)
     }
-    /// Returns the event's sequence number within its lane.
+    /// Returns the event's sequence number among the events caused by the same actor.
     pub const fn sequence(self) -> u64 {
         self.0 & ((1 << 40) - 1)
     }

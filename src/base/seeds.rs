@@ -2,11 +2,14 @@
 
 use std::ops::Range;
 
-/// Lower bound for the reduced seed count; small enough for unoptimised builds, which run ten times
-/// slower.
+/// The number of seeds below which an unoptimised build does not reduce a test's seed count. The
+/// number is small because such builds run ten times slower.
 const SEEDS_MIN: u64 = 10;
 
-/// Returns the seeds for a sweep: `0..all` in an optimised build (as in CI), otherwise an eighth of them.
+/// Returns the seeds that a randomized test should run with.
+///
+/// An optimised build, as used in CI, gets `0..all`. An unoptimised build gets an eighth of that
+/// range.
 pub fn seeds(all: u64) -> Range<u64> {
     if cfg!(debug_assertions) { 0..(all / 8).max(SEEDS_MIN).min(all) } else { 0..all }
 }

@@ -1,7 +1,8 @@
 //! Line wrapping of text for terminals.
 
-/// Collapses `text` to one line without control characters. Names from a scenario can contain
-/// anything.
+/// Collapses `text` to a single line and removes control characters.
+///
+/// Use this to print names from a scenario, which can contain any character.
 pub fn one_line(text: &str) -> String {
     let clean: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
     clean.split_whitespace().collect::<Vec<_>>().join(" ")
@@ -18,8 +19,10 @@ pub fn hanging(text: &str, indent: usize, width: usize) -> String {
         .join(&format!("\n{:indent$}", ""))
 }
 
-/// Joins items into lines, breaking only between items. An item longer than `width` is not split,
-/// so that it can be copied.
+/// Joins `items` with the separator `by` into lines of at most `width` columns.
+///
+/// Lines break only between items. An item longer than `width` stays in one piece, so that the user
+/// can copy it.
 pub fn wrap<'a>(items: impl Iterator<Item = &'a str>, by: &str, width: usize) -> Vec<String> {
     wrap_indented(items, by, "", width)
 }

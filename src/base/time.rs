@@ -18,8 +18,8 @@ pub struct SimDuration(pub u64);
 
 /// A reading of a host's wall clock: nanoseconds since 1970 (UTC), including the host's clock skew.
 ///
-/// Timestamps in a WINS database are wall times, so a clock step moves every expiry (Q246568).
-/// Retry intervals are measured in [`SimTime`].
+/// Timestamps in a WINS database are wall times, so changing the clock shifts the expiry of every
+/// record (Q246568). Retry intervals use [`SimTime`] instead.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct WallTime(pub u64);
 

@@ -73,8 +73,8 @@ pub fn describe_election_step(turn: ElectionStep, domain: &str) -> String {
     }
 }
 
-/// Defines `log_entry` and `events` from one list, so that the compiler rejects a list that omits
-/// an event.
+/// Defines `BrowserEvent::ALL` and `BrowserEvent::message` from one list of events. Because
+/// `message` matches on every entry, the compiler rejects a list that omits an event.
 macro_rules! events {
     ($($event:ident => $text:literal,)*) => {
         impl BrowserEvent {

@@ -137,8 +137,9 @@ impl BrowserHost {
         }
     }
 
-    /// Runs an administrator's action on every started browser. The action wakes nmbd as a packet
-    /// would.
+    /// Runs an administrator's action on the browser of each adapter that has started. If the
+    /// browser models Samba's nmbd, its main loop then runs once, as it would after receiving a
+    /// packet.
     fn administer(
         &mut self,
         now: Now,
@@ -304,8 +305,8 @@ impl Machine for BrowserHost {
     }
 }
 
-/// The source of a host's NetServerEnum2 responses: the lists of the adapter that was called
-/// (MS-BRWS 3.3.5.6, Q133241).
+/// Supplies the browse lists that a host returns for NetServerEnum2 requests. A request is answered
+/// from the lists of the adapter on which it arrived (MS-BRWS 3.3.5.6, Q133241).
 struct OwnLists<'a>(&'a Computer, &'a [Endpoint]);
 
 impl ListSource for OwnLists<'_> {

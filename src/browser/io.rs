@@ -32,8 +32,8 @@ pub enum BrowserInput<'a> {
     Stream(u32, SessionEvent<'a>),
     /// A reply from NetBT. Replies that match no request are ignored.
     Name(&'a NameReply),
-    /// The first adapter has a new address. The adapter's browser restarts but keeps its
-    /// announcement period.
+    /// The first adapter has a new address. The adapter's browser restarts, but the interval
+    /// between its announcements is not reset.
     Moved(Ipv4Addr),
     /// The browser is started (`true`) or stopped (`false`). The server keeps announcing itself
     /// (MS-BRWS 3.3.7).
@@ -41,12 +41,14 @@ pub enum BrowserInput<'a> {
     /// The host becomes the primary domain controller (`true`) or a backup domain controller
     /// (`false`).
     PrimaryController(bool),
-    /// Replaces the settings for future decisions. The domain and the sessions are unchanged.
+    /// Replaces the browser's configuration. The new settings affect only later decisions. The
+    /// host's domain and its open sessions are unchanged.
     Configure(Arc<BrowserConfig>),
     /// Forces an election, as `browstat elect` and `smbcontrol nmbd force-election` do.
     ForceElection,
-    /// Sends a ResetState frame with these option bits, as `browstat tickle` does, to one computer
-    /// or (`None`) to all browsers on the subnet.
+    /// Sends a ResetState frame, as `browstat tickle` does. The first field is the destination
+    /// computer, or `None` for all browsers on the subnet. The second field holds the frame's
+    /// option bits.
     Reset(Option<NetbiosName>, u8),
     /// A user opens a domain or workgroup. Exactly one [`BrowserOutput::Browsed`] follows.
     Browse {
@@ -93,7 +95,7 @@ pub enum BrowserObservation {
     /// The browser called an election in another domain, whose master did not answer a user's
     /// request.
     ForeignElection(NetbiosName),
-    /// The browser's position in an election changed.
+    /// The browser reached a new step in an election, such as outranking a rival or winning.
     Contest(ElectionStep),
     /// Names were added to (`true`) or removed from (`false`) a list.
     Listed(ListKind, Vec<(NetbiosName, bool)>),
@@ -102,7 +104,8 @@ pub enum BrowserObservation {
     Announced(NetbiosName, SimDuration),
     /// The browser fetched, or failed to fetch, the lists of the named browser.
     Fetched(NetbiosName, Result<(), FetchFailure>),
-    /// The master did not find the domain master. A workgroup has none.
+    /// The local master browser did not find the domain master browser. This is expected in a
+    /// workgroup, which has no domain master.
     NoDomainMaster,
     /// The browser sent a frame in a datagram of the given size in bytes.
     Sent(FrameKind, usize),
@@ -136,7 +139,8 @@ pub enum ListKind {
 /// The reason for calling an election.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum ElectionCause {
-    /// A domain controller, a preferred master or a host that always maintains a list started.
+    /// A host forced an election at startup because it is a domain controller, a preferred master,
+    /// or configured to always maintain a browse list.
     PreferredStarts,
     /// A host searched for the master and found none.
     NoMaster,
@@ -182,10 +186,11 @@ pub enum BrowseFailure {
     /// No master answered.
     #[error("no master browser answered (error 6118)")]
     NoMaster,
-    /// The last browser that was tried, and how the fetch from it failed.
+    /// No browser supplied a list. The fields are the last browser that was tried and the reason
+    /// that the fetch from it failed.
     #[error("{}: {}", .0.text(), .1)]
     Browser(NetbiosName, FetchFailure),
-    /// The host is starting, stopping or moving, or has too many pending requests.
+    /// The host is starting, stopping or changing its address, or has too many pending requests.
     #[error("the host's network is not ready")]
     NotReady,
 }
@@ -193,11 +198,13 @@ pub enum BrowseFailure {
 /// A step in an election, from the viewpoint of one browser.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ElectionStep {
-    /// The browser ranks itself above this rival on the given ground and stays in the election.
+    /// The browser outranks a rival and stays in the election. The fields are the rival's name and
+    /// the attribute that decided the comparison.
     Outranks(NetbiosName, ElectionGround),
     /// The browser ranks this rival higher and withdraws.
     Outranked(NetbiosName, ElectionGround),
-    /// The browser has sent the maximum number of election frames while a rival continues.
+    /// The browser gives up the election, because it has sent the maximum number of election frames
+    /// and a rival still has not yielded.
     GivesUp,
     /// No rival outranked the browser. It becomes master once it has registered the master names.
     Won,

@@ -14,7 +14,8 @@ pub(super) type ListChanges = Vec<(NetbiosName, bool)>;
 pub enum EntrySource {
     /// Announcements on this subnet.
     Subnet,
-    /// The master's list or, on a master, the domain master's list.
+    /// A list fetched from a higher-ranking browser. A backup browser fetches from the local
+    /// master, and a local master fetches from the domain master.
     Above,
     /// The list of the local master at this address. Used only on the domain master.
     LocalMaster(Ipv4Addr),
@@ -77,8 +78,8 @@ impl BrowseEntry {
 pub struct BrowseList {
     entries: Vec<BrowseEntry>,
     local: u32,
-    /// A lower bound on the earliest expiry time. Refreshing an entry does not advance it; the next
-    /// sweep does.
+    /// The time at which the list is next checked for expired entries. No entry expires earlier.
+    /// Refreshing an entry leaves this time unchanged; it is recomputed by the check.
     sweep_at: Option<SimTime>,
 }
 

@@ -90,8 +90,9 @@ profile! {
         true => MaintainServerList::Yes,
         false => MaintainServerList::Auto,
     };
-    /// IsDomainMaster, or Samba's `preferred master`: the host has an advantage in elections and
-    /// forces one at startup (Q136712). If `None`, only a PDC does so.
+    /// Whether the host is a preferred master, which has an advantage in elections and forces one
+    /// at startup (Q136712). If `None`, only a PDC is a preferred master. Corresponds to
+    /// IsDomainMaster on Windows and `preferred master` in Samba.
     preferred_master: Option<bool> = None;
     /// The most significant byte of the election criteria.
     os_level: u8 = if samba { 20 } else if dos { 1 } else if server { 32 } else { 16 };
@@ -128,9 +129,12 @@ profile! {
         W95 | W98 => BROWSER_VERSION_95,
         _ => BROWSER_VERSION_NT,
     };
-    /// Whether frames are filled in as the NT family does (seen): NT envelopes, no update count,
-    /// version 3.10 for domains, the WINS bit in all criteria, and announcement requests sent to
-    /// the group's `<00>` name. Also enables the event log.
+    /// Whether the browser fills in frames as the Windows NT family does in network captures. Also
+    /// enables the event log.
+    ///
+    /// Such a browser uses NT's envelope around each frame, sends no update count, and states
+    /// version 3.10 in domain announcements. It sets the WINS bit in all election criteria and
+    /// sends announcement requests to the group's `<00>` name.
     nt_family: bool = nt;
     /// The flags in datagram headers. If `None`, they are derived from the node type.
     datagram_flags: Option<DatagramFlags> = match version {
@@ -138,8 +142,8 @@ profile! {
         Samba => Some(DatagramFlags::SAMBA),
         _ => None,
     };
-    /// The delay from NetBT startup to the first frame. Chosen for Windows so that the server name
-    /// is registered by then.
+    /// The delay from NetBT startup to the browser's first frame. The Windows value is an
+    /// assumption, chosen so that the server name is registered before the frame is sent.
     start_delay: SimDuration = secs(if samba { 0 } else { 3 });
     /// The intervals between the first announcements, in minutes (MS-BRWS 3.2.6, Q234870, seen,
     /// measured).
@@ -178,8 +182,9 @@ profile! {
     potential_delay: DurationRange = if old { millis(800, 800) } else { millis(800, 3000) };
     /// Whether the winner of the last election sends its frames one second apart (MS-BRWS 3.3.6).
     winner_slows_down: bool = !old;
-    /// Whether the browser always sends election frames one second apart, starts its own elections
-    /// immediately, and waits one second after the last frame (seen).
+    /// Whether the browser uses the one-second election timing seen in network captures. Such a
+    /// browser always sends election frames one second apart and waits one second after the last
+    /// frame. It starts its own elections without a delay.
     elects_by_seconds: bool = nt5 || version == W98;
     /// Whether the browser starts its own elections with a frame that cannot win (seen).
     opens_with_empty_frame: bool = version == W98;
@@ -195,16 +200,18 @@ profile! {
     backups_max: u8 = if samba { 0 } else if nt5 { 3 } else { u8::MAX };
     /// How long a browser must have been master before it promotes backups (MS-BRWS note 54).
     draft_after: SimDuration = mins(15);
-    /// The number of servers below which a master lists only itself in backup lists (MS-BRWS note
-    /// 50).
+    /// A master that knows fewer servers than this names only itself when a client asks for the
+    /// list of backup browsers (MS-BRWS note 50).
     alone_below: u32 = if matches!(version, Xp | W2k3) { 11 } else { 0 };
-    /// BackupPeriodicity: the interval between a backup browser's fetches. On Windows, fetched
-    /// entries live three times as long, also on masters (Q134985).
+    /// BackupPeriodicity: the interval between a backup browser's fetches of the master's list. On
+    /// Windows, a fetched entry expires after three such intervals, whether a backup or a master
+    /// fetched it (Q134985).
     backup_periodicity: SimDuration = exchange;
     /// MasterPeriodicity: the interval between exchanges with the domain master, and between the
     /// domain master's queries to WINS.
     master_periodicity: SimDuration = exchange;
-    /// Samba's `max ttl`. Fetched entries live three times as long (measured).
+    /// Samba's `max ttl` setting. Entries fetched from another browser expire after three times
+    /// this duration, as measured on nmbd.
     max_ttl: Option<SimDuration> = samba.then_some(SimDuration::from_days(3));
     /// Whether the host looks up `<1B>` names, as a master and as a client (Q117633, Q120151).
     knows_domain_master: bool = version != Wfw;
@@ -219,10 +226,11 @@ profile! {
     /// The maximum name length in a server list. A request for a list that contains a longer name
     /// fails (Q123771).
     listed_name_max: Option<u8> = (version == Nt35).then_some(13);
-    /// Whether the adapter's driver drops backup list requests, and only those (Q141119).
+    /// Whether the network adapter's driver drops backup list requests while delivering all other
+    /// frames (Q141119).
     drops_backup_list_requests: bool = false;
-    /// Whether nmbd keeps announcing itself as master after losing an election, once it has won one
-    /// (Samba 1.9.17 to p4).
+    /// Whether an nmbd that has once won an election keeps announcing itself as master after it
+    /// loses a later one. Samba 1.9.17 had this bug up to patch level 4.
     announces_after_losing: bool = false;
     /// The maximum number of entries in a list, chosen to bound floods. For the 64 KB limit of old
     /// versions, see `long_lists`.
@@ -241,7 +249,8 @@ profile! {
     /// How long a client waits for a backup list (MS-BRWS 3.1.6; seen).
     backup_list_wait: SimDuration =
         SimDuration::from_millis(if nt5 { 4250 } else if dos { 2000 } else { 1000 });
-    /// Whether a repeated backup list request reuses the token (seen).
+    /// Whether a client that retries a backup list request reuses the token of its first request,
+    /// as seen in network captures.
     repeats_token: bool = nt5;
     /// Whether a client queries the `<1B>` name of its own domain as well as the `<1D>` name
     /// (seen).
@@ -251,11 +260,11 @@ profile! {
     /// Whether each broadcast is handled twice, as nmbd does unless
     /// `nmbd bind explicit broadcast = no` (measured).
     hears_twice: bool = samba;
-    /// Whether nmbd, once refused the `<1D>` name, wins later elections without registering the
-    /// name again.
+    /// Whether nmbd stops trying to register the `<1D>` name after one refusal, even when it wins
+    /// later elections.
     ///
-    /// Measured in 2 of 241 starts, each observed for a few minutes. It is therefore off by
-    /// default, and is modelled as lasting until a restart.
+    /// This behaviour was measured in 2 of 241 starts, so it is off by default. Each start was
+    /// observed for only a few minutes; the model assumes that the behaviour lasts until a restart.
     stuck_after_refusal: bool = false;
     /// The interval at which nmbd checks that a master exists (measured).
     master_check: SimDuration = mins(5);

@@ -11,7 +11,8 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// real name uses as a suffix.
 pub(super) const MASTER_ANNOUNCEMENTS: Suffix = Suffix(0x0F);
 
-/// Returns the topic of a frame broadcast to `to`: the name that identifies the hosts that act on
+/// Returns the topic of a frame that is broadcast to the name `to`. A topic is a NetBIOS name to
+/// which browsers subscribe, so that a broadcast need only be delivered to the hosts that act on
 /// it.
 pub fn topic_of(to: NetbiosName, frame: &BrowseFrame<'_>) -> NetbiosName {
     use BrowseFrame::*;

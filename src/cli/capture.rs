@@ -13,8 +13,8 @@ use winstorm_sim::net::{Capture, Frame, FrameLocation};
 /// Name of the capture file in the output folder.
 pub(super) const FILE: &str = "packets.pcapng";
 
-/// A capture writer shared by the network, which supplies the frames, and the command, which
-/// finishes the file.
+/// A shared handle to the packet capture being written. The simulated network uses one handle to
+/// add frames, and the command uses another to finish the file.
 pub(super) struct CaptureFile {
     state: Rc<RefCell<CaptureState>>,
 }

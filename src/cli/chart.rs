@@ -16,8 +16,8 @@ use winstorm_scenario::Plugins;
 use winstorm_scenario::metrics::merge::MergeError;
 use winstorm_scenario::metrics::sweep::Sweep;
 
-/// Maximum number of suggested commands. A sweep with more missing parts is launched by other
-/// means.
+/// The maximum number of commands suggested for running the missing parts of a sweep. A sweep with
+/// more missing parts is assumed to be launched by other means.
 const COMMANDS_MAX: usize = 20;
 
 #[derive(Args, Debug)]
@@ -98,7 +98,8 @@ fn from_tables(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
     })
 }
 
-/// Reads a shared sweep from its blocks, because its tables may be outdated or not yet written.
+/// Reads a shared sweep from the files of its finished blocks of runs. The merged tables in the
+/// folder are not used, because they may be outdated or not yet written.
 fn from_blocks(share: &SharedSweep) -> Result<Sweep, Exit> {
     let list = share.list().map_err(|e| report_fatal(&e))?;
     let (sweep, damaged) = share.gather(&list).map_err(share_failure)?;
@@ -116,7 +117,8 @@ struct SweepPart<'a> {
     is_shared: bool,
     /// Whether the part is complete or a command can supply its missing runs.
     can_be_completed: bool,
-    /// The command that runs the whole sweep, or `None` if this part already is the whole sweep.
+    /// The command that runs the whole sweep in this folder, or `None` if the folder already
+    /// contains the whole sweep.
     completion_command: Option<String>,
 }
 
@@ -140,8 +142,8 @@ impl<'a> SweepPart<'a> {
     }
 }
 
-/// Returns the commands that run whatever `parts` are missing, followed by the command that merges
-/// the results.
+/// Returns the commands that execute the runs missing from `parts`, followed by the command that
+/// merges the results.
 fn completion_commands(
     arguments: &ChartArguments,
     out: &Path,

@@ -63,7 +63,8 @@ pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
     check_each_entry(&plans)
 }
 
-/// Runs each scenario without each of its entries in turn, and prints which expectations then fail.
+/// Runs each scenario once per workload, fault and step, with that entry removed, and prints which
+/// expectations then fail.
 fn check_each_entry(plans: &[(String, Arc<Plan>)]) -> Result<Exit, Exit> {
     let (mut exit, mut stop) = (Exit::Success, None);
     without_each_entry(plans, threads(), |index, outcome| {
@@ -86,8 +87,8 @@ fn check_each_entry(plans: &[(String, Arc<Plan>)]) -> Result<Exit, Exit> {
     stop.map_or(Ok(exit), Err)
 }
 
-/// Describes the effect of removing each entry of a scenario. The flag is `true` if no problem was
-/// found.
+/// Describes the effect of removing each workload, fault and step of a scenario. Returns the text,
+/// and `true` if no problem was found.
 fn describe_removals(name: &str, plan: &Plan, outcome: &AblationResult) -> (String, bool) {
     let (mut text, mut sound) = (format!("{name}\n"), outcome.unsound.is_empty());
     for expectation in &outcome.unsound {

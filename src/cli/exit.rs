@@ -83,8 +83,8 @@ pub(super) fn not_deterministic(how: &dyn Display) -> Exit {
     Exit::NotDeterministic
 }
 
-/// Prints why an output folder could not be used and returns the exit code. A folder that belongs
-/// to something else counts as invalid input.
+/// Prints why an output folder could not be used, and returns the exit code. A folder that winstorm
+/// refuses to overwrite is reported as invalid input, and any other error as a fatal error.
 pub(super) fn output_failure(error: &OutputError) -> Exit {
     if error.is_refusal() { usage_error!("{error}") } else { report_fatal(error) }
 }
@@ -115,8 +115,8 @@ pub(super) fn print_json(json: &dyn Display) -> Result<(), Exit> {
     print_styled(&escape_json_controls(&format!("{json}\n")))
 }
 
-/// Prints coloured text to standard output. Untrusted parts must already have passed through
-/// [`visible`].
+/// Prints text that may contain colour codes to standard output, without escaping it. The caller
+/// must already have escaped the control characters in any untrusted parts.
 pub(super) fn print_styled(text: &str) -> Result<(), Exit> {
     let mut out = std::io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {

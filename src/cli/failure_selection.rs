@@ -77,7 +77,8 @@ impl FailureSelection {
 }
 
 impl FailedRun {
-    /// Runs `question` on a diagnosis of the failure and maps any error to an exit code.
+    /// Creates a `Diagnosis` of the failure, calls `question` with it, and returns the result. An
+    /// error is converted to an exit code.
     pub(super) fn diagnose<T>(
         &self,
         question: impl FnOnce(&Diagnosis<'_>) -> Result<T, DiagnosisError>,

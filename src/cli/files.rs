@@ -59,9 +59,9 @@ pub(super) fn ensure_distinct(files: &[PathArgument]) -> Result<(), Exit> {
     Ok(())
 }
 
-/// Fails if the output folder contains a file that the scenario is read from.
-///
-/// The new output would replace that file, which may be a registry that winstorm exported earlier.
+/// Fails if the output folder contains a file that the scenario is read from, because the new
+/// output would replace that file. This can happen when the scenario reads a registry file that
+/// winstorm exported earlier.
 pub(super) fn ensure_output_apart_from(
     option: &str,
     out: &Path,
@@ -76,8 +76,8 @@ pub(super) fn ensure_output_apart_from(
     ))
 }
 
-/// Identifies the file at `path`. Returns `None` for terminals, pipes and `/dev/null`, which may be
-/// used twice.
+/// Returns the identity of the file at `path`. Returns `None` for terminals, pipes and `/dev/null`,
+/// because a command may safely use these for more than one argument.
 fn file_identity(path: &Path) -> Option<FileIdentity> {
     let mut path = path.to_path_buf();
     for _ in 0..LINKS_MAX {
@@ -116,12 +116,12 @@ pub(super) fn ensure_recording_replaceable(path: &Path) -> Result<(), Exit> {
     ensure_replaceable("--record", path, "recording", has_recording_magic)
 }
 
-/// Fails if a backup at `path` would replace anything other than an older backup of the same
-/// server.
+/// Fails if writing a backup to `path` would replace anything other than an older backup of the
+/// same server. In particular, a server's live database is never replaced, although its format is
+/// much like that of a backup.
 ///
-/// A live database looks much like a backup, so it is rejected explicitly. `own` is the server's
-/// address, or `None` if the address has changed. `beside` is the temporary file to which the
-/// backup is written first.
+/// `own` is the server's address, or `None` if the address has changed. `beside` is the temporary
+/// file to which the backup is written first.
 pub(super) fn ensure_backup_replaceable(
     path: &Path,
     beside: &Path,

@@ -18,8 +18,8 @@ use winstorm_report::{path_argument, shell_line};
 use winstorm_serve::partner::pull;
 use winstorm_wire::CodePage;
 
-/// Size limit in bytes for a file that is not a capture: enough for a million records in the
-/// longest format.
+/// The size limit in bytes for an imported file other than a packet capture. The limit allows for a
+/// million records in the most verbose export format.
 const EXPORT_LEN_MAX: u64 = 512 << 20;
 /// Number of leading bytes needed to recognize a capture.
 const MAGIC_LEN: u64 = 16;
@@ -119,8 +119,8 @@ fn expand_folders(given: &[PathBuf]) -> Result<Vec<PathBuf>, Exit> {
     Ok(all)
 }
 
-/// Reads all sources. Returns the exports in order of precedence, and notes on the unreadable parts
-/// of captures.
+/// Reads the servers, export files and captures to import. Returns their contents in order of
+/// precedence, together with notes about any parts of the captures that could not be read.
 fn read_sources(
     arguments: &ImportArguments,
     paths: &[PathBuf],

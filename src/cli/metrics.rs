@@ -76,8 +76,8 @@ fn is_known_metric(plugins: &Plugins, wanted: &str) -> bool {
     }
 }
 
-/// Finds the metric recorded under `name`. Falls back to all metrics with that prefix, then to
-/// those printed under that name.
+/// Returns the metrics that `name` selects. An exact metric name is tried first. If there is none,
+/// `name` is treated as a prefix, and if that matches nothing, as a display name from a report.
 fn matching_metrics(plugins: &Plugins, name: &str) -> Vec<&'static MetricDefinition> {
     let beginning = name.trim_end_matches('*').trim_end_matches('.');
     let begins = |definition: &&MetricDefinition| {

@@ -13,8 +13,9 @@ use winstorm_serve::client::{RegisterKind, Reply, Request};
 use winstorm_wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The TTL in seconds that a registration proposes: a little over three days, as with Microsoft's
-/// clients. The server responds with its own TTL.
+/// The TTL that the command requests when it registers a name, in seconds. The value is a little
+/// over three days, the same as Microsoft's clients request. The server's response contains the TTL
+/// that it actually grants.
 const TTL_S: u32 = 300_000;
 
 #[derive(Args, Debug)]

@@ -64,9 +64,11 @@ pub(super) fn main(arguments: &ReleaseArguments) -> Result<Exit, Exit> {
     transport.show(released, &text, &object)
 }
 
-/// Returns whether the name was released for `wanted`, and the message to print.
+/// Determines whether the name was released for the address `wanted`, and returns that result with
+/// the message to print.
 ///
-/// A positive response alone proves nothing, because Microsoft's servers also send one when they
+/// The decision compares the query replies from `before` and `after` the release. A positive
+/// `answer` to the release proves nothing, because Microsoft's servers also send one when they
 /// ignore a release.
 fn outcome(wanted: Ipv4Addr, before: &Reply, answer: &Reply, after: &Reply) -> (bool, String) {
     let holds = |reply: &Reply| reply.entries.iter().any(|entry| entry.address == wanted);

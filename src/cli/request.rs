@@ -116,7 +116,7 @@ pub(super) fn local_address(from: Option<SocketAddrV4>) -> SocketAddrV4 {
 }
 
 impl RequestArguments {
-    /// Selects the requested code page, then parses `name` and the scope.
+    /// Parses `name` and the `--scope` option in the code page given by `--code-page`.
     pub(super) fn parse_name(&self, name: &str) -> Result<RequestedName, Exit> {
         let problem = |error: NameError| usage_error!("{error}");
         let scope = self.scope.as_deref().map(|it| ScopeId::parse_in(it, self.code_page));
@@ -164,9 +164,11 @@ pub(super) fn describe_wacks(reply: &Reply) -> String {
     format!(", after it asked for time (WACK, {})", waits.join(", "))
 }
 
-/// Returns the node type of a name's owner, or `None` if the answer does not reveal it.
+/// Returns the letter for the node type of a name's owner, or `None` if the answer does not reveal
+/// it.
 ///
-/// Microsoft's servers leave the bits at zero, which means B-node, for every owner (Q189101).
+/// B-node is treated as unknown. It is encoded as zero, and Microsoft's servers leave the node type
+/// bits at zero for every owner (Q189101).
 pub(super) fn reported_node_type(flags: NbFlags) -> Option<char> {
     Some(flags.node_type()).filter(|&node| node != NodeType::B).map(node_letter)
 }

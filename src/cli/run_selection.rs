@@ -40,7 +40,8 @@ impl RunSelection {
         self.file.display().to_string()
     }
 
-    /// Returns the overrides. The small size comes first so that individual values take precedence.
+    /// Returns the scenario overrides from the command line. The override for `--small` comes
+    /// first, so that `--set` values take precedence over it.
     pub(super) fn overrides(&self) -> Vec<String> {
         let small = self.small.then(|| SMALL.to_string());
         small.into_iter().chain(self.set.iter().cloned()).collect()

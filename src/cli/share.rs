@@ -17,7 +17,9 @@ use winstorm_report::{
 use winstorm_scenario::SweepPlan;
 use winstorm_scenario::metrics::sweep::Sweep;
 
-/// Number of times that damaged blocks are produced before the process gives up on the disk.
+/// The maximum number of attempts to complete a shared sweep. An attempt is repeated if block files
+/// turn out to be damaged. After this many attempts, the process treats the disk as faulty and
+/// exits.
 const ROUNDS_MAX: usize = 3;
 
 /// The parameters with which this process takes part in a shared sweep.
@@ -84,7 +86,8 @@ impl SharedSweepWorker<'_> {
         Err(exit)
     }
 
-    /// Runs a block, stores its completed runs and returns their number.
+    /// Executes the runs of the claimed block, stores their results, and returns the number of runs
+    /// completed.
     fn run(&self, claim: BlockClaim<'_>, stopped: &(dyn Fn() -> bool + Sync)) -> Result<u64, Exit> {
         let (block, outdone) = (claim.block, AtomicBool::new(false));
         let stopped = || stopped() || outdone.load(Ordering::Relaxed);
@@ -103,8 +106,8 @@ impl SharedSweepWorker<'_> {
         Ok(rows.len() as u64)
     }
 
-    /// Writes the results unless they already exist. Returns `false` if some runs must be repeated
-    /// first.
+    /// Merges the finished blocks and writes the sweep's result files, unless these are already up
+    /// to date. Returns `false` if some runs are missing or damaged and must be executed first.
     fn merge(&self, share: &SharedSweep) -> Result<bool, Exit> {
         let turn = share.lock_for_merge().map_err(|e| report_fatal(&e))?;
         let list = share.list().map_err(|e| report_fatal(&e))?;

@@ -102,8 +102,8 @@ fn folder_of(file: &Path) -> &Path {
     file.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."))
 }
 
-/// Checks that no input file would be overwritten and creates the output folders, before any of the
-/// budget is spent.
+/// Checks that no input file would be overwritten, and creates the output folders. Called before
+/// shrinking starts, so that a bad path does not waste the time budget.
 fn prepare_files(arguments: &ShrinkArguments, read: &[PathBuf]) -> Result<(), Exit> {
     let mut all = Vec::from_iter(read.iter().map(|file| PathArgument::read("the scenario", file)));
     for (option, file) in [("--out", &arguments.out), ("--log", &arguments.log)] {
@@ -117,11 +117,11 @@ fn prepare_files(arguments: &ShrinkArguments, read: &[PathBuf]) -> Result<(), Ex
     ensure_distinct(&all)
 }
 
-/// Returns the scenario text with paths relative to `out`, or to the working folder if `out` is
-/// `None`.
+/// Returns the text of the shrunk scenario, with its file paths made relative to the folder of
+/// `out`. If `out` is `None`, the paths are relative to the working folder.
 ///
-/// Files that are referenced only by other files are looked up next to the scenario, so they are
-/// copied there.
+/// The scenario may depend on files that it does not name directly, because another file includes
+/// them. Such files are looked up next to the scenario, so they are copied to the folder of `out`.
 fn relocate_scenario(
     shrunk: &ShrunkScenario,
     original: &Path,

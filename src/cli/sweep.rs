@@ -80,7 +80,8 @@ pub(super) struct SweepArguments {
 }
 
 impl SweepArguments {
-    /// Returns the seeds to run with each of `settings` combinations, within [`RUNS_MAX`] runs.
+    /// Returns the range of seeds to run. Fails if running each seed with all `settings`
+    /// combinations would exceed [`RUNS_MAX`] runs.
     fn seed_range(&self, settings: usize) -> Result<RangeInclusive<u64>, Exit> {
         let seeds = self.seeds.clone().unwrap_or(1..=RUNS_MAX / settings as u64);
         let (first, last) = (seeds.start(), seeds.end());
@@ -166,8 +167,8 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     })
 }
 
-/// Makes the remaining runs of `begun` under a progress bar and appends each result to `rows`. Sets
-/// `unwritable` if a row cannot be written.
+/// Executes the runs that the sweep `begun` still lacks, while showing a progress bar. Each result
+/// is appended to `rows`. Sets `unwritable` if a row cannot be written.
 fn run_logged(
     plan: &SweepPlan,
     options: &SweepOptions<'_>,

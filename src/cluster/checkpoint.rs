@@ -36,7 +36,8 @@ use winstorm_registry::{KeyPath, RegistryError};
 /// The retry interval for a save that failed while the resource is online. Retries continue until
 /// the write succeeds. The real value is not published.
 pub(super) const RETRY: SimDuration = SimDuration::from_secs(60);
-/// The bit that marks the ticket of a registry watch. The remaining bits are the slot index.
+/// The bit that is set in a request's ticket number if the request is a registry watch. The
+/// remaining bits then hold the index of the watched checkpoint in `Checkpoints::slots`.
 const WATCH: u32 = 1 << 31;
 
 /// A checkpoint entry in the cluster database.
@@ -109,16 +110,19 @@ pub(super) struct Checkpoints {
     adding: BTreeMap<u32, PendingAdd>,
     /// The requesters waiting for the first save of a key, by slot index.
     asked: BTreeMap<usize, Proposer>,
-    /// Abandoned writes by ticket number, each with its resource, checkpoint number and digest.
+    /// Checkpoint file writes that are no longer awaited but may still complete, keyed by ticket
+    /// number. Each value holds the resource, the checkpoint number and the digest of the written
+    /// bytes, so that a late completion can still be reported.
     abandoned_writes: BTreeMap<u32, (ResourceId, u32, u64)>,
     tickets: u32,
 }
 
 impl Checkpoints {
-    /// Synchronizes the slots with the checkpoint list in the database.
+    /// Updates this node's checkpoints to match `listed`, the list in the cluster database.
     ///
-    /// The file of a removed checkpoint is deleted by the node that holds the quorum. It is deleted
-    /// again by the node that was saving it, which may learn of the removal last.
+    /// When a checkpoint has been removed, the node that holds the quorum deletes its file. A node
+    /// that was saving the checkpoint deletes the file too, because that node may be the last to
+    /// learn of the removal.
     pub(crate) fn load(
         &mut self,
         listed: Vec<ListedCheckpoint>,
@@ -173,7 +177,8 @@ impl Checkpoints {
         self.slots[at].as_mut().expect("slots are only named while they are there")
     }
 
-    /// Restores the resource's keys. Completes with a `RestoreOutcome` notice.
+    /// Restores the resource's registry keys from their checkpoint files. Queues a
+    /// `Notice::Restored` once every key has been processed.
     pub(crate) fn restore(&mut self, resource: ResourceId, step: &mut ClusterContext<'_>) {
         self.waits.insert(resource, Wait::Restore);
         for at in self.slots_of(resource) {
@@ -189,7 +194,8 @@ impl Checkpoints {
         self.complete_waits(step);
     }
 
-    /// Watches the resource's keys, except those that the restore has already armed.
+    /// Starts watching the resource's checkpointed registry keys for changes. Keys that are already
+    /// watched, as they normally are after a restore, are skipped.
     pub(crate) fn watch(&mut self, resource: ResourceId, step: &mut ClusterContext<'_>) {
         for at in self.slots_of(resource) {
             if !self.slot(at).watched {
@@ -238,7 +244,8 @@ impl Checkpoints {
         }
     }
 
-    /// Saves every key of these resources again, as ClusterRecovery does to recreate lost files.
+    /// Saves every checkpointed registry key of the given resources again. The ClusterRecovery tool
+    /// does this to recreate lost checkpoint files.
     pub(crate) fn save_all(&mut self, resources: &[ResourceId], step: &mut ClusterContext<'_>) {
         for &resource in resources {
             for at in self.slots_of(resource) {
@@ -417,7 +424,8 @@ impl Checkpoints {
         self.complete_waits(step);
     }
 
-    /// Arms the watch after the restore and before the resource starts.
+    /// Starts watching the registry key of the checkpoint at index `at`, once its restore has ended
+    /// and before the resource starts. Does nothing if the `restore_after_online` bug is injected.
     fn begin_watch(&mut self, at: usize, step: &mut ClusterContext<'_>) {
         let ClusterInjectedBugs { restore_after_online, .. } = step.config.profile.planted;
         if !restore_after_online {

@@ -220,8 +220,8 @@ pub struct ResourceConfig {
     pub checkpoints: Vec<String>,
 }
 
-/// The default number of failovers allowed per period, as Cluster Administrator offered it from NT
-/// 4.0 to Server 2003. It is not published as a default of the service.
+/// The default number of failovers allowed per failover period. Cluster Administrator proposed this
+/// value from NT 4.0 to Server 2003. No default is published for the cluster service itself.
 pub(crate) const FAILOVER_THRESHOLD: u32 = 10;
 /// The default period over which failovers are counted (SDK, FailoverPeriod).
 pub(crate) const FAILOVER_PERIOD: SimDuration = SimDuration::from_hours(6);

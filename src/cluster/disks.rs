@@ -23,8 +23,8 @@ use winstorm_base::SimTime;
 /// only disturb the bus (Q234544).
 const BREAKS_MAX: u8 = 3;
 
-/// The number of low bits in a ticket number that hold the disk ID. The other bits count commands,
-/// so that a late reply to an older command is recognized.
+/// The number of low bits of a SCSI command's ticket number that hold the disk ID. The high bits
+/// hold a command counter, which allows a late reply to an older command to be recognized.
 const DISK_BITS: u32 = 16;
 
 /// The cluster disk driver of a node.
@@ -45,8 +45,9 @@ pub(super) struct DiskDriver {
 struct ManagedDisk {
     held: bool,
     mounted: bool,
-    /// Whether the disk is yielded to challengers (KB 286342). Instead of renewing it, the owner
-    /// only tests at each renewal whether another node has taken it.
+    /// Whether this node has stopped defending the disk so that another node can take it (KB
+    /// 286342). Instead of renewing the reservation, the node then only tests periodically whether
+    /// the disk has been taken.
     yielded: bool,
     /// The time at which the last successful renewal was sent.
     renewed: SimTime,
@@ -55,10 +56,11 @@ struct ManagedDisk {
     /// The ticket number, kind and send time of the command in progress.
     busy: Option<(u32, DiskActivity, SimTime)>,
     goal: DiskGoal,
-    /// The number of times a reservation was broken for the current goal.
+    /// The number of times this node has tried to break another node's reservation during the
+    /// current attempt to take the disk.
     breaks: u8,
-    /// The time until which a broken reservation is left alone, so that a live owner can restore
-    /// it.
+    /// The time until which this node waits before reserving the disk, after it broke another
+    /// node's reservation. The wait lets an owner that is still alive restore its reservation.
     wait: Option<SimTime>,
 }
 
@@ -132,7 +134,8 @@ impl DiskDriver {
         self.advance(disk, step);
     }
 
-    /// Takes over the renewal of a disk that arbitration reserved with a command sent at `sent`.
+    /// Marks a disk as held and starts renewing its reservation. Called after quorum arbitration
+    /// has reserved the disk; `sent` is the time at which that reserve command was sent.
     pub(crate) fn adopt(&mut self, disk: DiskId, sent: SimTime, step: &mut ClusterContext<'_>) {
         let it = self.disks.entry(disk).or_default();
         if std::mem::take(&mut it.yielded) {
@@ -358,10 +361,12 @@ impl DiskDriver {
         step.scsi(ticket, disk, command);
     }
 
-    /// Breaks the reservation of a node that is no longer a member.
+    /// Resets the SCSI bus to break the disk reservation of a node that is no longer a cluster
+    /// member.
     ///
-    /// Disks that hit the conflict before the same reset share that reset, unless the version
-    /// resets once per disk (Q234544).
+    /// A reset clears the reservations of all disks. No new reset is therefore sent if this driver
+    /// has already sent one since `sent`, the time of the refused reserve command. Some versions
+    /// nevertheless reset the bus once per disk (Q234544).
     fn break_reservation(&mut self, disk: DiskId, sent: SimTime, step: &mut ClusterContext<'_>) {
         let profile = &step.config.profile;
         let Some(it) = self.disks.get_mut(&disk) else { return };

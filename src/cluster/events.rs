@@ -18,8 +18,9 @@ macro_rules! events {
         impl ClusterEvent {
             /// All event IDs in ascending order.
             ///
-            /// Of the events that the articles name, only 1012 (a node with the wrong OS version)
-            /// is missing, because all nodes of a simulated cluster have the same version.
+            /// The list covers every event named in the Knowledge Base articles except 1012, which
+            /// reports a node with the wrong OS version. That event cannot occur, because all nodes
+            /// of a simulated cluster run the same version.
             pub const IDS: [u16; [$($id),*].len()] = [$($id),*];
 
             /// Returns the message of the event with this ID, without a final full stop, or `None`

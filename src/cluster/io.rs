@@ -47,9 +47,11 @@ pub struct StartSwitches {
     pub no_quorum_logging: bool,
     /// Whether to create a new quorum log if it is missing or damaged.
     pub reset_quorum_log: bool,
-    /// The nodes that a majority node set is forced to consist of.
+    /// The nodes that are forced to form a majority node set cluster even without a majority, or
+    /// `None` for a normal start.
     pub force_quorum: Option<NodeSet>,
-    /// Identifies the service account's token at startup. The value changes with each new password.
+    /// A number that stands for the security token of the service account at startup. The number
+    /// changes whenever the account's password changes.
     pub account: u32,
 }
 
@@ -78,7 +80,8 @@ pub enum ClusterInput<'a> {
         /// The UDP payload.
         bytes: &'a [u8],
     },
-    /// The adapter on a network came up or went down, as far as this version can detect.
+    /// The node's adapter on a network started or stopped working. Only failures that the node's
+    /// Windows version can detect are reported.
     Interface {
         /// The adapter's network.
         network: NetworkId,
@@ -176,10 +179,11 @@ pub enum ClusterOutput {
 pub enum ScsiCommand {
     /// Reserve the disk, or renew its reservation.
     Reserve,
-    /// Reserve the disk, unless another node has reset the bus since this node last did. In that
-    /// case the result is [`ScsiResult::Disturbed`].
+    /// Reserve the disk, unless another node has reset the bus since this node's last reset. In
+    /// that case the result is [`ScsiResult::Disturbed`].
     ///
-    /// A target notifies each initiator of a reset with a unit attention (SCSI-2 section 7.9).
+    /// A node can detect this because a disk notifies every node of a reset with a unit attention
+    /// condition (SCSI-2 section 7.9).
     ReserveUndisturbed,
     /// Release the reservation.
     Release,
@@ -227,10 +231,10 @@ pub enum FileLocation {
     Own,
     /// On a disk of the shared bus that this node has mounted.
     Disk(DiskId),
-    /// In the folder that the given node's host shares for a majority node set (KB 258750). The
-    /// node may be this one.
+    /// In the shared folder that holds the given node's copy of the quorum files in a majority node
+    /// set (KB 258750). The node may be the local one.
     ///
-    /// The folder is reachable while that host is running and connected by a cluster network,
+    /// The folder is reachable while the node's host is running and connected by a cluster network,
     /// whether or not its cluster service runs. Otherwise operations fail.
     Replica(NodeId),
 }
@@ -346,8 +350,10 @@ pub enum ResourceEvent {
     FailedFor(FailureCause),
     /// The resource is still going online or offline.
     StillPending,
-    /// The results that future polls will return. Reported only on a change, because the polls in
-    /// between would be identical. A resource is healthy at each Online call.
+    /// The results that the resource's health polls will return from now on.
+    ///
+    /// This event is sent only when the results change, not for every poll. Each `Online` call
+    /// resets the resource to healthy.
     Health {
         /// The result of the quick LooksAlive poll.
         looks_alive: bool,
@@ -378,36 +384,38 @@ pub enum FailureCause {
 /// A cluster API request from an administrator or a cluster-aware program.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Control {
-    /// OnlineClusterResource.
+    /// Brings a resource online (OnlineClusterResource).
     OnlineResource(ResourceId),
-    /// OfflineClusterResource.
+    /// Takes a resource offline (OfflineClusterResource).
     OfflineResource(ResourceId),
-    /// FailClusterResource ("initiate failure").
+    /// Makes a resource fail, as the "initiate failure" command does (FailClusterResource).
     FailResource(ResourceId),
-    /// OnlineClusterGroup.
+    /// Brings a group online (OnlineClusterGroup).
     OnlineGroup(GroupId),
-    /// OfflineClusterGroup.
+    /// Takes a group offline (OfflineClusterGroup).
     OfflineGroup(GroupId),
-    /// MoveClusterGroup.
+    /// Moves a group to another node (MoveClusterGroup).
     MoveGroup {
         /// The group to move.
         group: GroupId,
         /// The destination node, or `None` to let the cluster choose.
         to: Option<NodeId>,
     },
-    /// PauseClusterNode.
+    /// Pauses a node, so that no groups move to it (PauseClusterNode).
     PauseNode(NodeId),
-    /// ResumeClusterNode.
+    /// Resumes a paused node (ResumeClusterNode).
     ResumeNode(NodeId),
-    /// EvictClusterNode.
+    /// Removes a node from the cluster permanently (EvictClusterNode).
     EvictNode(NodeId),
-    /// CLUSCTL_RESOURCE_ADD_REGISTRY_CHECKPOINT, or the "Registry Replication" property page.
+    /// Adds a registry key to a resource's checkpoints. Corresponds to
+    /// CLUSCTL_RESOURCE_ADD_REGISTRY_CHECKPOINT and to the "Registry Replication" property page.
     AddCheckpoint {
         resource: ResourceId,
         /// The key, relative to HKLM.
         key: KeyPath,
     },
-    /// CLUSCTL_RESOURCE_DELETE_REGISTRY_CHECKPOINT.
+    /// Removes a registry key from a resource's checkpoints
+    /// (CLUSCTL_RESOURCE_DELETE_REGISTRY_CHECKPOINT).
     DeleteCheckpoint {
         resource: ResourceId,
         /// The key, relative to HKLM.
@@ -415,10 +423,10 @@ pub enum Control {
     },
     /// CreateClusterResource, expressed as the database changes that create the resource.
     CreateResource(Vec<DbChange>),
-    /// DeleteClusterResource.
+    /// Deletes a resource (DeleteClusterResource).
     DeleteResource(ResourceId),
-    /// Changes to the cluster hive, made with ClusterRegSetValue, a related function or a property.
-    /// Paths are relative to `HKLM\Cluster`.
+    /// Changes the cluster database, as ClusterRegSetValue and related functions do, or as setting
+    /// a property does. Paths are relative to `HKLM\Cluster`.
     ChangeDatabase(Vec<DbChange>),
     /// SetClusterQuorumResource: sets the maximum size of the quorum log, in bytes.
     SetQuorumLogMax(u32),
@@ -457,22 +465,22 @@ pub enum GiveUpReason {
     NeverRestarted,
     /// The resource failed more often within its RestartPeriod than its RestartThreshold allows.
     Restarts {
-        /// The RestartThreshold.
+        /// The number of restarts that the resource's RestartThreshold property allows.
         allowed: u32,
-        /// The RestartPeriod.
+        /// The period over which restarts are counted, from the resource's RestartPeriod property.
         within: SimDuration,
     },
     /// The restart threshold is exceeded, and the group has failed over more often than its
     /// FailoverThreshold allows.
     Failovers {
-        /// The FailoverThreshold.
+        /// The number of failovers that the group's FailoverThreshold property allows.
         allowed: u32,
-        /// The FailoverPeriod.
+        /// The period over which failovers are counted, from the group's FailoverPeriod property.
         within: SimDuration,
     },
     /// The restart threshold is exceeded, and no other node can take the group.
     NoOtherNode,
-    /// The resource monitors are at capacity (error 5076).
+    /// The node already monitors the maximum number of resources (error 5076).
     NoRoom,
 }
 
@@ -513,7 +521,8 @@ pub enum ClusterObservation {
     Members(NodeSet),
     /// The given members have been silent for too long.
     Silent(NodeSet),
-    /// This node is the locker after a regroup, and every member has reported to it.
+    /// After a regroup, this node is the locker (the node that orders global updates) and is about
+    /// to bring the members up to date. Every member has reported the last update that it applied.
     Repairs {
         /// The highest sequence number among the members' latest updates.
         newest: u64,

@@ -36,8 +36,9 @@ pub(crate) enum SurvivalRule {
     /// The partition whose node wins the quorum survives (KB 309186). The shipped product works
     /// this way.
     QuorumOwner,
-    /// The partition with a majority of the previous members survives, and the quorum decides only
-    /// between two nodes (FTCS-28 1998). Intended for studies of larger clusters.
+    /// The partition that contains a majority of the previous members survives (FTCS-28 1998). The
+    /// quorum resource is used only to decide between two nodes. This rule is intended for studies
+    /// of larger clusters.
     PreviousMajority,
 }
 
@@ -67,13 +68,16 @@ profile! {
     /// NT 4.0 uses one silent check interval of 2.4 s, so detection takes 2.4 to 3.6 s. This is
     /// from recollection and is not published.
     node_lost_after: u32 = if version == Nt40 { 2 } else { 6 };
-    /// The clock tick of the regroup (FTCS-28 1998; 300 ms not published for these versions).
+    /// The interval of the timer that drives a regroup, the protocol by which nodes agree on a new
+    /// membership. The 300 ms default comes from the FTCS-28 paper (1998); no value is published
+    /// for these versions.
     regroup_tick: SimDuration = SimDuration::from_millis(300);
     /// The maximum duration of the opening stages of a regroup. The value published for Server 2008
     /// is 5 s.
     regroup_stage_timeout: SimDuration = SimDuration::from_secs(5);
 
-    /// The silence of a node during a regroup after which the regroup restarts. Not published.
+    /// How long a node may be silent during a regroup before the regroup restarts. The real value
+    /// is not published.
     regroup_silence: SimDuration = SimDuration::from_secs(3);
     /// The rule that decides which partition survives.
     survival: SurvivalRule = SurvivalRule::QuorumOwner;
@@ -83,15 +87,17 @@ profile! {
     /// How long a joining node waits for an answer before it concludes that there is no cluster.
     /// Not published.
     join_wait: SimDuration = SimDuration::from_secs(6);
-    /// The timeout for each step of a join, and for waiting on a busy cluster. Not published.
+    /// How long a joining node waits for each step of the join to complete, or for a busy cluster
+    /// to admit it. The real value is not published.
     join_timeout: SimDuration = SimDuration::from_secs(30);
     /// The number of join attempts before the service gives up. Not published.
     join_tries: u32 = 5;
-    /// Whether a sponsor compares the joiner's account token with the token from its own startup
-    /// (Q317232).
+    /// Whether the member that admits a joining node (the sponsor) checks the joiner's service
+    /// account token against the token that the sponsor obtained at its own startup. The tokens
+    /// differ if the password has changed in between (Q317232).
     sponsor_keeps_token: bool = !from(W2k3, 0);
-    /// Quirk Q238009: after a failed join, the sponsor refuses that joiner until the sponsor's
-    /// service is restarted.
+    /// Whether a member that once failed to admit a joining node keeps refusing that node until the
+    /// member's cluster service is restarted (Q238009).
     stale_sponsor: bool = !from(Nt40, 6);
 
     /// The initial retransmission timeout of reliable messages between nodes. It doubles on each
@@ -102,10 +108,11 @@ profile! {
     /// How long an acknowledgement waits for a message to piggyback on.
     rpc_ack_delay: SimDuration = SimDuration::from_millis(20);
 
-    /// The number of join-then-form attempts before the service gives up with event 1009.
+    /// The number of startup attempts before the service gives up with event 1009. In each attempt,
+    /// the node first tries to join a cluster and then to form one.
     ///
-    /// A starting node that loses the arbitration tries to join the winner; this behaviour is not
-    /// published.
+    /// A starting node that loses the arbitration for the quorum tries to join the winner. The real
+    /// behaviour in this case is not published.
     start_tries: u32 = 3;
 
     /// The interval at which a disk's owner renews its reservation (KB 309186).
@@ -118,25 +125,28 @@ profile! {
     arbitration_min: SimDuration = SimDuration::from_secs(if from(W2k, 1) { 7 } else { 0 });
     /// The maximum duration of an arbitration.
     arbitration_max: SimDuration = SimDuration::from_secs(20);
-    /// Whether a challenger restarts its wait after another challenger's bus reset, which may have
-    /// cleared a live owner's reservation. Not published; cannot occur with two nodes.
+    /// Whether a node that is challenging for the quorum disk restarts its wait when another
+    /// challenger resets the bus. That reset may have cleared the reservation of an owner that is
+    /// still alive. The situation requires more than two nodes, and the real behaviour is not
+    /// published.
     challenger_minds_resets: bool = from(W2k, 0);
-    /// The wait between breaking a dead owner's reservation on a data disk and reserving it. If it
-    /// exceeds the renewal interval, a live owner keeps the disk. Not published. NT 4.0 does not
-    /// wait.
+    /// How long a node waits between breaking the previous owner's reservation on a data disk and
+    /// reserving the disk itself. If the wait exceeds the renewal interval, an owner that is still
+    /// alive keeps the disk. NT 4.0 does not wait; the value for later versions is not published.
     data_disk_wait: SimDuration = SimDuration::from_secs(if from(W2k, 0) { 4 } else { 0 });
-    /// Whether a node that finds another node's reservation on a data disk it believes it owns
-    /// breaks the reservation and continues (Q289863).
+    /// Whether a node takes a data disk back by force when it finds that another node has reserved
+    /// it. The node then breaks the other reservation and keeps using the disk (Q289863).
     loser_breaks_reservation: bool = version == Nt40;
-    /// Whether a forming node takes the quorum without waiting for a defender. With a failed
-    /// interconnect it then takes the quorum from a running cluster (Q248663, fixed after service
-    /// pack 6).
+    /// Whether a node that is forming a cluster takes the quorum disk without giving the current
+    /// owner time to defend it. If the network between the nodes has failed, the node then takes
+    /// the quorum from a running cluster (Q248663, fixed after service pack 6).
     booting_node_takes_quorum: bool = version == Nt40;
-    /// Whether a node that could not renew for as long as a challenger waits gives up the disk even
-    /// if it is free, because another node may have used it.
+    /// Whether an owner gives up a disk if it has not renewed the reservation for `challenge_wait`
+    /// or longer. It does so even if the disk is free, because another node may have used the disk
+    /// in the meantime.
     ///
-    /// The Windows 2000 event help states that an owner paused that long loses the disk; how it
-    /// detects this is not published.
+    /// The Windows 2000 event help states that an owner paused for that long loses the disk. How
+    /// the owner detects this is not published.
     late_renewal_is_loss: bool = from(W2k, 0);
     /// Whether the bus is reset once per disk to be taken over, instead of once for all (Q234544,
     /// before SP5).
@@ -144,12 +154,15 @@ profile! {
     /// Whether the quorum owner skips waiting for a challenge from a node that announced its
     /// shutdown (KB 309186).
     trusts_announced_shutdown: bool = from(W2k3, 0);
-    /// Whether a quorum owner with no working client network yields to a challenger (KB 286342).
+    /// Whether a quorum owner with no working client network lets another node take the quorum disk
+    /// (KB 286342).
     ///
-    /// The details are not published. In this model the owner stops renewing for the maximum
-    /// arbitration time and resumes if no node took the disk. It notices a takeover at its next
-    /// renewal, so for at most one renewal interval, less the winner's regroup, both nodes may run
-    /// resources that need no disk.
+    /// The details are not published. In this model, the owner stops renewing its reservation for
+    /// the maximum arbitration time, and resumes if no node has taken the disk.
+    ///
+    /// The owner notices a takeover only when its next renewal is due. Until then, both nodes may
+    /// run resources that need no disk. The overlap lasts at most one renewal interval minus the
+    /// duration of the winner's regroup.
     isolated_owner_yields: bool = from(W2k3, 0);
 
     /// The size in bytes at which the quorum log is reset (Q225081).
@@ -160,10 +173,10 @@ profile! {
         SimDuration::from_hours(if from(Nt40, 5) { 4 } else { 0 });
     /// Whether the log stores and verifies a checksum of its checkpoint.
     checkpoint_checksum: bool = from(Nt40, 5);
-    /// The response to a missing or damaged quorum log.
+    /// What the service does at startup if the quorum log is missing or damaged.
     ///
-    /// Later builds create a new log automatically, but the checkpoint must exist before 2003 SP1
-    /// (KB 258078).
+    /// Versions after Windows 2000 create a new log automatically. Before Server 2003 SP1, they do
+    /// so only if the hive checkpoint still exists (KB 258078).
     bad_log: BadLogPolicy =
         if version == W2k { BadLogPolicy::Refuse } else { BadLogPolicy::Rebuild };
     /// The response to a missing or damaged hive checkpoint, in versions that verify it.
@@ -173,14 +186,16 @@ profile! {
     /// Whether a quorum resource without any cluster files counts as new, so that the node's own
     /// copy is used (Q217147, Q243195). Otherwise its log counts as missing.
     empty_quorum_is_new: bool = true;
-    /// Whether the checkpoint and log replace the node's own copy even if that copy is newer
-    /// (Q216064). Otherwise the newer one is used, which no real version did.
+    /// Whether a forming node always uses the database from the quorum's checkpoint and log, even
+    /// if the node's own copy is newer (Q216064). If `false`, the newer of the two is used, which
+    /// no real version did.
     log_always_wins: bool = true;
     /// Whether the log and checkpoint are replaced atomically. Otherwise they are overwritten in
     /// place, and a power cut can tear them.
     quorum_files_atomic: bool = from(W2k, 0);
-    /// Whether a checkpoint is taken whenever a node goes down, rather than only when that turns
-    /// logging on. If set, the duplicate sequence numbers of US6449734 cannot occur.
+    /// Whether the cluster hive is checkpointed every time a node goes down. If `false`, a
+    /// checkpoint is taken only when the loss of a node turns quorum logging on. If `true`, the log
+    /// cannot contain the duplicate sequence numbers described in patent US6449734.
     checkpoint_at_every_node_down: bool = false;
     /// Whether a checkpoint is taken when the service stops on the quorum owner (Q238173; not
     /// published for versions after NT 4.0).
@@ -188,15 +203,18 @@ profile! {
     /// Whether the shutdown checkpoint ignores registry errors and leaves a damaged file (Q238173,
     /// before SP6).
     shutdown_checkpoint_unchecked: bool = !from(Nt40, 6);
-    /// Whether the change that overflows a full log is missing from the new log (Q225081, Q257897).
-    /// The articles do not state what is lost, and they also name Windows 2000.
+    /// Whether a database change that does not fit in the full quorum log is left out of the new
+    /// log that replaces it (Q225081, Q257897).
+    ///
+    /// This is an interpretation, because the articles do not state what is lost. The articles also
+    /// name Windows 2000, although the default applies only to NT 4.0.
     full_log_drops_change: bool = version == Nt40;
     /// Whether every periodic checkpoint falsely reports a missing checkpoint with event 1015
     /// (Q233349, SP5).
     false_checkpoint_report: bool = version == Nt40 && service_pack == 5;
 
-    /// The delay before a background thread flushes a database change to the node's own copy,
-    /// CLUSDB. Q262832 shows the thread; its period is not published.
+    /// The delay before a background thread writes a database change to CLUSDB, the node's own copy
+    /// of the database. Q262832 shows that the thread exists, but its interval is not published.
     database_flush: SimDuration = SimDuration::from_secs(5);
     /// Whether CLUSDB is replaced atomically. Otherwise a power cut can tear it (Q216064).
     database_atomic: bool = from(W2k, 0);
@@ -223,22 +241,25 @@ profile! {
     service_kill: SimDuration = SimDuration::from_secs(if from(W2k, 2) { 3 } else { 0 });
     /// The maximum number of resources that a node can monitor.
     resources_max: u32 = if from(Nt40, 4) { 1674 } else { 930 };
-    /// Whether resources beyond `resources_max` are refused with error 5076. Otherwise they flap
-    /// (Q277550).
+    /// Whether resources beyond `resources_max` are refused with error 5076. If `false`, such
+    /// resources go online and fail repeatedly (Q277550).
     resources_max_enforced: bool = from(W2k, 0);
-    /// Whether the restart threshold counts failures, the last of which causes the failover
-    /// (Q260527). Otherwise it counts the restarts allowed (SDK).
+    /// Selects how a resource's restart threshold N is interpreted. If `true`, the Nth failure
+    /// causes a failover (Q260527). If `false`, N restarts are allowed and the next failure causes
+    /// the failover, as the SDK states.
     threshold_counts_failures: bool = false;
-    /// Whether the whole group, rather than only the failed resource, goes offline after too many
-    /// failovers (2003 only; based on an excerpt of the page).
+    /// Whether the whole group goes offline once it has failed over too often. If `false`, only the
+    /// failed resource stays down. This applies only to Server 2003 and is based on an excerpt of
+    /// its documentation.
     failover_threshold_takes_group_offline: bool = from(W2k3, 0);
-    /// Whether a failed resource's group wraps from the last node of its list to the first.
-    /// Documented only for groups without preferred owners (KB 299631).
+    /// Whether the search for a new owner of a failed resource's group continues with the first
+    /// node after it reaches the end of the node list. This is documented only for groups without
+    /// preferred owners (KB 299631).
     preferred_list_wraps: bool = true;
-    /// Whether a dead node's groups without preferred owners go to random nodes (KB 299631, 2003;
-    /// disabled by DisableGroupPreferredOwnerRandomization).
+    /// Whether a group without preferred owners moves to a random node when its owner fails. Server
+    /// 2003 does this unless DisableGroupPreferredOwnerRandomization is set (KB 299631).
     ///
-    /// The model picks the node by a hash of the cluster, the group and its moves.
+    /// The model picks the node by a hash of the cluster, the group and the group's moves.
     random_owner_on_node_failure: bool = from(W2k3, 0);
     /// The Windows error code returned for requests on a group that is moving.
     moving_error: u32 =
@@ -248,8 +269,11 @@ profile! {
 
     /// The delay from a change of a checkpointed key to the start of its save. Not published.
     checkpoint_save_delay: SimDuration = SimDuration::from_millis(500);
-    /// Whether a checkpoint file is replaced atomically. Otherwise it is overwritten in place, and
-    /// a power cut can tear it (not published for NT 4.0; see Q216064 for the hive's own files).
+    /// Whether a registry checkpoint file is replaced atomically. If `false`, the file is
+    /// overwritten in place, and a power cut can leave it partly written.
+    ///
+    /// The behaviour of NT 4.0 is not published. Q216064 describes such damage to the files of the
+    /// cluster hive.
     checkpoint_atomic: bool = from(W2k, 0);
     /// Whether a checkpoint file with a wrong checksum is rejected. NT 4.0 loads whatever it can
     /// read.
@@ -267,8 +291,8 @@ profile! {
     planted: ClusterInjectedBugs = ClusterInjectedBugs::default();
 }
 
-/// Injected bugs that no real version had. An invariant catches each of them, and a sweep measures
-/// how soon.
+/// Switches for bugs that no real version had. A scenario injects them to show that an invariant
+/// catches each one, and a sweep over many runs measures how quickly.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct ClusterInjectedBugs {
     /// The registry watch is re-armed only after the save completes, so changes in between are
@@ -280,7 +304,8 @@ pub(crate) struct ClusterInjectedBugs {
     pub keeps_earlier_record: bool,
     /// A challenger waits for less than the defender's renewal interval.
     pub hasty_challenger: bool,
-    /// When the locker dies, the next locker does not finish its update.
+    /// If the locker (the node that orders global updates) dies during an update, its successor
+    /// does not complete the update.
     pub no_locker_succession: bool,
 }
 
@@ -294,8 +319,9 @@ impl ClusterProfile {
         (self.version > ClusterVersion::Nt40).then_some(SimDuration::from_secs(60))
     }
 
-    /// Returns the most storage that a hive can leak through restores over names of a different
-    /// length, or `None` from NT 4.0 SP4 on, which fixed the leak (Q189061).
+    /// Returns the maximum amount of storage that a registry hive can leak when checkpoints are
+    /// restored over key names of a different length (Q189061). Returns `None` from NT 4.0 SP4 on,
+    /// which fixed the leak.
     pub fn storage_lost_max(&self) -> Option<u64> {
         ((self.version, self.service_pack) < (ClusterVersion::Nt40, 4)).then_some(STORAGE_LOST_MAX)
     }

@@ -37,16 +37,18 @@ pub(super) enum Notice {
     /// The regroup needs to know which node holds the quorum. Arbitrate and reply with
     /// `Arbitrated`.
     Arbitrate,
-    /// A new membership is decided, and the nodes in `left` are no longer members.
+    /// The regroup has decided on a new membership, and the nodes in `left` are no longer members.
     ///
-    /// `quorum_owner` is the member that won the arbitration during the regroup, as every survivor
-    /// knows. Without an arbitration it is the previous owner, if that is still a member.
+    /// If the regroup included an arbitration, `quorum_owner` is its winner, on which all surviving
+    /// members agree. Otherwise it is the previous quorum owner, provided that node is still a
+    /// member.
     MembersChanged { members: NodeSet, left: NodeSet, quorum_owner: Option<NodeId>, epoch: u64 },
     /// A member has announced that its system is shutting down.
     ShutdownAnnounced { node: NodeId },
     /// No member of a cluster answered, so this node should form one.
     NoSponsor,
-    /// A sponsor refused permanently (error 5075, 5, ...), or the join failed too often.
+    /// The join failed. Either the member that was asked to admit this node refused permanently,
+    /// for example with error 5075 or 5, or too many attempts failed.
     JoinRefused { error: ClusterError },
     /// A node is joining through this one and needs the database and the state of the parts.
     SnapshotWanted { joiner: NodeId },
@@ -91,7 +93,7 @@ pub(super) enum Notice {
     // From the failover manager.
     /// Propose a global update.
     Propose { asker: Proposer, update: Update },
-    /// Restore the resource's keys, then reply with `RestoreOutcome`.
+    /// Restore the resource's checkpointed registry keys, then reply with `Restored`.
     RestoreKeys { resource: ResourceId },
     /// The restore of the keys has succeeded or failed (event 1024), and the resource may start.
     Restored { resource: ResourceId },

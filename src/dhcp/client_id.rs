@@ -5,8 +5,8 @@ use super::options::CLIENT_ID_MAX;
 use dhcproto::v4::OptionCode;
 use std::fmt;
 
-/// The key by which a server identifies a client: option 61, or else the hardware type and address
-/// (RFC 2131 4.2).
+/// The key by which a DHCP server identifies a client. The key is the client identifier (option 61)
+/// if the client sends one, and otherwise its hardware type and address (RFC 2131 4.2).
 ///
 /// Windows sends exactly the hardware type and address as option 61, so both forms identify the
 /// same client.

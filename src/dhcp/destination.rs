@@ -11,8 +11,9 @@ pub enum Destination {
     Host(SocketAddrV4),
     /// A client on the local subnet that has no address yet.
     ///
-    /// The frame goes to the hardware address, and the datagram to port 68 at the offered address.
-    /// A sender that cannot do this may broadcast instead.
+    /// The sender addresses the frame to the client's hardware address, and the datagram inside it
+    /// to port 68 of the offered IP address. A sender that cannot address frames directly may
+    /// broadcast instead.
     Adapter {
         /// The client's hardware address.
         hardware: HardwareAddress,

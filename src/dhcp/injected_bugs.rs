@@ -17,6 +17,7 @@ pub enum DhcpServerInjectedBug {
 /// A bug that can be injected into a DHCP client.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum DhcpClientInjectedBug {
-    /// The client keeps its address after the lease expires, and continues to request it.
+    /// The client keeps using its address after the lease expires, while it continues to ask for
+    /// the lease to be extended.
     KeepsExpiredAddress,
 }

@@ -21,7 +21,7 @@ pub const CLIENT_PORT: u16 = 68;
 /// them (RFC 1542 2.1).
 pub const MESSAGE_MIN: usize = 300;
 
-/// Offsets of fields (RFC 2131 2, figure 1).
+/// The offset of the `sname` field in a DHCP message (RFC 2131 2, figure 1).
 const SNAME: usize = 44;
 const FILE: usize = 108;
 const MAGIC: usize = 236;
@@ -258,12 +258,12 @@ impl DhcpMessage {
     }
 }
 
-/// The offsets of the fields that a relay agent changes.
+/// The offset of the `hops` field in a DHCP message. A relay agent increments this field.
 pub(super) const HOPS: usize = 3;
 pub(super) const RELAY: usize = 24;
 
-/// Converts `duration` to seconds for use in an option, saturating at all ones, which means
-/// infinite (RFC 2132 9.2).
+/// Converts `duration` to whole seconds for use in a DHCP option. A duration that does not fit
+/// becomes `u32::MAX`, which means infinite (RFC 2132 9.2).
 pub(super) fn seconds(duration: SimDuration) -> u32 {
     u32::try_from(duration.secs()).unwrap_or(u32::MAX)
 }

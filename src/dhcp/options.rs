@@ -37,7 +37,8 @@ pub struct Options {
 /// The maximum length of a client identifier in bytes: the capacity of a single option.
 pub(super) const CLIENT_ID_MAX: usize = 255;
 
-/// The number of bytes that precede each value.
+/// The number of bytes before each value in an `Options` list: one for the option code and two for
+/// the length.
 const HEAD: usize = 3;
 
 impl Options {

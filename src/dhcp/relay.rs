@@ -16,8 +16,9 @@ pub struct RelayConfig {
     pub servers: Vec<Ipv4Addr>,
     /// The hop count at which requests are no longer forwarded (RFC 1542 4.1.1).
     pub hops_max: u8,
-    /// The number of seconds a client must have been trying before its requests are forwarded.
-    /// Until then they are left to a local server (Q130929, Q148412).
+    /// The number of seconds that a client must have been trying to get an address before the agent
+    /// forwards its requests. The delay gives a server on the client's own subnet the chance to
+    /// answer first (Q130929, Q148412).
     pub secs_min: u16,
 }
 
@@ -42,8 +43,8 @@ pub struct RelayInput<'a> {
 pub enum RelayOutput {
     /// Send a datagram from UDP port 67.
     Send {
-        /// The agent's address on the client's subnet. For datagrams to servers, routing selects
-        /// the interface.
+        /// The agent's address on the client's subnet. A reply to a client is sent from this
+        /// interface. For a datagram to a server, the routing table selects the interface instead.
         interface: Ipv4Addr,
         to: Destination,
         /// The UDP payload.

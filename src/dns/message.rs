@@ -26,8 +26,8 @@ pub enum DnsBody {
     Query,
     /// The response to a query.
     Answer(DnsAnswer),
-    /// An update that replaces the name's addresses with these, with a TTL in seconds (RFC 2136
-    /// 2.5).
+    /// A dynamic update that replaces the name's addresses (RFC 2136 2.5). The fields are the new
+    /// addresses and their TTL in seconds.
     Update(Vec<Ipv4Addr>, u32),
     /// The response to an update.
     Updated(DnsStatus),
@@ -51,9 +51,11 @@ pub enum DnsStatus {
 pub struct DnsAnswer {
     /// The response code.
     pub status: DnsStatus,
-    /// The chain of names that the queried name leads to, in order.
+    /// The aliases that were followed to reach the addresses, in order. Each is the target of a
+    /// CNAME or SRV record.
     pub aliases: Vec<DnsName>,
-    /// The addresses of the last name in the chain.
+    /// The addresses found. These belong to the last name in `aliases`, or to the queried name if
+    /// there are no aliases.
     pub addresses: Vec<Ipv4Addr>,
     /// The seconds for which the answer may be cached, even if it is negative (RFC 2308 section 5).
     pub ttl: u32,

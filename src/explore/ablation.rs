@@ -18,8 +18,8 @@ use winstorm_scenario::{
 /// The result of running a scenario without each of its entries in turn.
 #[derive(Clone, PartialEq, Debug)]
 pub struct AblationResult {
-    /// The expectations that do not pass even with every entry enabled, about which nothing can be
-    /// concluded.
+    /// The expectations that do not pass even with every entry enabled. The analysis cannot tell
+    /// which entries these expectations depend on.
     pub unsound: Vec<ExpectationResult>,
     /// The result for each entry, in the order of [`Plan::entries`].
     pub entries: Vec<EntryDependents>,
@@ -36,8 +36,8 @@ pub struct EntryDependents {
 }
 
 impl EntryDependents {
-    /// Returns whether the entry's `background` key is wrong: absent although nothing depends on
-    /// the entry, or present although something does.
+    /// Returns `true` if the entry's `background` key contradicts the analysis. An entry must have
+    /// the key exactly when no expectation depends on it.
     pub fn is_wrong(&self, plan: &Plan) -> bool {
         self.dependents.is_empty() == plan.background_of(self.entry).is_none()
     }
@@ -137,12 +137,14 @@ fn time_of_moment(plan: &Plan, moment: Moment) -> SimTime {
     }
 }
 
-/// Returns whether an expectation merely confirms that a step was executed: it reads the value or
-/// record that the step writes, where the step writes it, and nothing else takes effect between the
-/// step and the last moment checked.
+/// Returns `true` if `expect` only confirms that a step of `entry` was executed.
 ///
-/// For a record, this applies for one minute only. After that, replication partners and the
-/// record's host may have changed it.
+/// This is the case if the expectation reads the same value or record that the step writes, on the
+/// same hosts. In addition, no other entry may take effect between the step and the last moment
+/// checked.
+///
+/// For a name record, the check must also end within one minute of the step. After that,
+/// replication partners or the record's host may have changed the record.
 fn is_echo(plan: &Plan, entry: EntryRef, expect: &ExpectPlan) -> bool {
     parts(plan, entry).any(|part| match part {
         EntryRef::Step(step) => is_echo_of(plan, step, expect),

@@ -14,11 +14,12 @@ use winstorm_scenario::HostRef;
 use winstorm_scenario::metrics::Collector;
 use winstorm_sim::{HostEvent, HostEvents};
 
-/// The number of events per batch: enough to justify waking a thread, and few enough to stay in the
-/// CPU cache.
+/// The number of events sent to the worker thread at once. A batch of this size is large enough to
+/// justify waking the thread, and small enough to stay in the CPU cache.
 const BATCH: usize = 4096;
-/// The maximum number of queued batches, beyond which the run blocks. A replication pull of thirty
-/// thousand records fits.
+/// The maximum number of event batches waiting for the worker thread. When the queue is full, the
+/// simulation blocks until there is room. The limit is large enough to hold the events of a
+/// replication pull of thirty thousand records.
 const BATCHES_MAX: usize = 32;
 
 /// A collector's note for the timeline.
@@ -38,7 +39,7 @@ pub(super) struct CollectorSet {
     pub notes_left_out: u64,
 }
 
-/// The collectors of a run, on whichever thread they currently are.
+/// The metric collectors of a run. They move between the simulation's thread and a worker thread.
 pub(super) struct Collectors {
     state: CollectorState,
     may_use_worker: bool,
@@ -68,7 +69,8 @@ struct CollectorWorker {
 #[derive(Default)]
 struct HostEventBatch {
     events: HostEvents,
-    /// The [`CollectorNote::index`] for each event.
+    /// For each event in the batch, the length of the timeline when the event occurred. This
+    /// becomes the [`CollectorNote::index`] of any note about the event.
     indices: Vec<u32>,
 }
 

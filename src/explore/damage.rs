@@ -33,7 +33,8 @@ struct Damage {
     stale: u64,
 }
 
-/// The effects of the first fault occurrences of a run, in order.
+/// The effect on lookups of each fault occurrence in a run, in order of start time. Only the first
+/// `MEASURED_MAX` occurrences are included.
 #[derive(Clone, Debug)]
 pub(super) struct Damages(Vec<Damage>);
 

@@ -62,8 +62,8 @@ impl Driver {
         }
     }
 
-    /// Schedules everything that is known before the run: boots, faults, steps and first lookups.
-    /// Each event belongs to the actor that causes it.
+    /// Schedules the events that are known before the run starts: boots, faults, steps and each
+    /// host's first lookup. Each event is scheduled on behalf of the actor that causes it.
     pub(super) fn schedule(&mut self, sched: &mut Kernel) {
         let (plan, places) = (self.plan.clone(), &self.action_state.actors);
         for (index, host) in plan.hosts.iter().enumerate() {
@@ -214,8 +214,10 @@ impl Driver {
             .is_some_and(|entry| [entry, self.plan.enclosing_entry(entry)].contains(&without))
     }
 
-    /// Returns the scenario entry that `event` executes. Returns `None` for the routine events of
-    /// hosts and probes, and for events that only end something.
+    /// Returns the scenario entry (fault, step or workload) that `event` executes.
+    ///
+    /// Returns `None` for a host's ordinary boot, for a probe's event, and for an event that only
+    /// ends a fault or an outage.
     fn entry_of(&self, event: Event) -> Option<EntryRef> {
         let index = event.payload & kind::INDEX;
         match event.payload & !kind::INDEX {

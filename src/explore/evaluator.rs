@@ -26,7 +26,8 @@ enum Tracking {
     Tally(Vec<(SimTime, SimTime)>, Vec<CountedLookups>),
     /// The condition is evaluated at the end, from the metrics alone.
     Metric,
-    /// The condition is evaluated at the end, from what was observed in these intervals.
+    /// The condition is evaluated at the end of the run, from the observations made in these time
+    /// intervals.
     Stretches(Vec<(SimTime, SimTime)>),
 }
 
@@ -34,16 +35,18 @@ struct Expectation {
     plan: Arc<ExpectPlan>,
     mode: Mode,
     tracking: Tracking,
-    /// For a condition on each of many hosts: whether it holds, by host (`None` for other hosts).
-    /// With the count in `good`, a change on one host costs a single check, however many hosts
-    /// there are.
+    /// For a condition that is evaluated per host, whether it currently holds on each host. The
+    /// list is indexed by host, with `None` for hosts that the condition does not cover.
+    ///
+    /// The field `good` counts the `Some(true)` items, so a change on one host requires checking
+    /// only that host.
     members: Vec<Option<bool>>,
     good: usize,
-    /// For a goal after an executed step: the effects that must complete before the goal's clock
-    /// starts.
+    /// Checks for the steps that this goal is waiting on. The time allowed for the goal starts only
+    /// when all of these steps have taken full effect.
     awaits: Vec<EffectCheck>,
-    /// Descriptions of the lookups that may turn out to have violated the expectation: the first
-    /// ones and the latest.
+    /// The time and description of lookups that may have violated the expectation, kept for the
+    /// failure report. Only the earliest such lookups and the most recent one are kept.
     suspect_lookups: Vec<(SimTime, String)>,
 }
 
@@ -51,15 +54,19 @@ struct Expectation {
 pub(super) struct Evaluator {
     plan: Arc<Plan>,
     expectations: Vec<Expectation>,
-    /// The number of goals whose step has been executed but whose clock has not started.
+    /// The number of goals that are waiting for an executed step to take full effect before their
+    /// allowed time starts.
     awaiting: usize,
-    /// The times at which to record the observed state, with the index of the expectation. These
-    /// are the edges of its intervals, where it can fail without any change.
+    /// The pending times at which to record the state of a condition, each with the index of its
+    /// expectation.
+    ///
+    /// The times are the starts or deadlines of the expectation's intervals. An expectation can
+    /// fail at such a time without any event occurring.
     observations: BTreeSet<(SimTime, usize)>,
 }
 
-/// The maximum number of observations scheduled per expectation, which is enough for a fault that
-/// recurs more often.
+/// The maximum number of times per expectation at which the state of its condition is recorded for
+/// failure reports. The limit also applies when a recurring fault creates more intervals than this.
 const OBSERVATIONS_MAX: usize = 1000;
 
 impl Evaluator {
@@ -80,8 +87,10 @@ impl Evaluator {
         self.observations.first().map_or(SimTime::MAX, |&(at, _)| at)
     }
 
-    /// Records the observed state for the interval edges before `now`. Nothing has changed since
-    /// the last event, so the current state is also the state at those times.
+    /// Records the state of each condition for which an observation was due before `now`.
+    ///
+    /// The world has not changed since the last event, so its current state is also its state at
+    /// those earlier times.
     pub(super) fn observe(&mut self, now: SimTime, view: &View<'_>) {
         while let Some(&(at, index)) = self.observations.first().filter(|(at, _)| *at < now) {
             self.observations.pop_first();
@@ -154,8 +163,10 @@ impl Evaluator {
         }
     }
 
-    /// Called just before a step is executed. Goals that follow the step, by label or by time,
-    /// cannot be reached until whatever it removes is gone.
+    /// Prepares the goals whose `after` key refers to the step at `index`, either by its label or
+    /// by its time. Call this just before the step is executed.
+    ///
+    /// If the step removes something, those goals cannot be reached until the removal is complete.
     pub(super) fn before_step(&mut self, index: usize, world: &World) {
         let step = &self.plan.steps[index];
         let same = [Moment::Step(StepRef(index as u32)), Moment::At(step.at)];
@@ -171,7 +182,8 @@ impl Evaluator {
         }
     }
 
-    /// Starts the clocks of goals whose step has taken effect.
+    /// Starts the allowed time of each goal that was waiting for a step to take full effect, if the
+    /// step has now done so.
     pub(super) fn start_goal_clocks(&mut self, now: SimTime, world: &World) {
         if self.awaiting == 0 {
             return;
@@ -195,7 +207,7 @@ impl Evaluator {
         }
     }
 
-    /// Records the initial value of every level condition.
+    /// Records the initial value of every condition that is true or false at each instant.
     pub(super) fn begin(&mut self, view: &View<'_>) {
         for expectation in &mut self.expectations {
             if let Tracking::Signal(signal) = &mut expectation.tracking {
@@ -422,8 +434,9 @@ impl Expectation {
         stretches.iter().map(|stretch| stretch.1).max().unwrap_or(SimTime::ZERO)
     }
 
-    /// Returns the verdict for a run that ended before the last relevant time. The verdict is
-    /// inconclusive unless the rest of the run could not have changed it.
+    /// Adjusts the expectation's verdict for a run that stopped at `end`, although the expectation
+    /// extends to `until`. The verdict becomes inconclusive unless the rest of the run could not
+    /// have changed it.
     fn cut_short(
         &self,
         (verdict, detail): VerdictWithDetail,
@@ -459,8 +472,9 @@ impl Expectation {
 }
 
 impl Tracking {
-    /// Returns the times at which the observed state may be needed without any change: the start of
-    /// an interval, or the deadline of a goal.
+    /// Returns the times at which the expectation can fail even though the condition's value does
+    /// not change. These are the interval starts for `always` and `never`, and the interval ends
+    /// for `reach` and `goal`.
     fn edges(&self) -> Vec<SimTime> {
         let Tracking::Signal(signal) = self else { return Vec::new() };
         match (&signal.truth, signal.mode) {
@@ -482,8 +496,11 @@ impl Tracking {
         Tracking::Tally(stretches, counted)
     }
 
-    /// Returns whether the condition can already hold before the step that it follows. Log entries,
-    /// losses and violations occur while the step takes effect, so they count from the start.
+    /// Returns `true` if the state from before a step could wrongly satisfy this condition, so that
+    /// a goal must wait for the step to take effect.
+    ///
+    /// Returns `false` for conditions on log entries, losses and violations. Such things happen
+    /// while the step is taking effect, so they are counted from the moment the step is executed.
     fn can_hold_before(&self) -> bool {
         match self {
             Tracking::Signal(signal) => !signal.silence_counts,

@@ -6,11 +6,12 @@ use winstorm_registry::KeyPath;
 use winstorm_scenario::{HostRef, Plan};
 use winstorm_sim::{HostId, World};
 
-/// Returns the exported files as (path relative to the output folder, contents).
+/// Returns the files that a run exports, each as a path relative to the output folder and the
+/// file's contents.
 ///
-/// These are `registry/HOST.reg` for each host that is in `asked` or whose registry the scenario
-/// fills or a protocol shows, plus the files that protocols add. For a host that is off, the
-/// registry on its disk is exported.
+/// A host's registry is exported as `registry/HOST.reg` if the host is in `asked`, if the scenario
+/// gives the host registry files, or if a protocol requests it. For a host that is off, the
+/// registry stored on its disk is exported. Protocols may add further files.
 pub fn exports(plan: &Arc<Plan>, world: &World, asked: &[HostRef]) -> Vec<(String, Vec<u8>)> {
     let (mut files, witnesses) = (Vec::new(), oracles(plan));
     for (index, host) in plan.hosts.iter().enumerate() {

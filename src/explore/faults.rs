@@ -71,8 +71,10 @@ pub(super) fn times_of(moment: Moment, plan: &Plan, occurrences: &[Occurrence]) 
     }
 }
 
-/// Returns the intervals (start, end) of `period`, in order. Each start is paired with the first
-/// end after it.
+/// Returns the time intervals that `period` covers in this run, in order.
+///
+/// A period that refers to a repeating fault has several intervals. Each interval runs from an
+/// occurrence of `period.from` to the next occurrence of `period.until`.
 pub(super) fn stretches_of(
     period: &Period,
     plan: &Plan,

@@ -10,8 +10,9 @@ use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
-/// The number of hosts taken from a violation's text: the culprit and the victim. Hosts named later
-/// are only examples.
+/// The maximum number of host names that a fingerprint takes from the description of a violation.
+/// The first two are the host that caused the violation and the host affected by it. Any hosts
+/// named later are only examples.
 const HOSTS_MAX: usize = 2;
 
 /// A class of failure, displayed as `one-holder/node/during-fault`. The roles are omitted if the
@@ -20,14 +21,17 @@ const HOSTS_MAX: usize = 2;
 pub struct Fingerprint {
     /// The short name of the invariant, or the title of the expectation.
     pub violated: String,
-    /// The first hosts that the violation names, without their distinguishing number or letter,
-    /// such as `desk` or `wins`.
+    /// The roles of the first hosts named in the violation's description. A role is a host name
+    /// without its distinguishing number or letter, such as `desk` or `wins`.
     pub roles: BTreeSet<String>,
     /// The state of the faults at the time of the violation.
     pub phase: FaultPhase,
 }
 
-/// The state of a run's faults at one time. Removing faults from a run can only lower the phase.
+/// Whether any fault had begun or was still active at a given time in a run.
+///
+/// The variants are ordered so that removing faults from a run can only lead to the same or an
+/// earlier variant.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum FaultPhase {
     /// No fault has begun.

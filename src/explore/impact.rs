@@ -13,10 +13,12 @@ use winstorm_scenario::{
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupOutcome;
 
-/// The maximum number of hosts named individually. For more, only their entry is named.
+/// The maximum number of affected hosts that an impact report lists by name. If more hosts are
+/// affected, the report names only their scenario entry.
 const NAMED_MAX: usize = 3;
 
-/// How long caches can hide damage: a typical server cache lifetime, followed by that of a client.
+/// The time for which cached answers can hide the effect of a change. This is the typical lifetime
+/// of an entry in a server's cache plus its lifetime in a client's cache.
 const CACHE_MASKING_TIME: SimDuration = SimDuration::from_mins(30);
 
 pub(super) struct ImpactCollector {

@@ -6,10 +6,12 @@ use winstorm_scenario::metrics::{LaneMarker, LaneTone, TimeLane};
 use winstorm_scenario::{HostRef, HostView, Occurrence, Plan};
 use winstorm_sim::{HostEvent, HostEventKind, HostState, World};
 
-/// The host count up to which every host gets a lane.
+/// The largest number of hosts for which the timeline shows a lane for every host.
 const ALL_UP_TO: usize = 32;
-/// The number of hosts per entry that get a lane in a larger scenario, in addition to servers and
-/// fault targets. `HOSTS_MAX` limits the total.
+/// The number of hosts from each scenario entry that get a timeline lane when there are too many
+/// hosts to show them all.
+///
+/// Servers and the targets of faults also get lanes. `HOSTS_MAX` limits the total.
 const OF_EACH_ENTRY: usize = 4;
 const HOSTS_MAX: usize = 64;
 
@@ -73,8 +75,10 @@ impl LaneRecorder {
         }
     }
 
-    /// Updates the lanes after the driver has acted on the host `actor`, or on any host if `actor`
-    /// is not one. This is needed because hosts emit no event when they start to boot.
+    /// Updates the timeline lanes after the driver has handled an event for `actor`. If `actor` is
+    /// a host, only its lane is updated. Otherwise, the lanes of all hosts are updated.
+    ///
+    /// This is needed because a host emits no event when it starts to boot.
     pub(crate) fn refresh(&mut self, at: SimTime, actor: ActorId, world: &World) {
         let is_host = (actor.0 as usize) < world.hosts().len();
         let (first, last) = if is_host { (actor.0, actor.0) } else { (0, u32::MAX) };

@@ -17,8 +17,8 @@ use winstorm_scenario::{
 };
 use winstorm_sim::{HostEvent, HostEventKind, World};
 
-/// The maximum number of fault occurrences searched, from the latest backwards, for one that is
-/// still active.
+/// The number of most recent fault occurrences to search when looking for the active fault that
+/// caused a host failure detected by a client.
 const OVERLAPS_MAX: usize = 64;
 
 /// All observers of a run.
@@ -67,8 +67,8 @@ impl RunObservers {
         act(&mut self.evaluator, &View { plan: &self.plan, world, oracles, collectors })
     }
 
-    /// Dispatches the host events of one kernel event. `worked` is the host, if the kernel event
-    /// came from its processor.
+    /// Passes the host events produced by one kernel event to all observers. If the kernel event
+    /// was work done by a host's processor, `worked` identifies that host.
     pub(super) fn dispatch_events(
         &mut self,
         now: SimTime,

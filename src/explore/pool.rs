@@ -21,11 +21,13 @@ pub fn on_threads(threads: usize, work: impl Fn() + Sync) {
     std::thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(&work))));
 }
 
-/// Runs the jobs `0..count` on `threads` threads.
+/// Runs the jobs `0..count` on `threads` threads, and passes their outcomes to `take` in job order.
 ///
-/// `work` returns a job's outcome, or `None` to prevent further jobs from starting. `take` receives
-/// the outcomes in job order; after a stop, those that follow a gap are delivered in order at the
-/// end. A panic in `work` is delivered as an error with the panic message.
+/// `work` returns a job's outcome, or `None` to prevent further jobs from starting. A job that
+/// returns `None` leaves a gap in the sequence. Later jobs that were already running are delivered
+/// at the end, still in order.
+///
+/// If `work` panics, `take` receives an error with the panic message.
 pub(crate) fn in_order<T: Send>(
     threads: usize,
     count: u64,

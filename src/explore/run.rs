@@ -24,12 +24,15 @@ pub struct RunOptions<'a> {
     pub seed: Option<u64>,
     /// The time at which to stop, if earlier than the scenario's end.
     pub until: Option<SimTime>,
-    /// A fault, step, workload or bundle to disable. Its moments and all other random draws are
-    /// unchanged, so only its consequences are missing.
+    /// A fault, step, workload or bundle to disable in this run.
+    ///
+    /// Expectations that refer to the entry's start or end still use the same times, and all other
+    /// random draws are unchanged. Only the entry's effects are missing.
     pub without: Option<EntryRef>,
     /// Individual fault occurrences to disable, as ascending indices into [`RunResult::faults`].
     pub skipped: Vec<usize>,
-    /// The point from which random draws diverge from those of the seed.
+    /// The point at which this run switches to different random numbers. Before that point, the run
+    /// is identical to the ordinary run of the seed.
     pub fork: Fork,
     /// Whether to record [`RunResult::lanes`].
     pub lanes: bool,

@@ -54,8 +54,10 @@ impl RunMetrics {
         }
     }
 
-    /// Records a host event. The collectors' notes on it go to the timeline at the end of the run,
-    /// and to a trace immediately.
+    /// Passes a host event to the metrics and the protocols' collectors.
+    ///
+    /// A collector may return a note about the event. Such a note is written to an active trace
+    /// immediately, and is added to the timeline at the end of the run.
     pub(super) fn on_event(&mut self, host_event: &HostEvent<'_>, timeline: &mut Timeline) {
         let host = host_event.host.0;
         match host_event.kind {
@@ -169,7 +171,8 @@ impl RunMetrics {
     }
 }
 
-/// Returns a round window length that divides the run into about two hundred windows.
+/// Returns the length of the time windows in which lookups are counted for charts. The length is a
+/// round value that divides a run of length `duration` into about two hundred windows.
 fn window_of(duration: SimDuration) -> SimDuration {
     const LENGTHS_S: [u64; 12] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
     let wanted = duration.secs() / 200;

@@ -22,13 +22,16 @@ pub(super) enum Mode {
 /// The recorded values of a condition over time.
 #[derive(Clone, Debug)]
 pub(super) enum Truth {
-    /// The changes of a level, which starts as `false`.
+    /// The history of a condition that is true or false at every instant. Each item is the time of
+    /// a change and the new value. The initial value is `false`.
     Level(Vec<(SimTime, bool)>),
-    /// A summary of the pulses in each interval of [`Signal::stretches`].
+    /// The history of a condition that is tested only on individual events, such as lookups. Holds
+    /// a summary of the results for each interval of [`Signal::stretches`].
     Pulses(Vec<Pulses>),
 }
 
-/// A summary of the pulses within one interval.
+/// A summary of the pulses within one time interval. A pulse is a single event, such as a lookup,
+/// that either satisfies a condition (good) or does not (bad).
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub(super) struct Pulses {
     pub good: u64,
@@ -36,13 +39,14 @@ pub(super) struct Pulses {
     pub first_good: Option<SimTime>,
     pub first_bad: Option<SimTime>,
     pub last_bad: Option<SimTime>,
-    /// The first good pulse after the last bad one.
+    /// The time of the first event that satisfied the condition after the last event that did not.
     pub good_since: Option<SimTime>,
     pub last: Option<SimTime>,
 }
 
 impl Pulses {
-    /// Returns the time of the pulse that would violate an expectation with `mode`, if any.
+    /// Returns the time of the event that would be reported as violating an expectation with
+    /// `mode`, or `None` if there is no such event.
     fn violating_pulse(&self, mode: Mode) -> Option<SimTime> {
         match mode {
             Mode::Always => self.first_bad,
@@ -58,23 +62,29 @@ pub(super) struct Signal {
     pub mode: Mode,
     pub stretches: Vec<(SimTime, SimTime)>,
     pub truth: Truth,
-    /// The intervals (from, until) in which a level had no subject. The level keeps its last value
-    /// during them.
+    /// The time intervals during which the condition applied to no host, such as while a cluster
+    /// group had no owner. The condition keeps its previous value during these intervals.
     no_subject: Vec<(SimTime, SimTime)>,
-    /// The cause of each change of a level, by time.
+    /// A description of the event that caused each change in the condition's value, with the time
+    /// of the change.
     causes: Vec<(SimTime, String)>,
-    /// The state observed at each time when the level had the wrong value.
+    /// Descriptions of the observed state at times when the condition did not have the expected
+    /// value, for use in failure reports.
     found: Vec<(SimTime, String)>,
-    /// Whether the absence of pulses is informative. An event that is not logged did not occur, but
-    /// a lookup that is never made could have had either result.
+    /// Whether an interval without any events shows that the condition was not met.
+    ///
+    /// This is `true` for event log entries, because an entry that was not logged did not occur. It
+    /// is `false` for lookups, because a lookup that was never made could have had either result.
     pub silence_counts: bool,
 }
 
 /// The maximum number of causes kept per condition. Later changes are reported without a cause.
 const CAUSES_MAX: usize = 1000;
-/// The verdict detail for a target such as `owner-of GROUP` that matches no host.
+/// The explanation given with a verdict when the condition's target, such as `owner-of GROUP`,
+/// matches no host.
 const NO_SUBJECT: &str = "there was nobody of whom it could be so";
-/// The verdict detail for a goal that held from the outset. The start time is appended.
+/// The explanation given with a verdict when a goal's condition already held at the start of the
+/// allowed time. The start time is appended to this text.
 pub(super) const HELD_ALREADY: &str = "held already when the clock started";
 
 /// A verdict with its reason.
@@ -95,12 +105,15 @@ impl Signal {
         Signal { mode, stretches, truth, no_subject: nobody, causes, found, silence_counts: false }
     }
 
-    /// Creates a pulse signal for which the absence of pulses is informative.
+    /// Creates a signal for a condition on discrete events, such as event log entries. An interval
+    /// without any event means that the condition was not met, rather than that the result is
+    /// inconclusive.
     pub(super) fn events(mode: Mode, stretches: Vec<(SimTime, SimTime)>) -> Signal {
         Signal { silence_counts: true, ..Signal::pulses(mode, stretches) }
     }
 
-    /// Sets the initial value of a level. `None` means that the condition has no subject yet.
+    /// Sets the condition's value at the start of the run. `None` means that the condition does not
+    /// apply to any host yet.
     pub(super) fn set_first(&mut self, value: Option<bool>) {
         match value {
             Some(value) => self.set(SimTime::ZERO, value),
@@ -108,7 +121,7 @@ impl Signal {
         }
     }
 
-    /// Records that the condition has no subject from `now` until the next `set`.
+    /// Records that the condition applies to no host from `now` until the next call to `set`.
     pub(super) fn set_no_subject(&mut self, now: SimTime) {
         if matches!(self.truth, Truth::Level(_))
             && self.no_subject.last().is_none_or(|&(_, until)| until != SimTime::MAX)
@@ -117,7 +130,8 @@ impl Signal {
         }
     }
 
-    /// Sets the level from `now` on, and records `cause` if the value changed.
+    /// Sets the condition's value from `now` on. If the value changed, calls `cause` and records
+    /// its description of the change.
     pub(super) fn set_by(&mut self, now: SimTime, value: bool, cause: impl FnOnce() -> String) {
         self.set(now, value);
         if let Truth::Level(changes) = &self.truth
@@ -135,7 +149,8 @@ impl Signal {
         found.map_or(String::new(), |place| format!(" ({})", self.causes[place].1))
     }
 
-    /// Records the observed state at `at` if the level has the wrong value.
+    /// Records a description of the state at time `at`, if the condition does not have the expected
+    /// value. `found` produces the description.
     pub(super) fn note(&mut self, at: SimTime, found: impl FnOnce() -> Option<String>) {
         let Truth::Level(changes) = &self.truth else { return };
         let wanted = self.mode != Mode::Never;
@@ -146,7 +161,8 @@ impl Signal {
         }
     }
 
-    /// Records the observed state if the level has just changed to the wrong value.
+    /// Records a description of the current state, if the condition changed to the unexpected value
+    /// at time `now`. `found` produces the description.
     pub(super) fn note_change(&mut self, now: SimTime, found: impl FnOnce() -> Option<String>) {
         if let Truth::Level(changes) = &self.truth
             && changes.last().is_some_and(|&(at, _)| at == now)
@@ -161,7 +177,7 @@ impl Signal {
         found.map_or(String::new(), |(_, found)| format!(": {found}"))
     }
 
-    /// Sets the level from `now` until the next call.
+    /// Sets the condition's value from `now` until the next call.
     pub(super) fn set(&mut self, now: SimTime, value: bool) {
         if let Some((_, until)) =
             self.no_subject.last_mut().filter(|(_, until)| *until == SimTime::MAX)
@@ -179,7 +195,8 @@ impl Signal {
         }
     }
 
-    /// Replaces the intervals with `stretch` and discards earlier pulses.
+    /// Makes `stretch` the only interval in which the condition is evaluated, and discards the
+    /// individual events counted so far.
     pub(super) fn restart(&mut self, stretch: (SimTime, SimTime)) {
         if let Truth::Pulses(pulses) = &mut self.truth {
             *pulses = vec![Pulses::default()];
@@ -187,13 +204,15 @@ impl Signal {
         self.stretches = vec![stretch];
     }
 
-    /// Returns whether a verdict could cite the pulse at `now` as the violation.
+    /// Returns `true` if the event recorded at time `now` could later be reported as the one that
+    /// violated the expectation.
     pub(super) fn may_cite(&self, now: SimTime) -> bool {
         let Truth::Pulses(pulses) = &self.truth else { return false };
         pulses.iter().any(|pulses| pulses.violating_pulse(self.mode) == Some(now))
     }
 
-    /// Records a pulse in every interval that contains `now`.
+    /// Counts an event, such as a lookup, in every interval that contains `now`. `good` is whether
+    /// the event satisfies the condition.
     pub(super) fn pulse(&mut self, now: SimTime, good: bool) {
         let stays = match self.mode {
             Mode::Goal { stays } => stays,
@@ -218,8 +237,10 @@ impl Signal {
         }
     }
 
-    /// Returns the detail for a goal that was reached but then went unobserved for more than half
-    /// of the time for which it had to hold.
+    /// Explains why a goal is inconclusive if too few lookups confirmed that it kept holding.
+    ///
+    /// A goal may have to hold for a given time after it is reached. Returns an explanation if no
+    /// lookup was made during more than the last half of that time, and `None` otherwise.
     fn silence(&self, pulses: &Pulses, end: SimTime) -> Option<String> {
         let Mode::Goal { stays } = self.mode else { return None };
         if self.silence_counts {
@@ -311,7 +332,8 @@ impl Signal {
     }
 }
 
-/// Returns the spans (from, until) in which the level equals `value`, clipped to `from..=until`.
+/// Returns the time intervals during which a condition had the given `value`, clipped to
+/// `from..=until`. `changes` lists the condition's changes of value, starting from `false`.
 fn held(
     changes: &[(SimTime, bool)],
     value: bool,

@@ -8,7 +8,10 @@ use winstorm_scenario::metrics::{
 };
 use winstorm_scenario::{FaultBudget, HostRef, Occurrence, Plan};
 
-/// Removes the occurrences that this seed does not enable, and ends the others at the healing time.
+/// Applies the scenario's swarm settings to the fault occurrences in `all`.
+///
+/// Removes occurrences whose family this seed does not enable, and occurrences that would begin at
+/// or after `heal_at`. The remaining occurrences are shortened so that they end by `heal_at`.
 pub(super) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: &RngFactory) {
     let Some(swarm) = &plan.swarm else { return };
     let on = swarm.families_of(streams);
@@ -21,11 +24,17 @@ pub(super) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: &RngFact
     });
 }
 
-/// Checks each fault against the budgets just before it begins, because only then are dynamic
-/// targets known.
+/// Enforces a swarm's fault budgets, which limit the number and duration of faults.
+///
+/// Each fault is checked just before it begins, because targets such as `owner-of GROUP` are not
+/// known earlier.
 pub(super) struct Budgets {
     families: Vec<String>,
-    /// The faults that have begun: (start of their victims' uninterrupted outage, end, victims).
+    /// The fault occurrences that have begun, each with a start time, an end time and the affected
+    /// hosts.
+    ///
+    /// If an occurrence extends an earlier outage of the same hosts, its start time is the start of
+    /// that outage.
     active: Vec<(SimTime, SimTime, Vec<HostRef>)>,
     withheld: u64,
     /// The time at which a budget was first exceeded, and that budget's description.
@@ -111,8 +120,11 @@ impl Budgets {
         families.chain(budget).collect()
     }
 
-    /// Marks as inconclusive each failure that occurred after a budget was exceeded, except for
-    /// invariants and `never` expectations. Beyond a budget, only safety is promised.
+    /// Changes each failure that occurred after a fault budget was exceeded to an inconclusive
+    /// result.
+    ///
+    /// Failed invariants and failed `never` expectations remain failures. They express safety
+    /// properties, which must hold even when the faults exceed the budget.
     pub(crate) fn excuse(&self, expectations: &mut [ExpectationResult]) {
         let Some((since, _)) = self.first_exceeded else { return };
         for one in expectations.iter_mut().filter(|one| one.kind != ExpectationKind::Never) {

@@ -30,9 +30,11 @@ pub struct SweepOptions<'a> {
     /// The shard `(i, n)`: only every n-th run is executed, starting with the i-th (counted from
     /// 1).
     pub shard: Option<(u32, u32)>,
-    /// A predicate, called after each run, that ends an unsharded sweep before its last seed. If it
-    /// is set, the sweep proceeds seed by seed, and ends with a seed that every combination has
-    /// run.
+    /// An optional predicate that ends the sweep early by returning `true`. It is called after each
+    /// run, and applies only to a sweep without shards.
+    ///
+    /// If it is set, all combinations are run with one seed before the next seed begins. The sweep
+    /// then ends with the same seeds completed for every combination.
     pub enough: Option<&'a (dyn Fn(&Sweep) -> bool + Sync)>,
     /// The number of worker threads.
     pub threads: usize,
@@ -51,10 +53,11 @@ pub enum SweepError {
     Build(String),
 }
 
-/// Executes the missing runs of a sweep created by [`begin`], which may already contain some.
+/// Executes the runs that are missing from a sweep created by [`begin`]. The sweep may already
+/// contain the results of some runs.
 ///
-/// `done` is called after each run with the sweep, whose last row is that run, and the run's
-/// faults.
+/// `done` is called after each run. It receives the sweep, in which that run is the last row, and
+/// the faults that occurred in the run.
 ///
 /// # Errors
 ///
@@ -241,8 +244,8 @@ fn digest_of(plan: Plan) -> u64 {
     folding.0.value()
 }
 
-/// A cache of the plans of the combinations. If jobs are ordered by combination, only the latest
-/// plan is kept.
+/// A cache of the plan built for each combination of a sweep's settings. If the runs are ordered by
+/// combination, only the most recent plan is kept.
 struct PlanCache<'a> {
     plan: &'a SweepPlan,
     keeps_all: bool,

@@ -18,12 +18,14 @@ use winstorm_scenario::{
 /// The lookup counts within one interval.
 #[derive(Copy, Clone, Default, Debug)]
 pub(super) struct CountedLookups {
-    /// The lookups that the condition limits, such as correct or stale answers.
+    /// The number of lookups with the outcome that the condition sets a limit on, such as a correct
+    /// answer or a stale one.
     hits: u64,
-    /// The total of which `hits` is a share.
+    /// The total number of lookups counted, including those in `hits`.
     pub(super) all: u64,
-    /// The answers excluded from the total because the holder of the name was down. No lookup could
-    /// have succeeded then; the verdict reports their number.
+    /// The number of lookups that returned the address of a host that was down. No lookup could
+    /// have succeeded in that situation, so these are excluded from `all`. The verdict reports
+    /// their number separately.
     ghosts: u64,
     /// The last time at which the counts started or stopped satisfying the condition.
     pub(super) changed_at: Option<SimTime>,
@@ -46,8 +48,10 @@ pub(super) fn windows_of(
     (0..count).map(|i| (edge(i), edge(i + 1))).collect()
 }
 
-/// Counts a lookup in each of the sorted intervals in which it ended. Returns whether that changed
-/// the outcome of any interval.
+/// Counts a completed lookup in every interval of the sorted list `stretches` that contains its end
+/// time. `counted` holds the counts for those intervals.
+///
+/// Returns `true` if the lookup changed whether any interval satisfies the condition.
 pub(super) fn count(
     tally: &Tally,
     (client, at): (HostRef, SimTime),
@@ -84,7 +88,8 @@ pub(super) fn count(
 /// An interval and its lookup counts.
 type CountedStretch = ((SimTime, SimTime), CountedLookups);
 
-/// Returns the verdict on the lookup counts. The caller inverts it for `Never`.
+/// Evaluates a condition that limits lookup counts, given the counts for each interval. For
+/// `Mode::Never`, the caller must swap pass and fail in the result.
 pub(super) fn evaluate_tallies(
     tally: &Tally,
     mode: Mode,
@@ -147,7 +152,8 @@ pub(super) fn account_for_empty_windows(
     (if silent * 2 >= all { Verdict::Inconclusive } else { verdict }, detail)
 }
 
-/// Returns the verdict on what was observed in `stretches`. The caller inverts it for `Never`.
+/// Evaluates the condition `stretch` over the time intervals in `stretches`. For `Mode::Never`, the
+/// caller must swap pass and fail in the result.
 pub(super) fn evaluate_stretches(
     stretch: &IntervalCondition,
     mode: Mode,
@@ -170,8 +176,11 @@ pub(super) fn evaluate_stretches(
     (if *holds { Verdict::Pass } else { Verdict::Fail }, seen.clone())
 }
 
-/// Returns when the first failing interval failed: the earliest end at which it would have failed,
-/// or its actual end if more time could have satisfied the condition.
+/// Returns the time at which the condition was violated in the first interval where it did not have
+/// the value `wanted`.
+///
+/// If a violation of this condition is irreversible, the result is the earliest time by which the
+/// violation had occurred. Otherwise, the result is the end of the interval.
 pub(super) fn stretch_violation_time(
     stretch: &IntervalCondition,
     wanted: bool,
@@ -192,8 +201,11 @@ pub(super) fn stretch_violation_time(
     Some(broken)
 }
 
-/// Returns whether the current outcome `holds` of a metric's limit can no longer change. For
-/// example, a metric that cannot decrease stays above an upper limit.
+/// Returns `true` if the result of checking a metric against its limit can no longer change during
+/// the run. `holds` is the current result.
+///
+/// For example, a metric that never decreases cannot get back under an upper limit that it has
+/// exceeded.
 pub(super) fn metric_is_final(
     MetricCondition { definition, figure, limit, .. }: &MetricCondition,
     holds: bool,

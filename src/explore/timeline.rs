@@ -13,10 +13,11 @@ use winstorm_scenario::{
 };
 use winstorm_sim::{HostEvent, HostEventKind, LogEntry, World};
 
-/// The maximum number of notable events kept. A storm produces thousands of identical ones.
+/// The maximum number of notable events kept in the timeline. Without a limit, a burst of activity
+/// could add thousands of identical events.
 pub(super) const NOTABLE_MAX: usize = 400;
-/// The approximate length in bytes beyond which no more outcomes are appended to a step's line. A
-/// trace has all outcomes.
+/// The approximate maximum length in bytes of a step's line in the timeline. Outcomes of the step
+/// are appended to the line until it reaches this length. A trace still shows all outcomes.
 const STEP_TEXT_MAX: usize = 400;
 
 /// The notable events of a run, and the incidents of the current event while tracing.
@@ -31,7 +32,9 @@ pub(super) struct Timeline {
     /// timeline.
     pub(super) incidents: Option<Vec<Incident>>,
     pub(super) operator: ActorId,
-    /// The (host, event ID, server concerned) of each log entry seen so far.
+    /// The kinds of event log entry seen so far, used to keep repetitions out of the timeline. Each
+    /// item holds the logging host, the event ID and the name of the server that the entry is
+    /// about, if any.
     logged_by: BTreeSet<(HostRef, u16, Option<String>)>,
     /// The current address of each host.
     address: Vec<Ipv4Addr>,
@@ -216,7 +219,8 @@ impl Timeline {
         self.push_notable(NotableEvent { at, who: "operator".into(), what, by: EventOrigin::Step });
     }
 
-    /// Appends an outcome that became known later to the line of `step`.
+    /// Appends `outcome` to the timeline line of `step`. Use this for an outcome that becomes known
+    /// some time after the step was executed.
     pub(super) fn record_step_outcome(&mut self, at: SimTime, step: StepRef, outcome: &str) {
         let Some(&place) = self.step_indices.get(&step) else { return };
         let description = format!("of `{}`: {outcome}", self.notable[place].what);

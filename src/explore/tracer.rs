@@ -12,8 +12,8 @@ pub trait Tracer {
     /// each fault occurrence.
     fn begin(&mut self, _actors: &[String], _faults: &[(SimTime, Option<SimTime>)]) {}
 
-    /// Returns whether the tracer wants the events at the given time. No text is generated while no
-    /// tracer does.
+    /// Returns `true` if the tracer wants the events at the given time. Event descriptions are
+    /// generated only while at least one tracer wants them.
     fn wants(&mut self, _now: SimTime) -> bool {
         true
     }
@@ -36,9 +36,11 @@ pub struct TraceLine<'a> {
     pub target: &'a str,
     /// The name of the actor that caused the event.
     pub cause: &'a str,
-    /// The packet events of this event, with receptions first.
+    /// The packet activity that occurred while this event was handled. Packet receptions are listed
+    /// first.
     pub packet_events: &'a [PacketEvent],
-    /// All other incidents of this event, including the lines of the timeline.
+    /// Descriptions of everything other than packet activity that occurred while this event was
+    /// handled, including new timeline entries.
     pub incidents: &'a [Incident],
 }
 

@@ -90,7 +90,8 @@ fn failed(name: &str) -> impl FnOnce(TopologyError) -> BuildError {
     move |error| BuildError::Network { name: name.to_string(), error }
 }
 
-/// Installs the services that start first (if `first`), or the remaining ones.
+/// Installs the plan's services whose `is_first` flag equals `first`. Services with that flag set
+/// start before all others.
 fn install(plan: &Plan, first: bool, raw: &mut WorldBuilder<'_>) {
     for one in plan.installed.iter().filter(|one| one.what.is_first == first) {
         one.hosts.iter().for_each(|&host| (one.what.install)(plan, host, raw.world, raw.sched));

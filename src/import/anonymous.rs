@@ -17,11 +17,11 @@ use winstorm_base::Prefix;
 use winstorm_netbios::wire::lmhosts::{LmhostsKeywords, LmhostsMapping};
 use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 
-/// Replaces names, addresses and file names consistently across all exports, and reduces quoted
-/// lines to their shape.
+/// Replaces names, addresses and file names consistently across all exports. In lines that warnings
+/// quote, every letter becomes `x` and every digit becomes `0`.
 ///
-/// Suffixes, times, counts, the last 16 bits of addresses and the trailing digits of names are
-/// kept.
+/// NetBIOS suffixes, times, counts, the last 16 bits of addresses and the trailing digits of names
+/// are kept.
 pub fn anonymize(exports: &mut [Export], page: CodePage) {
     let (addresses, files) = Default::default();
     let mut masks =
@@ -33,8 +33,8 @@ pub fn anonymize(exports: &mut [Export], page: CodePage) {
 }
 
 struct Anonymizer {
-    /// Whether this is the first pass, which only collects the real values so that none is used as
-    /// a replacement.
+    /// Whether this is the first of the two passes. The first pass only collects the real names and
+    /// addresses, so that none of them is later chosen as a replacement.
     is_learning: bool,
     names: Pseudonyms,
     addresses: Renumbering,

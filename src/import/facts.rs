@@ -36,7 +36,7 @@ pub struct Export {
     pub zones: Vec<ZoneFact>,
     /// The hosts, from their own settings or from a browse list.
     pub clients: Vec<ClientFact>,
-    /// The observed lookups, excluding noise.
+    /// The name lookups observed in a capture, excluding those classified as noise.
     pub lookups: Vec<LookupFact>,
     /// The answers to `lookups`. A record's owner is the WINS server that answered, if any.
     pub answers: Vec<RecordFact>,
@@ -65,13 +65,13 @@ pub enum MachineRef {
 /// A record from a WINS database.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RecordFact {
-    /// The record's first line.
+    /// The file and line at which the record begins.
     pub at: Citation,
     /// The full 16-byte name.
     pub name: NetbiosName,
     /// The NetBIOS scope, which is usually empty.
     pub scope: ScopeId,
-    /// The record type.
+    /// The type of the name, such as unique or group.
     pub kind: NameKind,
     /// Whether the record is active, released or a tombstone.
     pub state: RecordState,
@@ -96,15 +96,18 @@ pub struct RecordFact {
 pub struct WinsServerFact {
     /// The line that first mentions the server.
     pub at: Citation,
-    /// The server's name, in the form of [`MachineRef::Name`]. If there is neither a name nor an
-    /// address, this is the host that the file came from.
+    /// The server's name, in the form of [`MachineRef::Name`].
+    ///
+    /// If both `name` and `address` are `None`, the server is the host that the file was exported
+    /// from.
     pub name: Option<String>,
     pub address: Option<Ipv4Addr>,
     /// Whether the server is known to be Samba.
     pub is_samba: bool,
     /// Whether the server was seen to receive requests but never to answer.
     pub is_silent: bool,
-    /// The settings, by their keys in a scenario's `wins` table, such as `renewal_interval`.
+    /// The server's settings, each with its source location. The keys are those of a scenario's
+    /// `wins` table, such as `renewal_interval`.
     pub settings: BTreeMap<&'static str, (Citation, SettingValue)>,
     /// The replication partners, without duplicates.
     pub partners: Vec<PartnerFact>,
@@ -128,7 +131,7 @@ pub enum SettingValue {
 pub struct PartnerFact {
     /// The line that first mentions the partner.
     pub at: Citation,
-    /// The other server.
+    /// The name or address of the partner server.
     pub partner: MachineRef,
     /// The settings of a pull partner, by their keys in a `pull_from` entry, or `None` if this is
     /// not a pull partner. `interval` is a duration, and `at` is the time since midnight.
@@ -155,7 +158,7 @@ pub struct DhcpServerFact {
 /// A scope of a DHCP server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ScopeFact {
-    /// The scope's first line.
+    /// The file and line at which the scope's definition begins.
     pub at: Citation,
     pub subnet: Prefix,
     /// The scope's display name.
@@ -173,9 +176,9 @@ pub struct ScopeFact {
 /// A DHCP reservation. The hardware address is not needed and not kept.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReservationFact {
-    /// The reservation's first line.
+    /// The file and line at which the reservation's definition begins.
     pub at: Citation,
-    /// The reserved address.
+    /// The address that the DHCP server always assigns to this host.
     pub address: Ipv4Addr,
     /// The host's name, in the form of [`MachineRef::Name`].
     pub name: Option<String>,
@@ -230,7 +233,7 @@ pub struct ZoneFact {
 /// The record that makes a DNS server query WINS (Q164176).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct WinsLookupFact {
-    /// The record's first line.
+    /// The file and line at which the record begins.
     pub at: Citation,
     /// The WINS servers to query, in order. Never empty.
     pub servers: Vec<Ipv4Addr>,
@@ -243,7 +246,7 @@ pub struct WinsLookupFact {
 /// The facts about a host.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ClientFact {
-    /// The first line about the host.
+    /// The file and line that first mention the host.
     pub at: Citation,
     /// The host's name, in the form of [`MachineRef::Name`].
     pub name: Option<String>,
@@ -263,7 +266,8 @@ pub struct ClientFact {
     pub is_proxy: bool,
     /// The server type bits that the host announces to browsers (MS-BRWS 2.2.1).
     pub server_type: Option<u32>,
-    /// The names that the host was seen to hold, each with `true` if it is a group name.
+    /// The NetBIOS names that the host was seen to hold. The flag is `true` for a group name and
+    /// `false` for a unique name.
     pub names: Vec<(NetbiosName, bool)>,
     /// The scenario profile that matches the host's operating system.
     pub profile: Option<&'static str>,
@@ -276,7 +280,7 @@ pub struct LookupFact {
     pub at: Citation,
     /// The address of the querying client.
     pub client: Ipv4Addr,
-    /// The queried name.
+    /// The NetBIOS name that the client tried to resolve.
     pub name: NetbiosName,
     /// The mean interval: the length of the captures divided by the number of lookups.
     pub every: SimDuration,
@@ -284,7 +288,8 @@ pub struct LookupFact {
     pub asks_wins: bool,
     /// Whether the audit finds that the lookup would fail without WINS.
     pub needs_wins: bool,
-    /// Whether no address was seen in response, and WINS was not seen to deny the name.
+    /// Whether the lookup went unanswered: the capture shows neither an address for the name nor a
+    /// negative response from WINS.
     pub is_unanswered: bool,
     /// Whether DNS answered that there is no such name.
     pub dns_denied: bool,
@@ -302,14 +307,15 @@ pub struct ExportWarning {
     pub at: Citation,
     /// How the line was treated.
     pub kind: ExportWarningKind,
-    /// The reason. The text is independent of the file, so lines with the same reason can be
-    /// reported together.
+    /// The reason for the warning. The text contains nothing specific to the file, so that lines
+    /// with the same reason can be reported together.
     pub why: &'static str,
     /// The line's text, truncated and without control characters. Empty for a file as a whole.
     pub text: String,
 }
 
-/// The reason of the warning about an unresponsive WINS server, which the final result must repeat.
+/// The text of the warning about a WINS server that never answered. The final result must repeat
+/// this warning.
 pub(crate) const NEVER_ANSWERED: &str =
     "this WINS server is taken to run, though it never answered; it may be dead already";
 
@@ -401,8 +407,9 @@ impl ScopeFact {
 }
 
 impl OptionFacts {
-    /// Returns these options, with unset ones taken from `wider`. The order of precedence is
-    /// reservation, scope, server.
+    /// Returns these options, with each unset option taken from `wider`.
+    ///
+    /// A reservation's options take precedence over its scope's, and a scope's over its server's.
     pub fn or(&self, wider: &OptionFacts) -> OptionFacts {
         let (own, wider) = (self.clone(), wider.clone());
         OptionFacts {

@@ -50,8 +50,8 @@ impl Export {
         }
     }
 
-    /// Adds a warning if a whole database has no static record, because the server may have
-    /// withheld them.
+    /// Adds a warning if the export contains no static record. Windows sends static records only to
+    /// configured replication partners, so the server may have withheld them.
     pub fn warn_if_no_statics(&mut self) {
         if !self.records.iter().any(|record| record.is_static) {
             let why = "no static records came; Windows gives them to configured partners only";
@@ -64,8 +64,10 @@ impl Export {
         }
     }
 
-    /// Converts observed traffic into one export per file, plus one for each server that replicates
-    /// in it.
+    /// Converts observed traffic into exports.
+    ///
+    /// There is one export for each capture file, and one more for each WINS server whose
+    /// replicated records appear in a file.
     pub fn from_traffic(seen: &SeenTraffic, code_page: CodePage) -> Vec<Export> {
         let empty = |file: &str| Export {
             file: file.into(),
@@ -181,7 +183,8 @@ impl Export {
         }
     }
 
-    /// Adds a host's lookups and their answers. Returns `true` if it made any that are not noise.
+    /// Adds a host's name lookups and their answers to the export, skipping lookups classified as
+    /// noise. Returns `true` if any lookup was added.
     fn add_questions(&mut self, seen: &SeenTraffic, client: Ipv4Addr, host: &SeenHost) -> bool {
         let before = self.lookups.len();
         let [first, last] = [0, u8::MAX].map(|byte| (client, NetbiosName::from_bytes([byte; 16])));
@@ -305,14 +308,17 @@ fn options_of(lease: &SeenLease) -> OptionFacts {
     }
 }
 
-/// Returns the subnet with this broadcast address whose size is closest to a /24.
+/// Infers the subnet of `address` from its broadcast address. If several prefix lengths fit, the
+/// one closest to 24 is chosen.
 fn by_broadcast(address: Ipv4Addr, broadcast: Ipv4Addr) -> Option<Prefix> {
     let all = (8..=30).filter_map(|bits| Prefix::new(address, bits));
     all.filter(|it| it.broadcast() == broadcast).min_by_key(|it| it.bits().abs_diff(24))
 }
 
-/// Builds zones from the names that DNS answered itself, with a WINS lookup record where it queried
-/// WINS.
+/// Builds DNS zones from the DNS answers in the captured traffic.
+///
+/// A name that the DNS server resolved itself becomes an address record. If the server obtained a
+/// name from WINS instead, its zone gets a WINS lookup record.
 fn zones(seen: &SeenTraffic, at: &Citation) -> Vec<ZoneFact> {
     let for_dns = seen.questions.values().filter(|it| it.is_for_dns);
     let servers = Vec::from_iter(BTreeSet::from_iter(for_dns.filter_map(|it| it.wins.from)));

@@ -18,8 +18,8 @@ pub enum RegistryError {
     /// The value does not exist (ERROR_FILE_NOT_FOUND).
     #[error("key `{path}` has no value `{name}`")]
     ValueNotFound { path: KeyPath, name: String },
-    /// HKEY_LOCAL_MACHINE cannot hold values or a security descriptor, and cannot be deleted, saved
-    /// or restored.
+    /// The operation is not allowed on the root key, HKEY_LOCAL_MACHINE. The root cannot hold
+    /// values or a security descriptor, and cannot be deleted, saved or restored.
     #[error("HKEY_LOCAL_MACHINE itself cannot be changed")]
     RootIsFixed,
     /// A value's name or data is invalid.
@@ -38,7 +38,7 @@ pub enum RegistryError {
     /// Another process has a key of the subtree open (Q316772).
     #[error("key `{path}` is held open by `{process}`")]
     HandleOpen {
-        /// The open key.
+        /// The path of the key that the other process has open.
         path: KeyPath,
         /// The process that holds the handle.
         process: String,
@@ -49,13 +49,13 @@ pub enum RegistryError {
     /// The key was deleted while the handle was open (ERROR_KEY_DELETED).
     #[error("key `{0}` was deleted while it was open")]
     KeyDeleted(KeyPath),
-    /// The limit on open handles, given in the field, was reached.
+    /// Too many keys are open. The field holds the maximum number of handles.
     #[error("more than {0} keys are open")]
     TooManyHandles(usize),
     /// The watch was removed, or never existed.
     #[error("there is no watch {}", .0.0)]
     NoSuchWatch(WatchId),
-    /// The limit on watches, given in the field, was reached.
+    /// Too many keys are being watched. The field holds the maximum number of watches.
     #[error("more than {0} keys are watched")]
     TooManyWatches(usize),
     /// The specified hive is not mounted.

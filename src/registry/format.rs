@@ -45,8 +45,10 @@ pub enum Checks {
     /// Checks the length, the checksum and every rule of the format.
     #[default]
     All,
-    /// Checks only the magic and version, and accepts records up to the first invalid one. Windows
-    /// loaded torn files this way before NT 4.0 SP5 (Q216064).
+    /// Checks only the magic bytes and the version. Records are accepted until the first invalid
+    /// one, and the rest of the data is ignored.
+    ///
+    /// Windows loaded partially written files in this way before NT 4.0 SP5 (Q216064).
     None,
 }
 
@@ -62,17 +64,18 @@ pub enum ImageError {
     /// The data is truncated.
     #[error("the saved key is cut: {actual} of {expected} bytes are there")]
     Cut {
-        /// The expected length in bytes.
+        /// The number of bytes that the header declares, or the size of the header if the header
+        /// itself is incomplete.
         expected: usize,
-        /// The actual length in bytes.
+        /// The number of bytes that are present.
         actual: usize,
     },
     /// Extra bytes follow the end of the data.
     #[error("the saved key ends after {expected} of {actual} bytes")]
     Trailing {
-        /// The expected length in bytes.
+        /// The number of bytes that the header declares.
         expected: usize,
-        /// The actual length in bytes.
+        /// The number of bytes that are present, including the extra ones.
         actual: usize,
     },
     /// The checksum does not match.
@@ -101,7 +104,8 @@ pub enum ImageError {
 /// The metadata that a hive file stores in addition to its keys.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct HiveState {
-    /// Bytes of storage leaked by restores (Q189061).
+    /// The number of bytes that the hive has leaked. Restoring a saved key over a key whose name
+    /// has a different length leaks storage (Q189061).
     pub(super) lost: u64,
     /// Whether the hive is marked as corrupt.
     pub(super) corrupt: bool,
@@ -192,8 +196,8 @@ fn put_key(out: &mut Vec<u8>, depth: u16, name: &str, key: &RegKey) {
     }
 }
 
-/// Appends a length-prefixed string. Names are validated when they are set, so they are shorter
-/// than 64 KB.
+/// Appends `text`, preceded by its length as a `u16`. The length always fits, because names are
+/// validated when they are set and are shorter than 64 KB.
 fn put_text(out: &mut Vec<u8>, text: &str) {
     let length = u16::try_from(text.len()).expect("names are limited when they are set");
     out.extend(length.to_le_bytes());
@@ -318,7 +322,8 @@ fn read_security(reader: &mut LittleEndian) -> Result<SecurityDescriptor, Record
 /// A builder that reconstructs the key tree from depth-first records.
 #[derive(Default)]
 struct Builder {
-    /// The keys on the path from the saved key to the key being read.
+    /// The keys that are still being built, each with its name. The first is the root of the saved
+    /// subtree, and the last is the key currently being read.
     stack: Vec<(Box<str>, RegKey)>,
     keys: usize,
     /// Whether the current key can still take a security descriptor.
@@ -368,7 +373,8 @@ impl Builder {
         Ok(())
     }
 
-    /// Pops every open key at `depth` or deeper, except the root, and attaches it to its parent.
+    /// Finishes the keys on the stack at `depth` or deeper, by popping each one and adding it to
+    /// its parent. The root key stays on the stack.
     fn close(&mut self, depth: usize) {
         while self.stack.len() > depth.max(1) {
             let Some((name, key)) = self.stack.pop() else { break };

@@ -17,7 +17,8 @@ use winstorm_base::SimDuration;
 
 /// The delay from the first change until Windows automatically flushes a dirty hive.
 pub const LAZY_FLUSH: SimDuration = SimDuration::from_secs(5);
-/// Maximum number of hives per registry; more than any host of the period had.
+/// The maximum number of hives in a registry. The limit is higher than the number of hives on any
+/// real host of the simulated era.
 const HIVES_MAX: usize = 32;
 
 /// The identifier of a mounted hive.
@@ -27,8 +28,8 @@ pub struct HiveId(u8);
 /// The result of loading a hive.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct LoadedHive {
-    /// Whether the file was intact. With checks disabled, a torn file yields only the records
-    /// before the tear.
+    /// Whether the whole hive file was read. With checks disabled, a partially written file is
+    /// loaded up to its first invalid record, and this field is `false`.
     pub complete: bool,
 }
 
@@ -66,7 +67,7 @@ struct Hive {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Hives {
     all: Vec<Hive>,
-    /// The hives that have become dirty and have not yet been reported.
+    /// The hives that have become dirty since the last call to `Registry::take_dirtied`.
     dirtied: Vec<HiveId>,
 }
 
@@ -106,9 +107,10 @@ impl Hives {
         }
     }
 
-    /// Records that a restore leaked `bytes` of storage (Q189061).
+    /// Records that a restore leaked `bytes` of storage in the hive that contains `path` (Q189061).
     ///
-    /// Once the total exceeds `max`, the hive is corrupt, and remains so when it is reloaded.
+    /// If the hive has now leaked more than `max` bytes in total, the hive is marked as corrupt and
+    /// an error is returned. The mark survives a reload.
     pub(super) fn lose_storage(
         &mut self,
         path: &KeyPath,
@@ -134,7 +136,9 @@ impl Registry {
         registry
     }
 
-    /// Mounts a hive under `name`. Any existing keys there become part of the hive and make it
+    /// Mounts a hive as the top-level key `name`.
+    ///
+    /// If that key already exists, its contents become part of the hive, and the hive is marked
     /// dirty.
     ///
     /// # Errors
@@ -190,8 +194,8 @@ impl Registry {
         self.hives.get(id).is_ok_and(|hive| hive.dirty)
     }
 
-    /// Returns the hives that have become dirty since the last call. Each should be written after
-    /// [`LAZY_FLUSH`].
+    /// Returns the hives that have become dirty since the last call. The caller should write each
+    /// of these hives to disk after a delay of [`LAZY_FLUSH`].
     pub fn take_dirtied(&mut self) -> Vec<HiveId> {
         std::mem::take(&mut self.hives.dirtied)
     }

@@ -67,8 +67,11 @@ impl RegKey {
         self.search_keys(name).ok().map(|at| Arc::clone(&self.keys[at].1))
     }
 
-    /// Returns the result of `metric` for this key, cached until the key changes. `metric` must
-    /// not return 0.
+    /// Returns the cached encoded length of this key's subtree, calling `metric` to compute the
+    /// length if necessary.
+    ///
+    /// The result stays cached until the key changes. `metric` must not return 0, which marks an
+    /// empty cache.
     pub(super) fn cached_len_with(&self, metric: impl FnOnce(&RegKey) -> u64) -> u64 {
         match self.cached_len.0.load(Ordering::Relaxed) {
             0 => {
@@ -144,7 +147,8 @@ impl RegKey {
         })
     }
 
-    /// Returns the subkey called `name`, creating it if necessary, and whether it already existed.
+    /// Returns the subkey called `name`, creating the subkey if necessary. The accompanying flag is
+    /// `true` if the subkey already existed.
     pub(super) fn key_or_new(&mut self, name: &str) -> (&mut RegKey, bool) {
         self.cached_len = CachedLen::default();
         let place = self.search_keys(name);
@@ -155,7 +159,8 @@ impl RegKey {
         (Arc::make_mut(&mut self.keys[at].1), place.is_ok())
     }
 
-    /// Inserts or replaces the subkey called `name`. An existing name keeps its case.
+    /// Inserts or replaces the subkey called `name`. If the subkey exists with different
+    /// capitalisation, the existing spelling is kept.
     pub(super) fn put_key(&mut self, name: &str, key: impl Into<Arc<RegKey>>) {
         self.cached_len = CachedLen::default();
         match self.search_keys(name) {
@@ -170,7 +175,9 @@ impl RegKey {
         self.search_keys(name).map(|at| self.keys.remove(at)).is_ok()
     }
 
-    /// Sets a value and returns `true` if that changed anything. An existing name keeps its case.
+    /// Sets the value called `name`. Returns `true` if the value is new or its data changed.
+    ///
+    /// If the value exists with different capitalisation, the existing spelling is kept.
     pub(super) fn put_value(&mut self, name: &str, value: Value) -> bool {
         self.cached_len = CachedLen::default();
         match self.search_values(name) {

@@ -37,8 +37,10 @@ const OTHER_ROOTS: [&str; 11] = [
     "HKPD",
 ];
 
-/// The separator between names in the case-folded form. Sorts before every valid character, so that
-/// paths sort in depth-first order.
+/// The character that replaces the backslash in the upper-case form of a path that is used for
+/// comparisons.
+///
+/// NUL sorts before every valid character, which makes paths sort in depth-first order.
 const SEPARATOR: char = '\0';
 
 /// A parsed path below HKEY_LOCAL_MACHINE. Comparison is case-insensitive, and cloning only
@@ -67,7 +69,8 @@ pub enum PathError {
     /// The path contains two consecutive backslashes.
     #[error("`{0}` has an empty name between two backslashes")]
     EmptyName(String),
-    /// The path names the root, although it must be relative to the root.
+    /// The path starts with `HKEY_LOCAL_MACHINE` or `HKLM`. Paths are relative to that root and
+    /// must not include its name.
     #[error("`{0}` names its root; leave it out, a path is relative to HKEY_LOCAL_MACHINE")]
     RootNamed(String),
     /// The path starts with a root other than HKEY_LOCAL_MACHINE.
@@ -176,7 +179,10 @@ impl KeyPath {
         KeyPath::parse(&format!("{}\\{tail}", self.0.text))
     }
 
-    /// Returns the path of a child whose name comes from a tree and is therefore already validated.
+    /// Returns the path of the subkey called `name`.
+    ///
+    /// `name` is not validated, so it must be the name of a key that already exists in a registry
+    /// tree.
     pub(super) fn child(&self, name: &str) -> KeyPath {
         if self.is_root() {
             return KeyPath::from_checked(name.to_string());
@@ -216,8 +222,9 @@ impl KeyPath {
     /// Rewrites a path under `ControlSet001` to use `CurrentControlSet`. Other paths are returned
     /// unchanged.
     ///
-    /// A system boots with the first control set unless it had to fall back to another, and tools
-    /// that read a hive file see only the numbered name.
+    /// Tools that read a hive file see only the numbered name. The two names normally denote the
+    /// same key, because Windows boots with the first control set unless it had to fall back to
+    /// another.
     pub fn in_current_control_set(self) -> KeyPath {
         const FIRST: &str = "SYSTEM\0CONTROLSET001";
         let Some(rest) = self.0.folded.strip_prefix(FIRST) else { return self };
@@ -324,10 +331,11 @@ pub(super) fn check_key_name(name: &str) -> Result<(), PathError> {
     Ok(())
 }
 
-/// Folds a character for comparison: converts it to upper case if that is a single character, as a
-/// table of code units would.
+/// Converts `c` to upper case for case-insensitive comparison.
 ///
-/// A non-ASCII character never folds to ASCII, so ASCII names are equal only to ASCII names.
+/// A character whose upper-case form has several characters is left unchanged, as it would be by a
+/// lookup table of code units. A non-ASCII character is never converted to ASCII, so an ASCII name
+/// can only equal another ASCII name.
 fn fold_char(c: char) -> char {
     if c.is_ascii() {
         return c.to_ascii_uppercase();

@@ -13,10 +13,10 @@ use super::path::{DEPTH_MAX, KeyPath, PathError};
 use super::security::{Rights, SecurityDescriptor};
 use super::tree::Registry;
 
-/// Bytes that a hive may leak to restores over names of a different length before it is marked as
-/// corrupt (Q189061).
+/// The number of bytes that a hive may leak before it is marked as corrupt.
 ///
-/// The article gives no figure; this value is winstorm's own.
+/// A hive leaks storage when a saved key is restored over a key whose name has a different length
+/// (Q189061). The article gives no figure; this value is winstorm's own.
 pub const STORAGE_LOST_MAX: u64 = 1 << 20;
 
 /// The process and account that perform a save or restore.
@@ -34,11 +34,11 @@ pub struct RestoreOptions<'a> {
     pub caller: Caller<'a>,
     /// How strictly the saved bytes are validated.
     pub checks: Checks,
-    /// The leak limit in bytes for the bug in Q189061 (NT 4.0 before SP4), or `None` if the bug is
-    /// fixed.
+    /// The number of bytes that a hive may leak before it is marked as corrupt, or `None` if
+    /// restores do not leak.
     ///
-    /// Restoring over a key whose name differs in length from the saved key's name leaks storage.
-    /// Beyond the limit, the hive is marked as corrupt.
+    /// The leak is a bug in NT 4.0 before SP4 (Q189061). Storage leaks when the name of the target
+    /// key differs in length from the name of the saved key.
     pub storage_lost_max: Option<u64>,
 }
 
@@ -52,8 +52,8 @@ impl<'a> RestoreOptions<'a> {
 /// The result of a successful restore.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct RestoreOutcome {
-    /// Whether the saved bytes were intact. With checks disabled, torn bytes yield only the records
-    /// before the tear.
+    /// Whether all of the saved data was restored. With checks disabled, partially written data is
+    /// restored up to its first invalid record, and this field is `false`.
     pub complete: bool,
 }
 
@@ -138,7 +138,10 @@ impl Registry {
     }
 }
 
-/// Returns the path of the first descendant of `key` whose own security descriptor fails `may`.
+/// Returns the path of the first descendant of `key` that denies access.
+///
+/// A key denies access if it has its own security descriptor and `may` returns `false` for that
+/// descriptor. `path` supplies the path of `key` on demand.
 fn first_denied_key(
     key: &RegKey,
     path: &dyn Fn() -> KeyPath,

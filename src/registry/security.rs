@@ -10,8 +10,10 @@ use std::ops::BitOr;
 
 /// The group that every account belongs to.
 pub const EVERYONE: &str = "Everyone";
-/// Maximum number of entries in a descriptor. Exceeds what any tool of the period could display,
-/// and bounds allocation for corrupt input.
+/// The maximum number of entries in a security descriptor.
+///
+/// The limit keeps corrupt input from causing a large allocation. No Windows tool of the simulated
+/// era could display this many entries.
 pub const GRANTS_MAX: usize = 256;
 /// Maximum length of an account name in characters, including the domain and backslash.
 pub const ACCOUNT_MAX: usize = 255;
@@ -28,7 +30,7 @@ impl Rights {
     pub const WRITE: Rights = Rights(2);
     /// The right to change the security descriptor.
     pub const SECURITY: Rights = Rights(4);
-    /// All rights, as Q192493 grants them to the cluster service account.
+    /// All rights. Q192493 grants this set to the cluster service account.
     pub const FULL: Rights = Rights(7);
 
     /// Returns `true` if this set includes all of `rights`.

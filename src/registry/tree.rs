@@ -13,16 +13,18 @@ use super::value::{Value, check_value_name};
 use super::watch::{WatchFilter, Watches};
 use std::collections::BTreeMap;
 
-/// Maximum number of open handles per host. A handle leak (Q316772) eventually reaches this limit,
-/// as it would a process's quota.
+/// The maximum number of open registry handles on a host.
+///
+/// The limit stands in for a process's quota, so that a handle leak (Q316772) eventually causes
+/// failures.
 pub const HANDLES_MAX: usize = 65_536;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Handle {
     path: KeyPath,
     process: Box<str>,
-    /// Whether the key has been deleted, which makes the handle unusable and stops it from blocking
-    /// other operations.
+    /// Whether the handle's key has been deleted. Such a handle cannot be used, and no longer
+    /// prevents a restore or the loading or unloading of a hive.
     deleted: bool,
 }
 
@@ -218,7 +220,8 @@ impl Registry {
         self.security(path).is_none_or(|security| security.allows(account, rights))
     }
 
-    /// Adds an armed watch, which is signalled once, by the first change that matches `filter`.
+    /// Starts watching the key at `path` for changes. The watch is signalled only once, by the
+    /// first change that matches `filter`.
     ///
     /// If `subtree` is set, changes to all descendants count. Otherwise only changes to the key
     /// itself count, including the creation or deletion of a direct subkey.

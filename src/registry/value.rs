@@ -25,8 +25,10 @@ pub const REG_BINARY: u32 = 3;
 pub const REG_DWORD: u32 = 4;
 /// The type code of a list of strings.
 pub const REG_MULTI_SZ: u32 = 7;
-/// The type code of a 64-bit integer. Such values are preserved but not interpreted, as on systems
-/// that predate the type.
+/// The type code of a 64-bit integer.
+///
+/// Values of this type are kept as raw bytes and are not interpreted. Versions of Windows that
+/// predate the type behave in the same way.
 pub const REG_QWORD: u32 = 11;
 
 /// The typed data of a registry value.
@@ -34,13 +36,13 @@ pub const REG_QWORD: u32 = 11;
 pub enum Value {
     /// `REG_NONE`: untyped bytes.
     None(Box<[u8]>),
-    /// `REG_SZ`.
+    /// `REG_SZ`: a plain string.
     Sz(Box<str>),
     /// `REG_EXPAND_SZ`: a string in which references such as `%SystemRoot%` are left unexpanded.
     ExpandSz(Box<str>),
-    /// `REG_BINARY`.
+    /// `REG_BINARY`: arbitrary binary data.
     Binary(Box<[u8]>),
-    /// `REG_DWORD`.
+    /// `REG_DWORD`: an unsigned 32-bit integer.
     Dword(u32),
     /// `REG_MULTI_SZ`: a list of non-empty strings that contain no NUL.
     MultiSz(Vec<Box<str>>),
@@ -170,8 +172,10 @@ impl Value {
         }
     }
 
-    /// Validates the value and converts well-formed raw data to its typed variant, so that each
-    /// content has a single representation.
+    /// Validates the value and returns it in canonical form.
+    ///
+    /// An `Other` value whose bytes are well-formed for a known type is converted to the variant
+    /// for that type. Equal data therefore always has the same representation.
     pub(super) fn checked(self) -> Result<Value, ValueError> {
         let actual = self.data_len();
         if actual > VALUE_DATA_MAX {

@@ -11,8 +11,10 @@ use super::path::KeyPath;
 use std::collections::BTreeMap;
 use std::ops::{BitOr, Bound};
 
-/// Maximum number of watches per host: enough for every checkpoint in the largest cluster (1,674
-/// resources), plus services.
+/// The maximum number of registry watches on a host.
+///
+/// The limit is enough for every registry checkpoint in the largest cluster, which has 1,674
+/// resources, and for the watches of other services.
 pub const WATCHES_MAX: usize = 8_192;
 
 /// The kinds of change that signal a watch.
@@ -128,7 +130,7 @@ impl Watches {
         signals
     }
 
-    /// Signals the watches that match a change of these kinds to the key at `path`.
+    /// Signals the watches that cover the key at `path` and whose filter includes any of `changes`.
     #[inline]
     pub(super) fn changed(&mut self, path: &KeyPath, changes: WatchFilter) {
         if !self.armed.is_empty() {
@@ -183,9 +185,11 @@ fn fire(watch: &mut KeyWatch, id: WatchId, signals: &mut Vec<WatchId>) {
     }
 }
 
-/// Returns `true` if the case-folded path `folded` is `above` or one of its descendants.
+/// Returns `true` if the path `folded` equals `above` or is one of its descendants. Both paths must
+/// be in case-folded form.
 ///
-/// Folded paths sort in depth-first order, so a key's descendants follow it contiguously.
+/// In a sorted list of such paths, the matching paths form a contiguous range that starts at
+/// `above`.
 fn is_within_folded(folded: &str, above: &str) -> bool {
     let rest = folded.strip_prefix(above);
     rest.is_some_and(|rest| above.is_empty() || rest.is_empty() || rest.starts_with('\0'))

@@ -15,7 +15,8 @@ const SUPERSAMPLING: u32 = 2;
 /// The font family in both formats. It resolves to the bundled font in a PNG, and to the viewer's
 /// in an SVG.
 const FAMILY: &str = "sans-serif";
-/// The ratio of the line height, by which `plotters` sizes a font, to the font size of a browser.
+/// The ratio of line height to font size. The conversion is needed because `plotters` sizes a font
+/// by its line height, whereas a browser uses the font size.
 const LINE_HEIGHT: f64 = 1.24;
 
 static FONT: &[u8] = include_bytes!("fonts/DejaVuSans.ttf");

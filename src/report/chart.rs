@@ -79,8 +79,9 @@ pub(super) struct ChartLine {
     pub(super) name: String,
     /// See [`winstorm_scenario::metrics::Series::steps`].
     pub(super) steps: bool,
-    /// The data points: (time, value) over time, (value, cumulative count) in a distribution, or
-    /// (value, unused) in ascending order in a strip.
+    /// The data points, whose meaning depends on the kind of chart. A time chart has (time, value)
+    /// pairs, and a distribution has (value, cumulative count) pairs. A strip has its values in the
+    /// first coordinate, in ascending order, and does not use the second.
     pub(super) points: Vec<(f64, f64)>,
     /// The band in which most values lie, as (start time, low, high).
     pub(super) band: Vec<(f64, f64, f64)>,
@@ -98,7 +99,9 @@ impl ChartLine {
 }
 
 impl Chart {
-    /// Creates an empty time chart for the values of a run's chart `chart`, or of one `line` of it.
+    /// Creates an empty time chart that corresponds to the single-run chart named `chart`. If
+    /// `line` is not empty, the new chart is for that line only, and includes the line in its name
+    /// and title.
     pub(super) fn over_time(
         catalogue: &Catalogue,
         chart: &str,
@@ -174,8 +177,8 @@ impl Chart {
     }
 }
 
-/// Returns the charts of a run: first those that the catalogue prioritizes, then the others in the
-/// run's order.
+/// Returns the charts of a run. The charts that the catalogue prioritizes come first, and the
+/// remaining charts follow in the order in which the run recorded them.
 pub fn charts(result: &RunResult) -> Vec<Chart> {
     let mut all = Vec::new();
     let until = result.sim_time.as_secs_f64().max(1e-9);

@@ -77,7 +77,8 @@ pub(super) fn run_command(
     command("run", scenario, ["--seed", &seed.to_string()], overrides) + &until.unwrap_or_default()
 }
 
-/// Returns the command that runs or resumes a sweep, or its part `shard`, in the folder `out`.
+/// Returns the command that runs or resumes a sweep, writing into the folder `out`. If `shard` is
+/// `Some((i, n))`, the command runs only part `i` of `n`.
 pub fn sweep_command(
     sweep: &Sweep,
     shard: Option<(u32, u32)>,

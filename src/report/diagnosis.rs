@@ -14,8 +14,8 @@ use winstorm_scenario::metrics::{
     ComparisonRun, ExpectationResult, Explanation, Likelihood, Reason, RunDivergence, RunResult,
 };
 
-/// The maximum number of rows of a diff, unless all are requested. `when` lists half as many
-/// events.
+/// The maximum number of rows that the `diff` command prints without `--full`. The `when` command
+/// lists at most half this many events.
 const ROWS_MAX: usize = 16;
 const BAR: u32 = 40;
 
@@ -25,8 +25,9 @@ fn headline(result: &RunResult, failure: &ExpectationResult, style: Style) -> St
     format!("{}  {title} · seed {}\n      {detail}\n", style.paint(Paint::Bad, "FAIL"), result.seed)
 }
 
-/// Formats the explanation of a failure: three lines, then the surrounding chain of events, or all
-/// events if `full`.
+/// Formats the explanation of a failure for the terminal. A three-line summary of the cause is
+/// followed by the chain of events that led to the failure. If `full` is set, all recorded events
+/// are listed instead of the chain.
 pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style) -> String {
     let mut out = headline(result, &why.failure, style);
     heading(&mut out, "because", style);
@@ -66,7 +67,8 @@ pub fn why_json(result: &RunResult, why: &Explanation, full: bool) -> Value {
     })
 }
 
-/// Formats two runs side by side from where they diverge; with `full`, up to the failure.
+/// Formats two runs side by side, starting at the point where they diverge. Only the first
+/// differences are shown, unless `full` is set, in which case every row up to the failure is shown.
 pub fn diff_text(result: &RunResult, parting: &RunDivergence, full: bool, style: Style) -> String {
     let width = style.width.max(WIDTH_MIN);
     let half = (width - 3) / 2;
@@ -121,8 +123,8 @@ pub fn diff_text(result: &RunResult, parting: &RunDivergence, full: bool, style:
     )
 }
 
-/// Returns the comparison of two runs as a JSON object. Each item of `rows` is a pair: the failing
-/// run, then the other.
+/// Returns the comparison of two runs as a JSON object. Each item of its `rows` key is a pair: an
+/// event of the failing run, and the corresponding event of the run it is compared with.
 pub fn diff_json(result: &RunResult, parting: &RunDivergence) -> Value {
     let (seed, without) = match parting.other {
         ComparisonRun::Seed(seed) => (seed, None),
@@ -193,7 +195,8 @@ pub fn when_json(result: &RunResult, curve: &Likelihood) -> Value {
     })
 }
 
-/// Returns the output files of `when`: the curve as a chart with the faults shaded, and as JSON.
+/// Returns the output files of the `when` command, as (name, contents). The files are a chart of
+/// the failure probability over time, with the faults shaded, and the same data as JSON.
 pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8>)> {
     let share = |&(at, failed): &(SimTime, u32)| {
         (at.as_secs_f64(), f64::from(failed) * 100.0 / f64::from(curve.tries))

@@ -38,9 +38,11 @@ pub(super) const LINES_MAX: usize = 14;
 /// The maximum number of label rows for faults and steps. Further labels are omitted, but their
 /// shading and marks are drawn.
 const ROWS_MAX: usize = 4;
-/// The maximum number of lanes in a chart. The last lane shows how many lines are omitted.
+/// The maximum number of lanes in a chart. A lane is the horizontal row in which one yes-or-no
+/// series is drawn. The last lane is reserved for the number of omitted series.
 const LANES_MAX: usize = 24;
-/// The number of columns per pixel in which extremes are kept.
+/// The number of columns into which each pixel's width is divided when a line is thinned out for
+/// drawing. The lowest and highest point of each column are kept.
 const COLUMNS: f64 = 2.0;
 
 pub(super) const MARGIN: f64 = 28.0;
@@ -53,7 +55,8 @@ struct Plot {
     right: f64,
     top: f64,
     bottom: f64,
-    /// The ends of the horizontal axis, as logarithms if `log`.
+    /// The values at the left and right end of the horizontal axis. On a logarithmic axis, these
+    /// are the logarithms of the values.
     x: (f64, f64),
     log: bool,
     y_top: f64,
@@ -231,8 +234,8 @@ fn lane_names(chart: &Chart) -> (f64, Vec<Tick>) {
     (top, (0..).map(|lane| top - 0.5 - f64::from(lane)).zip(names).collect())
 }
 
-/// Draws a bar in each line's lane wherever the line is true. Every bar is wide enough to be
-/// visible.
+/// Draws a chart of yes-or-no series. Each series has its own horizontal lane, with a bar wherever
+/// its value is true. Short bars are widened so that they remain visible.
 fn lanes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     let half = ((plot.bottom - plot.top) / plot.y_top * 0.35).min(14.0);
     for (lane, line) in chart.lines.iter().take(LANES_MAX - 1).enumerate() {
@@ -296,9 +299,12 @@ fn visible(chart: &Chart) -> Vec<(f64, f64, String, bool)> {
     faults.chain(steps).filter(|&(a, b, ..)| b >= from && a <= until).collect()
 }
 
-/// Assigns each fault, then each step, to the first row with room for its bar and label, or to
-/// `ROWS_MAX` if there is none. A frequently recurring fault is labelled once, and its other
-/// occurrences share one row.
+/// Assigns the faults and steps to the label rows above the plot, faults first. Each goes into the
+/// first row with room for its bar and label. If no row has room, its row is `ROWS_MAX` and it is
+/// not labelled.
+///
+/// A frequently recurring fault is labelled only at its first occurrence. Its later occurrences
+/// share one row.
 fn rows(plot: &Plot, chart: &Chart) -> Vec<LabelRow> {
     const GAP: f64 = 12.0;
     let visible = visible(chart);
@@ -471,8 +477,8 @@ fn step_paths(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(
     paths
 }
 
-/// Returns the paths of a series with one value for the window ending at each point. The line
-/// breaks where windows are missing.
+/// Returns the paths that draw a windowed series, in which each point holds the value for the time
+/// window that ends at that point. The line has a gap where windows are missing.
 fn window_paths(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64, f64)>> {
     let mut gaps: Vec<f64> = line.points.windows(2).map(|w| w[1].0 - w[0].0).collect();
     gaps.sort_by(f64::total_cmp);

@@ -28,7 +28,7 @@ const ROWS: (&str, &str) = ("unfinished-", ".jsonl");
 pub(super) const BLOCKS: &str = "blocks";
 /// The name prefix of the blocks folder while it is being created.
 pub(super) const BLOCKS_TEMP_PREFIX: &str = ".blocks-";
-/// The file in the blocks folder that describes the sweep.
+/// The name of the file that describes a shared sweep. The file is in the `blocks` subfolder.
 pub(super) const BLOCKS_HEAD: &str = "sweep.json";
 /// The maximum number of processes that can write into one folder.
 const WRITERS_MAX: u32 = 1000;
@@ -69,8 +69,8 @@ impl Folder {
         Ok(folder)
     }
 
-    /// Opens `dir` like [`Folder::open_finished`], for the results of a shared sweep that it
-    /// contains or will contain.
+    /// Opens `dir` for writing the results of a shared sweep. Unlike [`Folder::open_finished`],
+    /// this accepts a folder that already contains a shared sweep.
     pub(super) fn open_shared(dir: &Path) -> Result<Folder, OutputError> {
         Folder::open_beside_blocks(dir)?.without_rows()
     }
@@ -118,7 +118,8 @@ impl Folder {
         &self.dir
     }
 
-    /// Returns the row files that unfinished sweeps have left or are writing.
+    /// Returns the paths of the files in which unfinished sweeps have stored their result rows so
+    /// far. Such a sweep may have been interrupted or may still be running.
     pub fn unfinished(&self) -> &[PathBuf] {
         &self.found.unfinished
     }
@@ -234,8 +235,8 @@ impl FolderContents {
     }
 }
 
-/// Returns whether results can be written into `dir`. May wrongly return `false` while other
-/// processes write theirs.
+/// Returns whether results can be written into `dir`. May wrongly return `false` while another
+/// process is writing its results there.
 pub(super) fn is_replaceable(dir: &Path) -> bool {
     FolderContents::of(dir).is_ok_and(|found| found.unfinished.is_empty())
 }

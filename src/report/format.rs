@@ -35,8 +35,9 @@ pub(super) fn humanize(name: &str) -> String {
     name.replace(['.', '_', '-'], " ")
 }
 
-/// Returns the display name of a metric, such as `lookup time`. Names from the scenario come first:
-/// `power cut: recover time`, `billing: downtime`.
+/// Returns the display name of a metric, such as `lookup time`. If the metric belongs to something
+/// named in the scenario, that name is a prefix, as in `power cut: recover time` or
+/// `billing: downtime`.
 pub(super) fn metric_label(catalogue: &Catalogue, name: &str) -> String {
     if let Some(id) = name.strip_prefix("events.").and_then(|id| id.parse().ok()) {
         return catalogue::describe_event(id, catalogue.events());
@@ -52,8 +53,8 @@ pub(super) fn metric_label(catalogue: &Catalogue, name: &str) -> String {
     }
 }
 
-/// Returns the display name of a metric in `result`, which knows the meaning of the events logged
-/// in that run.
+/// Returns the display name of a metric of the run `result`. Labels recorded by the run, which
+/// describe the events that it logged, take precedence over the catalogue.
 pub(super) fn metric_label_in(result: &RunResult, name: &str) -> String {
     result.labels.get(name).cloned().unwrap_or_else(|| metric_label(&result.catalogue, name))
 }

@@ -30,7 +30,8 @@ pub(super) struct Html {
 }
 
 impl Html {
-    /// Starts a page with its header: the verdict, what was run, and what is missing from it.
+    /// Starts a page and writes its header. `facts` describes what was run, and `missing` describes
+    /// any part that was not run.
     pub(crate) fn begin(
         verdict: Option<Verdict>,
         title: &str,

@@ -17,7 +17,8 @@ const PAGE_ROWS_MAX: usize = 300;
 const LISTED_MAX: usize = 4;
 const PAGE_LISTED_MAX: usize = 40;
 
-/// Times are shown in whole minutes, with starts rounded down and ends rounded up.
+/// The number of nanoseconds in a minute. The impact table shows times in whole minutes, with
+/// starts rounded down and ends rounded up.
 const MINUTE_NS: u64 = 60_000_000_000;
 
 const HEAD: [&str; 6] = ["what", "name", "machines", "since", "takes", "why"];
@@ -26,7 +27,8 @@ const LEGEND: &str = "Of each plan the most urgent row comes first. since: from 
      caches and leases hide it for a while. takes: the longest look-up now, and one before. \
      Of several seeds the worst counts. Only names that the scenario's hosts ask for are judged.";
 
-/// The impact of each setting, by name. The name is empty for a single run.
+/// The impact of a change under each setting of a sweep, paired with the name of the setting. A
+/// single run has one entry, with an empty name.
 pub(super) type Impacts = [(String, Impact)];
 
 /// A row of the CSV and JSON output, for one host entry and one name. Times are in seconds, and
@@ -49,7 +51,8 @@ fn seconds(nanos: u64) -> f64 {
     nanos as f64 / 1e9
 }
 
-/// Returns all rows, with the most urgent of each setting first.
+/// Returns the rows of the impact table for CSV and JSON output. The rows are grouped by setting,
+/// and each group starts with its most urgent row.
 pub(super) fn lines(all: &Impacts) -> Vec<ImpactLine> {
     let mut lines = Vec::new();
     for (plan, impact) in all {
@@ -207,7 +210,8 @@ fn overview((plan, impact): &(String, Impact)) -> [String; 4] {
     ]
 }
 
-/// Returns each caveat once, with the settings that it applies to unless it applies to all.
+/// Returns one line of text for each distinct caveat. If a caveat applies to only some of the
+/// settings, its line names those settings.
 fn caveats(all: &Impacts) -> Vec<String> {
     let one = |caveat: &String| {
         let plans = Vec::from_iter(

@@ -47,7 +47,7 @@ struct RunSummary<'a> {
     impact: Option<Vec<ImpactLine>>,
 }
 
-/// A fault as it occurred. `hit` describes the affected hosts.
+/// The JSON form of one occurrence of a fault. `hit` describes the affected hosts.
 #[derive(Serialize)]
 struct FaultJson<'a> {
     name: &'a str,

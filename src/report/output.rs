@@ -37,8 +37,8 @@ pub struct OutputError {
 }
 
 impl OutputError {
-    /// Returns whether the user's choice of path is the only problem: it is a file, or a folder
-    /// with foreign contents.
+    /// Returns whether the error was caused only by the user's choice of output path. This is the
+    /// case if the path is a file, or a folder that contains files that winstorm did not write.
     pub fn is_refusal(&self) -> bool {
         match self.reason.kind() {
             io::ErrorKind::DirectoryNotEmpty => true,
@@ -89,7 +89,8 @@ pub fn render_all(
     files
 }
 
-/// The file system operations that a batch needs. Tests substitute an implementation that fails.
+/// The file system operations needed to write a set of output files. Tests substitute an
+/// implementation that fails.
 pub(super) trait OutputDisk {
     fn create_dir(&mut self, path: &Path) -> io::Result<()>;
     fn is_dir(&self, path: &Path) -> bool;
@@ -160,7 +161,8 @@ pub(super) fn create_dir(disk: &mut impl OutputDisk, dir: &Path) -> Result<(), O
 
 /// A set of files that are written together.
 pub(super) struct Batch<'a> {
-    /// The writer number, used in temporary names.
+    /// The number that distinguishes this process from other processes writing into the same
+    /// folder. Temporary file names include it.
     pub writer: u32,
     /// The files that an earlier command wrote, relative to the folder.
     pub old: &'a [String],
@@ -170,10 +172,11 @@ pub(super) struct Batch<'a> {
     pub pending: Vec<PendingFile>,
 }
 
-/// Writes all files or none.
+/// Writes the files of `batch` into `dir`, either all of them or none.
 ///
-/// Obsolete files are removed before any rename, and the manifest is renamed first. The manifest
-/// therefore lists every file present, wherever the process is interrupted.
+/// Obsolete files are removed before any new file gets its final name, and the manifest gets its
+/// final name first. The manifest therefore lists every file in the folder, even if the process is
+/// interrupted.
 pub(super) fn write_batch(
     disk: &mut impl OutputDisk,
     dir: &Path,

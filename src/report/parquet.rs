@@ -39,8 +39,8 @@ pub(super) struct ParquetTable {
     rows: usize,
 }
 
-/// The buffered values of a column, in the vector for their type, with the definition and
-/// repetition level of each cell.
+/// The buffered cells of a column. The values are stored in the one vector that matches the
+/// column's type. Parquet's definition level and repetition level are stored for each cell.
 #[derive(Default)]
 struct ParquetColumn {
     texts: Vec<ByteArray>,
@@ -134,7 +134,8 @@ impl ParquetTable {
 }
 
 impl ParquetColumn {
-    /// Appends a cell. `goes_on` is whether it continues the list of the previous cell.
+    /// Appends a cell to the column. `goes_on` is `true` if the cell is a further item of the same
+    /// list as the previous cell.
     fn add(&mut self, cell: ParquetCell<'_>, goes_on: bool) {
         let mut level = self.present;
         match cell {

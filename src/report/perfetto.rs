@@ -28,7 +28,7 @@ pub struct PerfettoWriter<W> {
     /// For each actor, the earliest time in nanoseconds for the next slice on its track, or `None`
     /// if it has no track yet.
     free_from: Vec<Option<u64>>,
-    /// The last thread ID used. `flows` is the last flow ID.
+    /// The most recently allocated thread ID in the trace.
     threads: u64,
     flows: u64,
     messages: BTreeMap<u64, SentMessage>,
@@ -240,8 +240,9 @@ impl<W: Write> PerfettoWriter<W> {
         )
     }
 
-    /// Writes a slice on an actor's own track, and returns its time in nanoseconds. Simultaneous
-    /// slices are spaced two nanoseconds apart, so that a flow binds to exactly one.
+    /// Writes a one-nanosecond slice on the actor's main track, and returns its time in
+    /// nanoseconds. Simultaneous slices are spaced two nanoseconds apart, so that each message
+    /// arrow (a Perfetto flow) attaches to exactly one slice.
     fn mark(&mut self, actor: ActorId, at: SimTime, name: &str, args: Value) -> io::Result<u64> {
         let (place, track) = (actor.0 as usize, (process_of(actor), process_of(actor)));
         let ns = at.0.max(self.free_from[place].unwrap_or(0));

@@ -69,8 +69,8 @@ struct StateJson<'a> {
     tables: OrderedObject<Vec<OrderedObject<&'a String>>>,
 }
 
-/// Returns the state at the end of a run as a JSON object, with all rows. `tables` maps each title
-/// to a list of rows.
+/// Returns the state at the end of a run as a JSON object, without omitting any rows. The object's
+/// `tables` key maps the title of each table to its list of rows.
 pub fn state_json<'a>(
     result: &'a RunResult,
     faults: &[&FaultSpan],

@@ -18,7 +18,7 @@ pub(super) const STRIPS_MAX: usize = 14;
 const LOG_FROM: f64 = 100.0;
 const RADIUS: f64 = 3.5;
 const HEIGHT_MAX: f64 = 96.0;
-/// The space for the title, in pixels. `BELOW` is the space for the axis.
+/// The height reserved for the title above the strips, in pixels.
 const TOP: f64 = 76.0;
 const BELOW: f64 = 58.0;
 
@@ -28,7 +28,8 @@ fn strip_height(chart: &Chart) -> f64 {
     ((f64::from(SIZE.1) - TOP - BELOW) / strips).min(HEIGHT_MAX).floor()
 }
 
-/// Returns the height of a strip chart in pixels, which is no more than its strips need.
+/// Returns the total height of a strip chart, in pixels. A chart with few strips is shorter than
+/// the standard height.
 pub(super) fn height(chart: &Chart) -> u32 {
     let strips = chart.lines.len().clamp(1, STRIPS_MAX) as f64;
     (TOP + BELOW + strip_height(chart) * strips) as u32

@@ -21,13 +21,14 @@ pub(super) const WIDTH_MIN: usize = 60;
 /// to the next line instead of widening the column.
 const NAME_COLUMN_MAX: usize = 44;
 const NAME_COLUMN_MIN: usize = 12;
-/// The maximum number of metrics on the terminal. The rest are counted, and appear in the files.
+/// The maximum number of metrics printed on the terminal. For further metrics, the terminal shows
+/// only how many there are, and the output files have their values.
 const ROWS_MAX: usize = 24;
 /// The maximum width of the host column, so that one long name does not shift every line.
 const WHO_MAX: usize = 16;
-/// The maximum number of faults on the terminal; the files have all.
+/// The maximum number of faults printed on the terminal. The output files list all faults.
 const FAULTS_MAX: usize = 12;
-/// The maximum number of steps on the terminal; the files have all.
+/// The maximum number of steps printed on the terminal. The output files list all steps.
 const STEPS_MAX: usize = 16;
 
 /// The word shown instead of a verdict when a scenario only asks for the impact of a change.
@@ -201,7 +202,8 @@ pub(super) fn heading(out: &mut String, title: &str, style: Style) {
     out.push_str(&format!("\n{}\n", style.paint(Paint::Dim, title)));
 }
 
-/// Appends the number of omitted items, followed by `rest`, if only `shown` of `all` are listed.
+/// Appends a line such as `and 3 more` if a list shows only `shown` of its `all` items. The text
+/// `rest` is added to the end of that line.
 pub(super) fn more(out: &mut String, all: usize, shown: usize, rest: &str) {
     if all > shown {
         out.push_str(&format!("  and {} more{rest}\n", all - shown));
@@ -293,8 +295,9 @@ pub(super) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
     }
 }
 
-/// Returns the rest of a metric name if it belongs to the fault `slug`: `fault.SLUG.detect_time`
-/// gives `detect_time`.
+/// Strips the prefix `fault.SLUG.` from a metric name, where `SLUG` is `slug`. For example,
+/// `fault.SLUG.detect_time` gives `detect_time`. Returns `None` if the metric does not belong to
+/// that fault.
 pub(super) fn fault_metric<'a>(metric: &'a str, slug: &str) -> Option<&'a str> {
     metric.strip_prefix("fault.")?.strip_prefix(slug)?.strip_prefix('.')
 }
@@ -315,8 +318,10 @@ pub(super) fn is_single(m: &Metric) -> bool {
     m.n <= 1 || (m.n > 0 && m.min == m.max && seconds_per(&m.unit).is_none())
 }
 
-/// Returns the metrics that fit, in their original order. Zeros are dropped first, then details,
-/// starting from the end.
+/// Selects at most `ROWS_MAX` metrics for the terminal, and returns them in their original order.
+///
+/// If there are too many, metrics whose value is zero are dropped first, followed by metrics that
+/// the catalogue ranks as details. Within each group, later metrics are dropped first.
 fn most_informative<'a>(catalogue: &Catalogue, rows: &[&'a Metric]) -> Vec<&'a Metric> {
     let mut kept: Vec<_> = rows.iter().copied().enumerate().collect();
     kept.sort_by_cached_key(|(_, m)| {
@@ -397,7 +402,8 @@ fn distributions(
     }
 }
 
-/// Returns the width of the name column next to numbers of width `figures`.
+/// Returns the width of the name column. The preferred width `names` is reduced if necessary to
+/// leave `figures` columns for the numbers.
 fn name_column_width(names: usize, figures: usize, style: Style) -> usize {
     names.min(style.width.saturating_sub(figures + 2)).max(NAME_COLUMN_MIN)
 }
@@ -412,8 +418,8 @@ fn name_cell(result: &RunResult, name: &str, column: usize) -> String {
     }
 }
 
-/// Appends one line per folder after a label, such as `out/  report.html, summary.json,
-/// measures.parquet`. A long line is wrapped between names.
+/// Appends the list of written files, with one line per folder, such as `out/  report.html,
+/// summary.json, measures.parquet`. A long line is wrapped between file names.
 pub(super) fn files(out: &mut String, files: &[PathBuf], style: Style) {
     let mut folders: Vec<(String, Vec<String>)> = Vec::new();
     for file in files {

@@ -6,7 +6,9 @@ const MINUTE: f64 = 60.0;
 const HOUR: f64 = 3600.0;
 const DAY: f64 = 86_400.0;
 
-/// The conventional tick intervals for time, by unit. Longer intervals are multiples of a day.
+/// The conventional intervals between the ticks of a time axis. Each entry is a unit, in seconds,
+/// and the multiples of that unit that may be used. Intervals longer than any listed here are
+/// multiples of a day.
 const TIME_STEPS: [(f64, &[f64]); 4] = [
     (1.0, &[1.0, 2.0, 5.0, 10.0, 15.0, 30.0]),
     (MINUTE, &[1.0, 2.0, 5.0, 10.0, 15.0, 30.0]),

@@ -22,8 +22,8 @@ pub(super) struct TimelineEntry {
     pub(super) step: bool,
 }
 
-/// Formats the metrics and packet counts of the fault occurrence at index `place` of the result.
-/// Each occurrence of a repeating fault has its own.
+/// Formats the metrics and packet counts of the fault occurrence `result.faults[place]`. Each
+/// occurrence of a repeating fault is measured separately.
 pub(super) fn fault_figures(result: &RunResult, place: usize) -> Vec<String> {
     let fault = &result.faults[place];
     let slug = fault.slug();

@@ -12,10 +12,11 @@ use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::Carrier;
 use winstorm_sim::{HostState, StopKind, World, kind};
 
-/// The key under which a fault holds a host that it keeps powered off. See [`ActionContext::hold`].
+/// The aspect name that a fault passes to [`ActionContext::hold`] to record that it keeps a host
+/// powered off.
 pub(crate) const DOWN: &str = "down";
 
-/// The kernel actors that run the parts of a plan.
+/// The event loop's actors that receive the events of a plan's faults, workloads and steps.
 #[derive(Clone, Debug)]
 pub struct PlanActors {
     /// The actor of each fault.
@@ -35,14 +36,18 @@ pub struct ActionState {
     /// The record of randomly drawn actions, or `None` if recording is off.
     pub drawn: Option<DrawnActions>,
     next_request: u32,
-    /// The step being executed, to which later responses to its requests are attributed.
+    /// The scenario step that is being executed, if any. Responses to the requests that the step
+    /// sends are later attributed to the step.
     current_step: Option<StepRef>,
     step_by_request: BTreeMap<u32, StepRef>,
     /// Notes on the outcome of the current step.
     notes: Vec<String>,
     /// Deferred actions, by due time and host.
     deferred: BTreeMap<(SimTime, HostRef), Vec<DeferredAction>>,
-    /// The number of faults that hold each (host, aspect, instance number).
+    /// The number of active faults that hold each aspect of a host; see `ActionContext::hold`.
+    ///
+    /// The key consists of the host, the name of the aspect, such as `DOWN`, and a number that
+    /// distinguishes several instances of that aspect.
     held: BTreeMap<(HostRef, &'static str, u32), u32>,
     /// Hosts to boot once no fault keeps them powered off.
     to_boot: BTreeSet<HostRef>,
@@ -70,11 +75,14 @@ impl ActionContext<'_> {
         self.sched.now()
     }
 
-    /// Acquires (if `begins`) or releases a fault's hold on the aspect `what` of `host`. Several
-    /// faults may hold the same aspect; `number` distinguishes instances of it.
+    /// Records that a fault begins or ends affecting one aspect of `host`, such as its power.
+    /// Overlapping faults are counted, so that the effect lasts until the last one ends.
     ///
-    /// Returns whether the caller should apply the change, which is `false` on release while
-    /// another fault still has a hold.
+    /// `what` names the aspect, and `number` distinguishes several instances of it. `begins` is
+    /// `true` at the start of the fault and `false` at its end.
+    ///
+    /// Returns `true` if the caller should now apply or undo the effect. The result is `false` only
+    /// when a fault ends while another fault still affects the same aspect.
     pub fn hold(&mut self, host: HostRef, what: &'static str, number: u32, begins: bool) -> bool {
         let before = self.state.held.remove(&(host, what, number)).unwrap_or(0);
         let count = if begins { before + 1 } else { before.saturating_sub(1) };
@@ -82,14 +90,17 @@ impl ActionContext<'_> {
         begins || count == 0
     }
 
-    /// Returns the instance numbers of the aspect `what` of `host` that faults currently hold.
+    /// Returns the instances of the aspect `what` of `host` that active faults currently affect.
+    /// Each instance is identified by the `number` that was passed to `ActionContext::hold`.
     pub fn held(&self, host: HostRef, what: &'static str) -> impl DoubleEndedIterator<Item = u32> {
         let all = self.state.held.range((host, what, 0)..=(host, what, u32::MAX));
         all.map(|((.., number), _)| *number)
     }
 
-    /// Keeps `host` powered off. A host that was running boots again when the last such hold is
-    /// released.
+    /// Prevents `host` from booting until a matching call to `release_down`. Calls from overlapping
+    /// faults are counted.
+    ///
+    /// If the host is not off at the time of this call, it boots again after the last release.
     pub fn keep_down(&mut self, host: HostRef) {
         self.hold(host, DOWN, 0, true);
         if self.world.host(host.id()).state() != HostState::Off {
@@ -97,7 +108,8 @@ impl ActionContext<'_> {
         }
     }
 
-    /// Releases one hold taken by `keep_down`.
+    /// Undoes one call to `keep_down`. If no other fault keeps `host` off and a boot is pending,
+    /// the host boots.
     pub fn release_down(&mut self, host: HostRef) {
         if self.hold(host, DOWN, 0, false) && self.state.to_boot.remove(&host) {
             self.boot(host);
@@ -120,8 +132,10 @@ impl ActionContext<'_> {
         self.world.boot(id, takes, self.sched);
     }
 
-    /// Executes a step. Returns the notes on its immediate outcome, as a suffix for its
-    /// description.
+    /// Executes the scenario step `step` by calling `act`.
+    ///
+    /// Returns the notes that `act` added about the step's immediate outcome. Each note is preceded
+    /// by `; `, so the result can be appended to the step's description.
     pub(super) fn execute_step(
         &mut self,
         step: StepRef,
@@ -152,10 +166,11 @@ impl ActionContext<'_> {
         hosts
     }
 
-    /// Records a workload's action on `host` at time `at` as the equivalent entry of `list` (`step`
-    /// or `fault`). See [`WorkloadAction`].
+    /// Records a workload's action on `host` at time `at`, in the form of a scenario entry that
+    /// would have the same effect. Does nothing if recording is off. See [`WorkloadAction`].
     ///
-    /// `keys` receives the name of the host and returns the keys of the entry.
+    /// `list` is the kind of entry, `step` or `fault`. `keys` is called with the host's name and
+    /// returns the text of the entry's keys.
     pub fn record_equivalent_entry(
         &mut self,
         list: &'static str,
@@ -173,8 +188,10 @@ impl ActionContext<'_> {
         self.state.notes.push(warning.into());
     }
 
-    /// Notes on how many of `hosts` the current step has no effect, with the reason for the first
-    /// such host.
+    /// Adds a note to the current step if the step has no effect on some of `hosts`.
+    ///
+    /// `why` returns the reason why a host is unaffected, or `None` if the step affects that host.
+    /// The note gives the number of unaffected hosts and the reason for the first one.
     pub fn note_no_effect(
         &mut self,
         hosts: &[HostRef],
@@ -198,7 +215,8 @@ impl ActionContext<'_> {
         request
     }
 
-    /// Attributes the future response to `request` to the current step.
+    /// Records that the current step sent `request`, so that the response can later be attributed
+    /// to the step.
     pub fn track_request(&mut self, request: u32) {
         self.state.step_by_request.extend(self.state.current_step.map(|step| (request, step)));
     }
@@ -220,7 +238,8 @@ impl ActionContext<'_> {
         acts.into_iter().for_each(|act| act(self));
     }
 
-    /// Takes a link or router down for the fault occurrence `by`. The part may already be down.
+    /// Takes the link or router `part` down on behalf of the fault occurrence with index `by`.
+    /// Another fault may already have taken `part` down.
     pub(super) fn take_down(&mut self, part: Carrier, by: usize) {
         let broken = self.state.broken.entry(part).or_default();
         broken.active.push(by);
@@ -277,7 +296,9 @@ impl ActionState {
     }
 }
 
-/// Returns why `host` cannot act, as a phrase that follows its name, or `None` if the host is on.
+/// Returns the reason why `host` cannot act, or `None` if the host is running normally.
+///
+/// The reason is a phrase that can follow the host's name, such as "is off".
 pub fn unavailable_reason(host: HostRef, world: &World) -> Option<&'static str> {
     match world.host(host.id()).state() {
         HostState::On => None,
@@ -294,21 +315,26 @@ pub fn unavailable_reason(host: HostRef, world: &World) -> Option<&'static str> 
 struct CarrierOutages {
     /// The active fault occurrences, in order of start time.
     active: Vec<usize>,
-    /// Each occurrence that drops have been attributed to, oldest first, with the part's drop count
-    /// at that point. An entry outlives its fault, because packets in flight when a link fails are
+    /// The history of which fault occurrence is charged with dropped packets, oldest first.
+    ///
+    /// Each entry holds an occurrence and the total drop count of the link or router when that
+    /// occurrence took over. All drops up to the next entry are charged to that occurrence. An
+    /// entry stays in effect after its fault ends, because packets in flight when a link fails are
     /// counted as lost only later.
     attributions: Vec<(usize, u64)>,
 }
 
 impl CarrierOutages {
-    /// Returns how many of the part's `dropped_packets` packets are attributed to the occurrence `index`.
+    /// Returns the number of dropped packets that are charged to the fault occurrence `index`.
+    /// `stopped` is the total number of packets that the link or router has dropped so far.
     fn share(&self, index: usize, stopped: u64) -> u64 {
         let until = self.attributions.iter().skip(1).map(|(_, from)| *from).chain([stopped]);
         let spans = self.attributions.iter().zip(until);
         spans.filter(|((of, _), _)| *of == index).map(|((_, from), until)| until - from).sum()
     }
 
-    /// Attributes further drops to the earliest active occurrence.
+    /// Charges all further dropped packets to the active fault occurrence that began first.
+    /// `stopped` is the total number of packets that the link or router has dropped so far.
     fn update_attribution(&mut self, stopped: u64) {
         let last = self.attributions.last().map(|(of, _)| *of);
         if let Some(&first) = self.active.first().filter(|first| Some(**first) != last) {

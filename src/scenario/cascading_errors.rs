@@ -46,10 +46,13 @@ struct Entity<'a> {
     has_broken_dependency: bool,
 }
 
-/// A table's index and the index of a key in it. `None` denotes the table itself.
+/// The position of a key in the scenario document: the index of a table, and the index of the key
+/// within that table.
+///
+/// A key index of `None` refers to the table as a whole.
 type TableSlot = (usize, Option<usize>);
 
-/// A key or value of the document, with its position in the outline.
+/// A key or value in the scenario document, together with the entity and table that contain it.
 struct Token<'a> {
     span: Span,
     entity: Option<usize>,
@@ -64,20 +67,25 @@ struct Outline<'a> {
     setups: Vec<&'static dyn Setup>,
     entities: Vec<Entity<'a>>,
     tokens: Vec<Token<'a>>,
-    /// For each table, its strings (excluding those of nested tables) and its slot in the enclosing
-    /// table.
+    /// The tables of the document.
+    ///
+    /// Each entry holds the strings that appear directly in the table, excluding those in nested
+    /// tables. The entry also holds the table's position in its enclosing table, if there is one.
     tables: Vec<(Vec<&'a str>, Option<TableSlot>)>,
     /// The keys that have an error.
     faulty: BTreeSet<TableSlot>,
-    /// The language's keys whose values define named entities, such as a host's services.
+    /// The scenario keys whose value is a table that defines further named entities, such as the
+    /// key for a host's services.
     with_parts: Vec<&'static str>,
-    /// The language's keys whose values refer to other entities by key, such as the subnets of a
-    /// host's adapters.
+    /// The scenario keys whose value is a table keyed by the names of other entities. For example,
+    /// a host's adapters are keyed by subnet name.
     with_references: Vec<&'static str>,
 }
 
-/// Lowers a document to a plan, reporting each root error once. The plan is complete only if no
-/// error was added.
+/// Converts a parsed scenario document to a plan, adding any errors to `out`. Errors that merely
+/// follow from another error are omitted.
+///
+/// The plan is complete only if no error was added.
 pub(crate) fn plan_of(
     plugins: &Plugins,
     root: &Table,
@@ -92,8 +100,10 @@ pub(crate) fn plan_of(
     plan
 }
 
-/// Removes the errors that are consequences of others. The first `shapes` errors come from
-/// structural validation and are always kept.
+/// Removes from `out` the errors that merely follow from other errors.
+///
+/// `shapes` is the number of errors at the start of `out` that were found by validating the
+/// document's structure. These errors are always kept.
 fn drop_cascading_errors(plugins: &Plugins, root: &Table, shapes: usize, out: &mut Diagnostics) {
     if out.len() < 2 || out.len() == shapes {
         return;
@@ -182,7 +192,8 @@ impl<'a> Outline<'a> {
         file
     }
 
-    /// Records the keys of `spec` whose values are tables keyed by names.
+    /// Finds the keys of `spec` whose value is a table keyed by names, and records each such key in
+    /// `with_parts` or `with_references`.
     fn collect_named_keys(&mut self, plugins: &Plugins, spec: &Spec) {
         for key in spec.all_keys(plugins.vocabulary()) {
             match key.kind {
@@ -224,8 +235,11 @@ impl<'a> Outline<'a> {
         self.walk(&entry.node, thing, slot);
     }
 
-    /// Adds a synthetic one-key table around an entity, so that errors in its siblings do not
-    /// affect it.
+    /// Adds an artificial table that contains only one entity, and returns the entity's position in
+    /// that table.
+    ///
+    /// An error can be suppressed because of an error in another key of the same table. The
+    /// artificial table separates an entity from its sibling entities for this purpose.
     fn add_wrapper_table(&mut self, around: Option<TableSlot>) -> TableSlot {
         self.tables.push((Vec::new(), around));
         (self.tables.len() - 1, Some(0))
@@ -299,7 +313,8 @@ impl<'a> Outline<'a> {
         }
     }
 
-    /// Returns `true` if an entity's `key`, possibly misspelled, holds a table of named entities.
+    /// Returns `true` if the value of `key` in the entity at index `thing` is a table that defines
+    /// further named entities. A slightly misspelled `key` is recognised too.
     fn has_parts(&self, thing: usize, key: &str) -> bool {
         matches!(
             self.entities[thing].sort,
@@ -341,7 +356,8 @@ impl<'a> Outline<'a> {
             || below.is_some_and(|table| texts(table).any(leans))
     }
 
-    /// Returns `true` if an enclosing table has an error in another key, or lacks a required key.
+    /// Returns `true` if a table that encloses `slot` has an error elsewhere: either in a different
+    /// key, or because a required key is missing.
     fn has_sibling_error(&self, slot: TableSlot) -> bool {
         std::iter::successors(Some(slot), |(table, _)| self.tables[*table].1).any(|(table, key)| {
             self.faulty.range((table, None)..(table + 1, None)).any(|(_, other)| *other != key)
@@ -353,7 +369,11 @@ impl<'a> Outline<'a> {
         std::iter::successors(thing, |&thing| self.entities[thing].parent)
     }
 
-    /// Returns `true` if `text` may refer to a broken entity other than `own` and its ancestors.
+    /// Returns `true` if `text` may refer to an entity that has an error or depends on an entity
+    /// with an error.
+    ///
+    /// `own` is the entity in which `text` appears. That entity and the entities that enclose it
+    /// are not considered.
     fn refers_to_broken(&self, text: &str, own: Option<usize>) -> bool {
         let is_around = |thing: usize| self.self_and_ancestors(own).any(|outer| outer == thing);
         let is_broken = |thing: &Entity<'_>| {
@@ -397,7 +417,8 @@ impl<'a> Outline<'a> {
 }
 
 impl Entity<'_> {
-    /// Returns `true` if `text` may refer to this entity, alone or among others.
+    /// Returns `true` if `text` may refer to this entity, either directly or as one of a set of
+    /// entities, such as `hosts` or `wins-*`.
     fn may_be_named_by(&self, setups: &[&dyn Setup], text: &str) -> bool {
         let text = text.trim();
         match text {
@@ -422,8 +443,10 @@ impl Entity<'_> {
     }
 }
 
-/// Returns the parts of `text` that must be names: the whole text or, after a protocol's role
-/// keyword, only the subjects of that role.
+/// Returns the parts of `text` that must be the names of entities.
+///
+/// For text of the form `ROLE of A` or `ROLE of A on B`, where `ROLE` is a role that a protocol
+/// defines, the parts are `A` and `B`. Any other text is a single name.
 fn names_in<'a>(setups: &[&dyn Setup], text: &'a str) -> Vec<&'a str> {
     match text.split_once(" of ") {
         Some((role, of))
@@ -435,8 +458,11 @@ fn names_in<'a>(setups: &[&dyn Setup], text: &'a str) -> Vec<&'a str> {
     }
 }
 
-/// Returns the labels by which a fault or step may be referred to, including those under a
-/// misspelled key and the derived label.
+/// Returns the labels by which other parts of the scenario may refer to the fault or step in
+/// `table`.
+///
+/// The result includes any explicit label, even under a misspelled key, and the default label that
+/// is derived from the table's contents.
 fn labels(vocabulary: &Vocabulary, kind: &str, table: &Table) -> Vec<String> {
     let made =
         if kind == "step" { made_step_label(table) } else { default_label(vocabulary, table) };
@@ -445,7 +471,11 @@ fn labels(vocabulary: &Vocabulary, kind: &str, table: &Table) -> Vec<String> {
     text.filter_map(|entry| entry.node.text().map(str::to_string)).chain([made]).collect()
 }
 
-/// Returns `true` if `word`, which may be a pattern, could match `name`, which may be a template.
+/// Returns `true` if the reference `word` could refer to an entity called `name`.
+///
+/// `word` may contain a `*` wildcard, and either argument may contain a placeholder in braces.
+/// Where an exact match cannot be determined, only the text before the first wildcard or
+/// placeholder is compared.
 fn may_mean(word: &str, name: &str) -> bool {
     let fixed = |text: &str| text.find(['*', '{']).map(|at| text[..at].to_lowercase());
     let plain = word.split_once('#').map_or(word, |(base, _)| base).to_lowercase();

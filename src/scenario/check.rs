@@ -15,7 +15,8 @@ use winstorm_wire::{CodePage, ParsedName, Suffix, UnknownCodePage};
 
 /// The maximum number of allowed keys or keywords listed in a message.
 const KEYS_LISTED: usize = 16;
-/// The maximum number of tables listed as accepting a key.
+/// The maximum number of tables that an "unknown key" hint lists as places where the suggested key
+/// is valid.
 const TABLES_LISTED: usize = 3;
 
 /// Checks the structure of a whole scenario, reading its names in its own code page.
@@ -154,7 +155,10 @@ fn unknown_key(
     (diagnostic.note(takes(near)), near)
 }
 
-/// Returns the nested table that accepts `key`: one that is present, or else the only candidate.
+/// Finds the nested table in which the misplaced `key` belongs, and returns that table's name.
+///
+/// A nested table that accepts `key` and is present in `table` is preferred. Otherwise, a name is
+/// returned only if exactly one nested table of `spec` accepts `key`.
 fn belongs_in(
     vocabulary: &Vocabulary,
     key: &str,
@@ -170,7 +174,8 @@ fn belongs_in(
     there.or(if let [one] = inner.as_slice() { Some(*one) } else { None })
 }
 
-/// Checks a value. `key` and `key_span` name it in messages.
+/// Checks that `node` is a valid value of `kind`, and adds any errors to `out`. Error messages
+/// refer to the value by `key` and `key_span`.
 fn check(
     vocabulary: &Vocabulary,
     page: CodePage,
@@ -329,7 +334,8 @@ fn is_self_explanatory(diagnostic: &Diagnostic) -> bool {
 ///
 /// # Errors
 ///
-/// Fails if the value has the wrong type, in which case the reason is empty, or cannot be parsed.
+/// Fails if the value has the wrong type or cannot be parsed. For a wrong type, the error's `why`
+/// text is empty.
 pub fn check_scalar(
     vocabulary: &Vocabulary,
     page: CodePage,

@@ -20,15 +20,15 @@ pub struct Condition {
     pub description: String,
     /// The way in which the condition is evaluated.
     pub evaluation: ConditionEvaluation,
-    /// The hosts concerned, used to detect a condition that holds only because none of them was
-    /// ever powered on.
+    /// The hosts that the condition is about. The list is used to detect a condition that holds
+    /// only because none of these hosts was ever powered on.
     pub about: Vec<HostRef>,
     /// Typed metadata that the condition declares about itself.
     pub facts: Facts,
-    /// Returns `true` if the condition merely reads back what the given step writes.
+    /// Returns `true` if the condition only checks a value that the given step sets directly.
     pub echoes: Box<dyn Fn(&Step) -> bool + Send + Sync>,
-    /// Describes what still prevents the condition at the end of the run, beyond what was found at
-    /// the violation.
+    /// Describes why the condition still does not hold at the end of the run. The text supplements
+    /// the description recorded at the time of the violation.
     pub final_state: Option<Box<dyn Fn(&View<'_>) -> String + Send + Sync>>,
     /// For a condition on named invariants, finds the first violation within an interval.
     pub first_violation:
@@ -41,8 +41,9 @@ pub enum ConditionEvaluation {
     Level(Level),
     /// A predicate that is true or false at every instant for each of many hosts.
     Each(PerHostCondition),
-    /// A predicate on each lookup, which returns `Some(true)` if the lookup supports the condition,
-    /// `Some(false)` if it contradicts it, and `None` if it is irrelevant.
+    /// A predicate that is applied to each completed lookup. The predicate returns `Some(true)` if
+    /// the lookup supports the condition, `Some(false)` if the lookup contradicts the condition,
+    /// and `None` if the lookup is irrelevant.
     Lookup(Box<dyn Fn(&CompletedLookup<'_>) -> Option<bool> + Send + Sync>),
     /// A test of whether any of these hosts logs the event with this ID.
     Event(Vec<HostRef>, u32),
@@ -70,8 +71,8 @@ pub struct Level {
     pub found: ViewFn<Option<String>>,
 }
 
-/// A state predicate on each of many hosts. A change at one host needs only that host to be
-/// re-evaluated.
+/// A state predicate that is evaluated separately for each of many hosts. When a host changes, only
+/// that host is re-evaluated.
 pub struct PerHostCondition {
     /// The hosts to which the predicate applies, in order.
     pub hosts: Vec<HostRef>,
@@ -93,11 +94,14 @@ pub struct Tally {
     /// The length of the windows to which the limit applies; `None` applies it to the whole
     /// interval.
     pub window: Option<SimDuration>,
-    /// Classifies an outcome as `(counts toward the limit, counts toward the total)`.
+    /// Classifies the outcome of a lookup. The first flag is `true` if the lookup is one of those
+    /// whose number is limited. The second flag is `true` if the lookup counts toward the total.
     pub counts: fn(LookupResult) -> (bool, bool),
-    /// Returns `true` if the given `(limited, total)` counts are within the limit.
+    /// Returns `true` if the limit is met. The arguments are the number of lookups with the limited
+    /// outcomes and the total number of lookups counted.
     pub holds: Box<dyn Fn(u64, u64) -> bool + Send + Sync>,
-    /// Whether exceeding the limit is irreversible.
+    /// Whether the result is final once the limit is exceeded, so that later lookups cannot change
+    /// it.
     pub is_final: bool,
     /// The message reported if no lookup was counted.
     pub none: &'static str,
@@ -122,7 +126,8 @@ pub struct IntervalCondition {
     pub evaluate: Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> (bool, String) + Send + Sync>,
     /// Returns the reason why the condition cannot be evaluated, if there is one.
     pub inconclusive_reason: ViewFn<Option<&'static str>>,
-    /// Given whether the condition holds now, returns `true` if that result can no longer change.
+    /// Returns `true` if the condition's result can no longer change. The argument is whether the
+    /// condition holds now.
     pub is_final: Box<dyn Fn(bool) -> bool + Send + Sync>,
 }
 
@@ -186,7 +191,8 @@ impl Condition {
         self
     }
 
-    /// Sets the predicate that recognizes steps whose effect the condition merely reads back.
+    /// Sets the predicate that recognizes a step that directly sets the value which this condition
+    /// checks.
     pub fn echoes(self, step: impl Fn(&Step) -> bool + Send + Sync + 'static) -> Condition {
         Condition { echoes: Box::new(step), ..self }
     }
@@ -197,8 +203,10 @@ impl Condition {
     }
 }
 
-/// Picks the item to report: the first that does not satisfy `fits`, or else the first of all,
-/// since all of them fitting is then the unwanted result.
+/// Picks the item to show in the report of a failed expectation.
+///
+/// Returns the first item that does not satisfy `fits`. If every item satisfies `fits`, then
+/// fitting is itself the unwanted result, and the first item is returned.
 pub fn first_mismatch<T: Copy>(all: &[T], fits: impl Fn(T) -> bool) -> Option<T> {
     all.iter().copied().find(|&one| !fits(one)).or(all.first().copied())
 }

@@ -14,24 +14,28 @@ use std::fmt::Write;
 use winstorm_base::figures::pluralize;
 use winstorm_wire::CodePage;
 
-/// The parts of a scenario that must be correct for an error to be real, rather than a consequence
-/// of another error.
+/// The other parts of a scenario on which an error depends. If one of those parts is itself wrong,
+/// the error may be only a consequence of that problem.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum Basis {
-    /// The items that the erroneous value, or the values next to it, refer to.
+    /// The error depends on the items referred to by the erroneous value or by the values next to
+    /// it.
     #[default]
     Nearby,
-    /// The whole enclosing entry and its dependencies, such as the subnet of a host.
+    /// The error depends on the whole enclosing entry and on everything that the entry needs, such
+    /// as the subnet of a host.
     Around,
-    /// No other part: the name does not exist.
+    /// The error reports a name that does not exist, and depends on no other part of the scenario.
     Name,
-    /// No other part: the value is malformed, and any other error about it is a consequence.
+    /// The error reports a malformed value, and depends on no other part of the scenario. Any other
+    /// error about the same value is a consequence of this one.
     Value,
-    /// The connections between subnets.
+    /// The error depends on the connections between subnets.
     Network,
-    /// All hosts, clusters and workloads, because the error is that none of them matches.
+    /// The error reports that no host, cluster or workload matches, so it depends on all hosts,
+    /// clusters and workloads.
     Scenario,
-    /// All faults, because the error is that none of them matches.
+    /// The error reports that no fault matches, so it depends on all faults.
     Faults,
 }
 
@@ -46,7 +50,8 @@ pub struct Diagnostic {
     pub hint: Option<String>,
     /// Additional lines shown below the source, such as the allowed values.
     pub notes: Vec<String>,
-    /// The location in another file, if the problem is in a file that the scenario names at `span`.
+    /// The location of the problem, if it is in another file that the scenario refers to. In that
+    /// case, `span` points to the place where the scenario names that file.
     pub line: Option<Box<FileLine>>,
     /// The other parts of the scenario that the diagnostic depends on.
     pub basis: Basis,
@@ -69,7 +74,7 @@ pub struct Diagnostics {
     path: Box<str>,
     text: Box<str>,
     overrides: Box<[String]>,
-    /// The `--vary` arguments. Their source numbers follow those of the overrides.
+    /// The `--vary` arguments. In `Span::source`, they are numbered after the `--set` overrides.
     varied: Vec<String>,
     list: Vec<Diagnostic>,
     warnings: Vec<Diagnostic>,
@@ -83,7 +88,7 @@ struct ResolvedLocation<'a> {
     column: usize,
     /// The number of characters to underline.
     marked: usize,
-    /// The whole line.
+    /// The text of the source line that contains the location.
     text: &'a str,
 }
 
@@ -134,7 +139,8 @@ impl Diagnostic {
         self.suggest(nearest(word, known.into_iter())).note(all)
     }
 
-    /// Replaces the last note with `note` if that note is an empty list.
+    /// Replaces the last note with `note` if the last note is a heading with no items after it.
+    /// `suggest_among` produces such a note when there are no known names.
     pub fn if_none(mut self, note: &str) -> Diagnostic {
         if self.notes.pop_if(|last| last.ends_with(": ")).is_some() {
             self.note(note)
@@ -183,7 +189,8 @@ impl Diagnostics {
         self.list.retain(stays);
     }
 
-    /// Adds a note to the error at the first of `places`, saying that it also occurs at the others.
+    /// Adds a note to the error located at `places[0]`. The note lists the remaining `places` as
+    /// further locations of the same error.
     pub fn repeat(&mut self, places: &[Span]) {
         let Some((first, others)) = places.split_first().filter(|(_, others)| !others.is_empty())
         else {
@@ -363,8 +370,8 @@ impl Diagnostics {
     }
 }
 
-/// Returns a note that lists the `places` other than `own`, if there are any. Each is a file or
-/// option name with a line number.
+/// Returns a note that lists the `places` other than `own`, or `None` if there are none. A place
+/// consists of the name of a file or command-line option, and a line number.
 fn other_locations_note(own: (&str, usize), mut places: Vec<(&str, usize)>) -> Option<String> {
     places.retain(|place| *place != own);
     places.sort_unstable();
@@ -406,7 +413,8 @@ pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&
     near.min_by_key(|&(d, k)| (d, k)).map(|(_, k)| k)
 }
 
-/// Joins at most `most` names for a message: `near` first, then the others in their original order.
+/// Joins the names in `known` with commas, for use in a message. The name `near` comes first, and
+/// the rest keep their order. The list is cut off after `most` names.
 pub fn listed<'a>(near: Option<&str>, known: impl Iterator<Item = &'a str>, most: usize) -> String {
     let mut names: Vec<&str> = known.collect();
     names.sort_by_key(|name| Some(*name) != near);

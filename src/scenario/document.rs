@@ -17,7 +17,7 @@ pub struct Item {
     pub value: Toml,
 }
 
-/// A TOML value. Numbers stay as text where no consumer needs more.
+/// A TOML value. Floats and dates are represented only by the name of their type.
 #[derive(Clone, Debug)]
 pub enum Toml {
     /// A TOML string.
@@ -60,8 +60,8 @@ impl Item {
     pub fn keys(&self) -> &Table {
         self.table().unwrap_or(&EMPTY)
     }
-    /// Returns the value of `key` if this is a table, or else this value itself, which is shorthand
-    /// for that key.
+    /// Returns the value of `key` if this item is a table. Otherwise, returns the item itself,
+    /// because a plain value is shorthand for `{ key = value }`.
     pub fn or_key(&self, key: &str) -> Option<&Item> {
         self.table().map_or(Some(self), |table| table.get(key))
     }

@@ -4,8 +4,8 @@
 use super::types::{FaultRef, HostRef, WorkloadRef};
 use winstorm_base::SimTime;
 
-/// The maximum number of actions recorded per workload. Beyond that, the volume matters rather than
-/// any single action.
+/// The maximum number of actions recorded per workload. For a workload with more actions than this,
+/// the overall load matters rather than any single action.
 const ACTIONS_MAX: usize = 2000;
 
 /// The faults, boots and workload actions that were drawn at random in a run.

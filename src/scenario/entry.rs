@@ -6,7 +6,8 @@
 use super::plan::Plan;
 use super::types::{BundleRef, FaultRef, StepRef, WorkloadRef};
 
-/// A reference to a scenario entry that causes activity.
+/// A reference to a scenario entry that makes something happen during a run: a workload, a fault, a
+/// step or a bundle of faults or steps.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum EntryRef {
     /// A workload, which generates client activity.
@@ -59,8 +60,8 @@ impl Plan {
         }
     }
 
-    /// Returns the scenario's stated reason why no expectation depends on `entry`, if it is marked
-    /// as background.
+    /// Returns the `background` text of `entry`, if it has one. The text is the scenario's
+    /// explanation of why no expectation depends on the entry.
     pub fn background_of(&self, entry: EntryRef) -> Option<&str> {
         let reason = match entry {
             EntryRef::Workload(workload) => &self.workloads[workload.index()].background,

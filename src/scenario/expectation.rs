@@ -16,8 +16,8 @@ pub struct ExpectPlan {
     pub kind: ExpectKind,
     /// The condition to evaluate.
     pub condition: Condition,
-    /// For a condition on lookups, the minimum number that it must evaluate. With fewer, the
-    /// expectation fails regardless of their outcomes.
+    /// The minimum number of lookups that a condition on lookups must evaluate. If fewer lookups
+    /// are evaluated, the expectation fails regardless of their outcomes.
     pub lookups_min: Option<u64>,
 }
 

@@ -30,8 +30,8 @@ pub struct Boots(pub Vec<HostRef>);
 /// The fact that an action moves hosts to other subnets.
 pub struct Moves;
 
-/// The fact that an action edits the registry of the target hosts, with the key and value name if
-/// it sets a single value.
+/// The fact that an action edits the registry of the target hosts. If the action sets a single
+/// value, the second field holds the registry key and the value's name.
 pub struct Edits(pub HostTarget, pub Option<(KeyPath, String)>);
 
 /// The fact that an action performs lookups, by any protocol.
@@ -43,7 +43,7 @@ pub struct NamesWanted(pub Vec<winstorm_wire::NetbiosName>);
 /// The fact that a step's change may take up to this long to reach all hosts.
 pub struct PropagationDelay(pub winstorm_base::SimDuration);
 
-/// Marks a group of hosts that run a server which others know by its address. Set it with
-/// [`WorldPlan::set_part_of_group`](super::WorldPlan::set_part_of_group).
+/// Marks a group of hosts that run a server which other hosts contact by its IP address. Set the
+/// marker with [`WorldPlan::set_part_of_group`](super::WorldPlan::set_part_of_group).
 #[derive(Debug)]
 pub struct NeedsFixedAddress;

@@ -28,7 +28,8 @@ index_type!(
     VirtualServerRef
 );
 
-/// A network name that belongs to whichever node currently runs it.
+/// A NetBIOS name and address that move between the nodes of a cluster. The name belongs to the
+/// node on which it is currently running.
 pub struct VirtualServer {
     /// The name, with the server suffix `<20>`.
     pub name: NetbiosName,

@@ -15,16 +15,18 @@ pub struct FaultPlan {
     pub label: String,
     /// The behavior of the fault.
     pub what: Fault,
-    /// The name of the fault's family in a swarm.
+    /// The name of the family to which the fault belongs. A swarm uses the name to group related
+    /// faults.
     pub family: String,
     /// The times at which the fault begins.
     pub schedule: FaultSchedule,
     /// The range from which each occurrence's duration is drawn, if the file specifies one.
     pub lasts: Option<DurationRange>,
-    /// The scenario's stated reason why no expectation depends on the fault, if it is marked as
-    /// background.
+    /// The scenario's explanation of why no expectation depends on this fault. `None` unless the
+    /// fault is marked as background.
     pub background: Option<String>,
-    /// The bundle that the fault belongs to, if it shares an entry with other faults.
+    /// The bundle that the fault belongs to, if `each_of` expanded one scenario entry into this
+    /// fault and others.
     pub bundle: Option<BundleRef>,
 }
 
@@ -87,8 +89,9 @@ pub struct Fault {
     pub no_effect_check: NoEffectCheck,
 }
 
-/// Returns the reason why a fault would have no effect on any of its target hosts, as a phrase to
-/// follow their names.
+/// A function that checks whether a fault would have no effect on any of its target hosts. If so,
+/// the function returns the reason as a phrase to print after the host names, such as "off
+/// already".
 type NoEffectCheck = Box<dyn Fn(&[HostRef], &World) -> Option<&'static str> + Send + Sync>;
 
 impl Fault {
@@ -130,8 +133,8 @@ impl Fault {
         self.with_no_effect_check(off_already)
     }
 
-    /// Sets the check that returns the reason why an occurrence would have no effect, if that is
-    /// the case.
+    /// Sets the function that detects an occurrence of the fault that would have no effect. `why`
+    /// returns the reason for such an occurrence, and `None` for any other.
     pub fn with_no_effect_check(
         self,
         why: impl Fn(&[HostRef], &World) -> Option<&'static str> + Send + Sync + 'static,

@@ -51,14 +51,15 @@ pub enum Kind {
     Name,
     /// A NetBIOS name without suffix.
     BareName,
-    /// The name of something defined in the scenario. The string is its kind, for messages.
+    /// The name of something defined elsewhere in the scenario. The string tells error messages
+    /// what kind of thing the name must refer to.
     Ref(&'static str),
     /// A host name or an IPv4 address.
     HostOrAddress,
     /// A set of hosts, written as a string or a list of strings.
     Hosts,
-    /// A name or a list of names, such as of links, routers or subnets. The string is their kind,
-    /// for messages.
+    /// A name or a list of names, such as the names of links, routers or subnets. The string tells
+    /// error messages what kind of thing the names must refer to.
     Refs(&'static str),
     /// A time, the label of a fault or step, or `heal`.
     Moment,
@@ -66,7 +67,8 @@ pub enum Kind {
     List(&'static Kind),
     /// A table with the given specification.
     Table(&'static Spec),
-    /// A table keyed by user-defined names. The string is the kind of thing named, for messages.
+    /// A table whose keys are names chosen by the user. The string tells error messages what kind
+    /// of thing is being named. The `Kind` is the type of each value.
     Named(&'static str, &'static Kind),
     /// A value of any of the given types.
     Either(&'static [Kind]),
@@ -94,9 +96,10 @@ pub struct Key {
 pub struct Choice {
     /// A phrase for what the choice determines, such as `what breaks`.
     pub decides: &'static str,
-    /// The kind of keyword whose keys, from all plugins, are alternatives.
+    /// If set, every keyword of this kind that any plugin defines is one of the alternatives.
     pub keywords: Option<KeywordKind>,
-    /// Further alternatives, listed after the keywords.
+    /// Alternative keys that do not come from plugins. Messages list them after the plugins'
+    /// keywords.
     pub fixed: &'static [Key],
 }
 
@@ -164,22 +167,25 @@ pub struct Spec {
     pub more: &'static [Key],
     /// Groups of keys of which exactly one is required.
     pub choices: &'static [Choice],
-    /// The kind of keyword whose keys install services in this table, if it describes a host or router.
+    /// For a table that describes a host or a router, the kind of plugin keyword that installs a
+    /// service on it. The table accepts all keywords of this kind as keys.
     pub services: Option<KeywordKind>,
 }
 
-/// Synonyms from other tools, as pairs of `(foreign terms, local equivalents)`.
+/// A list that maps terms used by other tools to the keys and keywords of the scenario language.
+/// Each pair holds a list of foreign terms and a list of their equivalents.
 ///
-/// Foreign terms are lowercase with underscores. The first equivalent key or keyword that is valid
-/// in the context is suggested.
+/// Foreign terms are lowercase with underscores. When a scenario uses one, the error message
+/// suggests the first equivalent that is valid in the context.
 pub type Synonyms = &'static [(&'static [&'static str], &'static [&'static str])];
 
 /// Keys that a plugin adds to a table of the core language.
 pub struct ContributedKeys {
     /// The target table, identified by its description, such as `a host`.
     pub to: &'static str,
-    /// The existing key after which messages list these keys, or empty to list them last. The most
-    /// used keys come first.
+    /// The position of these keys when a message lists the keys of the table. They follow the
+    /// existing key with this name, or come last if the name is empty. Such lists put the most
+    /// frequently used keys first.
     pub after: &'static str,
     /// The keys to add.
     pub keys: &'static [Key],
@@ -206,8 +212,10 @@ impl Spec {
     pub fn is_common_key(&self, name: &str) -> bool {
         self.keys.iter().chain(self.more).any(|key| key.name == name)
     }
-    /// Returns the required keys. An entry that expands to several has none, because each part may
-    /// supply them instead.
+    /// Returns the keys that the table must contain.
+    ///
+    /// No key is required if `stands_for_several` is `true`, which means that the entry expands to
+    /// several entries. Each of those entries may supply the required keys itself.
     pub fn required(
         &self,
         vocabulary: &Vocabulary,

@@ -10,7 +10,8 @@ use winstorm_sim::kernel::Kernel;
 pub struct InstalledService {
     /// A human-readable description of the service.
     pub description: String,
-    /// Whether the service starts before all others, because they depend on it.
+    /// Whether the service starts before all other services on the host, because those services
+    /// depend on it.
     pub is_first: bool,
     /// Whether the service uses its host's processor and disk.
     pub is_server: bool,
@@ -21,7 +22,8 @@ pub struct InstalledService {
 }
 
 impl InstalledService {
-    /// Creates a non-server service that starts after those set up by the protocols.
+    /// Creates a service with `is_server` and `is_first` set to `false`. The service starts after
+    /// the services that the protocols set up.
     pub fn new(
         description: String,
         install: impl Fn(&WorldPlan, HostRef, &mut World, &mut Kernel) + Send + Sync + 'static,

@@ -44,7 +44,8 @@ pub struct InvariantContext<'a> {
     pub plan: &'a Plan,
     /// The state of the world after the current kernel event has been fully processed.
     pub world: &'a World,
-    /// Reports a violation, given the invariant, the time and a description of the observed state.
+    /// Reports a violation. The arguments are the violated invariant, the time of the violation and
+    /// a description of the observed state.
     pub report_violation: &'a mut dyn FnMut(Invariant, SimTime, String),
 }
 

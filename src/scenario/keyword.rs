@@ -26,18 +26,21 @@ use std::sync::Arc;
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{HostEventKind, LogEntry};
 
-/// A scenario keyword, and the function that lowers it to a `T` in the plan.
+/// A keyword of the scenario language, together with the function that reads an entry using the
+/// keyword and produces a `T` for the plan.
 pub struct Keyword<T: 'static> {
     /// The key, with the type and meaning of its value.
     pub key: Key,
     /// Help text on what the keyword corresponds to in real networks, for administrators and
     /// teachers.
     pub help: &'static str,
-    /// Lowers an entry to its value in the plan, or reports an error and returns `None`.
+    /// The function that converts a scenario entry into its value in the plan. For an invalid
+    /// entry, the function reports an error and returns `None`.
     pub read: KeywordReader<T>,
 }
 
-/// Everything that a protocol registers with the simulator, in the order of the phases that use it.
+/// Everything that a protocol registers with the simulator. The fields are in the order in which
+/// they are used, from reading the scenario to writing the report.
 pub struct Plugin {
     /// The name by which a scenario's `plugins` key and error messages refer to the plugin.
     pub name: &'static str,
@@ -144,7 +147,8 @@ impl Instrumentation {
 
 /// The means by which a plugin presents its metrics, events, packets and state to people.
 pub struct Reporting {
-    /// The importance of the metrics, by name prefix.
+    /// The importance of the plugin's metrics in reports. Each rank applies to the metrics whose
+    /// names start with the prefix paired with it.
     pub ranks: &'static [(&'static str, Rank)],
     /// The captions of the plugin's charts.
     pub charts: &'static [Caption],
@@ -182,17 +186,19 @@ pub struct BuiltinInvariants {
     pub apply_to: fn(&Plan) -> bool,
 }
 
-/// The function that lowers a keyword's entry.
+/// The function that converts a scenario entry for a keyword into its value in the plan.
 pub enum KeywordReader<T> {
     /// Reads the entry, whatever the type of its value.
     Entry(ReadFrom<Entry, T>),
-    /// Reads the entry's table. A value of any other type has already been reported.
+    /// Reads an entry whose value is a table. The function is not called for a value of any other
+    /// type, which validation has already reported as an error.
     Table(ReadFrom<Table, T>),
 }
 
 type ReadFrom<V, T> = fn(&mut PlanBuilder<'_>, &V) -> Option<T>;
 
-/// A function that selects one kind of keyword from a plugin.
+/// A function that returns a plugin's list of keywords of one kind, such as its faults or its
+/// steps.
 pub type KeywordSelector<T> = fn(&'static Plugin) -> &'static [Keyword<T>];
 
 /// Creates a keyword whose reader accepts a value of any type.

@@ -30,14 +30,14 @@ impl<T: Copy> Bounds<T> {
         self.at_least.or(self.at_most).is_none()
     }
 
-    /// Returns `true` if the current result `holds` can no longer change for a value that only
-    /// grows.
+    /// Returns `true` if the result of checking a value against the bounds can no longer change,
+    /// assuming that the value only increases. `holds` is the current result.
     pub fn is_final(&self, holds: bool) -> bool {
         if holds { self.at_most.is_none() } else { self.at_least.is_none() }
     }
 
-    /// Describes the bounds, as in `at least 5s, at most 10s`. `between` separates them and `value`
-    /// formats each one.
+    /// Describes the bounds, as in `at least 5s, at most 10s`. `between` is the separator between
+    /// the two bounds, and `value` formats each bound.
     pub fn describe(&self, between: &str, value: impl Fn(T) -> String) -> String {
         let low = self.at_least.map(|low| format!("at least {}", value(low)));
         let high = self.at_most.map(|high| format!("at most {}", value(high)));

@@ -16,7 +16,8 @@ use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
 
-/// The maximum size of a scenario file in bytes. Scenarios are written by hand.
+/// The maximum size of a scenario file in bytes. Scenarios are written by hand, so a real one is
+/// far smaller.
 pub(crate) const FILE_BYTES_MAX: u64 = 16 << 20;
 /// Loads a scenario from its text.
 ///
@@ -91,8 +92,9 @@ pub fn load_file(
 pub struct SweepPlan {
     /// The base scenario, with no variation applied.
     pub plan: Plan,
-    /// The combinations in order, each with one value index per axis of the plan's `vary`. If
-    /// nothing varies, there is one empty combination.
+    /// The combinations of settings to run, in order. For each varied setting in the plan's `vary`
+    /// list, a combination holds the index of the chosen value. If nothing varies, there is one
+    /// empty combination.
     pub combinations: Vec<Vec<usize>>,
     name: String,
     text: String,
@@ -103,8 +105,9 @@ pub struct SweepPlan {
 
 /// Loads a scenario file for a sweep.
 ///
-/// `varied` holds `path=value,value` strings. Each replaces what the file varies at that path, or
-/// selects among its named alternatives.
+/// `varied` holds strings of the form `path=value,value`. Each string replaces the values that the
+/// file lists for that path. If the file defines named alternatives at that path, the string
+/// selects among them instead.
 ///
 /// # Errors
 ///

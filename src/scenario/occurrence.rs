@@ -11,8 +11,8 @@ use winstorm_base::{ActorId, SimTime};
 use winstorm_sim::World;
 use winstorm_sim::net::{Carrier, Rule, RuleEffect, RuleId};
 
-/// A counter's values at the start of an occurrence and, once it is over, at its end. `None` if
-/// counting never started.
+/// The values of a packet counter at the start and at the end of a fault occurrence. The end value
+/// is `None` until the occurrence is over. The whole span is `None` if counting never started.
 pub(crate) type CountSpan = Option<(u64, Option<u64>)>;
 
 /// The run-time state of one occurrence of a fault.
@@ -27,14 +27,16 @@ pub struct Occurrence {
     pub until: Option<SimTime>,
     /// The affected hosts.
     pub hosts: Vec<HostRef>,
-    /// The reason why the occurrence had no effect on its hosts, as a phrase to follow their names.
+    /// The reason why the occurrence had no effect on its hosts, if it had none. The text is a
+    /// phrase to print after the host names, such as "off already".
     pub no_effect_reason: Option<&'static str>,
-    /// The network's total of sent packets at the start and end; `None` if the occurrence never
-    /// began.
+    /// The total number of packets sent on the network, sampled at the start and at the end of the
+    /// occurrence. `None` if the occurrence never began.
     pub packets: CountSpan,
     rules: Vec<RuleId>,
     broken: Vec<Carrier>,
-    /// The hosts' total of missed packets at the start and end, for faults that silence hosts.
+    /// The total number of packets that the affected hosts have missed, sampled at the start and at
+    /// the end of the occurrence. Set only for faults that stop hosts from receiving packets.
     missed: CountSpan,
     pub(super) undo: Undo,
     /// The fault's label, set when the occurrence begins.
@@ -97,8 +99,10 @@ impl Occurrence {
         self.broken.iter().for_each(|&part| context.repair(part, self.index));
     }
 
-    /// Adds a network rule that lasts until the occurrence ends. `more` is a name suffix that gives
-    /// each rule of one occurrence its own random number stream.
+    /// Adds a network rule that lasts until the occurrence ends.
+    ///
+    /// `more` is appended to the rule's name. Rules of the same occurrence need different names so
+    /// that each gets its own random number stream.
     pub fn add_rule(&mut self, more: &str, effect: RuleEffect, context: &mut ActionContext<'_>) {
         let name = format!("{}/{}{more}", self.label, self.index);
         let rule = Rule { name, begin: context.now(), end: SimTime::MAX, effect };

@@ -23,8 +23,10 @@ pub trait Oracle: Any {
     /// Handles a host event.
     fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink);
 
-    /// Called after all host events of a kernel event have been delivered, or after the processor
-    /// of the given host has made progress without emitting any.
+    /// Called after all host events caused by one kernel event have been delivered.
+    ///
+    /// Also called when a host's processor has made progress without emitting any host event. In
+    /// that case, `_worked` identifies the host.
     fn settled(
         &mut self,
         _at: SimTime,
@@ -42,8 +44,8 @@ pub trait Oracle: Any {
         out: &mut dyn OracleSink,
     ) -> Vec<ExpectationResult>;
 
-    /// Describes an event of this protocol, for a verdict that names the cause of a failure. `host`
-    /// is the name of the event's host.
+    /// Describes an event of this protocol so that a verdict can cite the event as the cause of a
+    /// failure. `host` is the name of the host on which the event occurred.
     fn cause(&self, host_event: &HostEvent<'_>, host: &str) -> Option<String>;
 
     /// Returns the name of the server that answers at an address, if known.
@@ -51,8 +53,8 @@ pub trait Oracle: Any {
         None
     }
 
-    /// Returns whether a host's registry is included in the run's output files even though the
-    /// scenario sets nothing in it.
+    /// Returns `true` if the host's registry should be written to the run's output files even if
+    /// the scenario sets no registry values on that host.
     fn shows_registry(&self, _host: HostRef) -> bool {
         false
     }
@@ -63,8 +65,8 @@ pub trait Oracle: Any {
     }
 }
 
-/// Formats the events of one protocol that the timeline does not already describe. A formatter may
-/// see only part of a run.
+/// Describes a protocol's events for the timeline, except for events that the timeline already
+/// describes itself. A formatter may receive the events of only part of a run.
 pub trait EventFormatter {
     /// Describes a host event, or returns `None` if there is nothing to add.
     fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation>;
@@ -106,11 +108,13 @@ pub trait OracleSink {
     fn emit(&mut self, host: HostRef, what: HostEventKind<'_>);
     /// Adds a line to the timeline.
     fn note(&mut self, host: HostRef, text: String);
-    /// Reports the outcome of `request`, if a step issued it.
+    /// Reports the outcome of the request with ID `request`. The call is ignored unless a scenario
+    /// step issued the request.
     fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>);
     /// Reports a completed lookup.
     fn lookup_completed(&mut self, ended: &CompletedLookup<'_>);
-    /// Reports that a client has detected the failure of a host for which `is_gone` returns `true`.
+    /// Reports that a client has detected a host failure. `is_gone` identifies the failed host by
+    /// returning `true` for it.
     fn detected(&mut self, is_gone: &dyn Fn(HostRef) -> bool);
 }
 

@@ -27,8 +27,8 @@ pub(crate) fn apply_override(
         .unwrap_or_else(|| set(vocabulary, root, &split_path(n, path), node))
 }
 
-/// Applies the `--vary` argument `path=v1,v2`, which is override number `n`. The values replace
-/// those that the file varies at that path.
+/// Applies a `--vary` argument of the form `path=v1,v2`. The given values replace any values that
+/// the file lists for that path. `n` is the argument's number among the overrides.
 ///
 /// # Errors
 ///

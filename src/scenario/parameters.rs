@@ -23,7 +23,8 @@ pub struct Parameters<P: 'static> {
 }
 
 impl<P> Parameters<P> {
-    /// Returns the defaults `usual` with the parameters in `table` applied.
+    /// Starts from the default profile `usual`, applies the parameters set in `table`, and returns
+    /// the result.
     pub fn read(&self, table: Option<&Table>, usual: P) -> P {
         let mut profile = usual;
         for entry in table.iter().flat_map(|table| &table.entries) {
@@ -57,7 +58,8 @@ pub enum ValueSyntax {
     Time,
     /// An integer up to the given maximum.
     Number(u64),
-    /// A single possible kind, which a parameter list therefore need not specify.
+    /// The type is always written as the given `Kind`, so a parameter list does not need to specify
+    /// the kind.
     Only(Kind),
 }
 
@@ -69,11 +71,12 @@ pub fn put<P, T: Setting>(profile: &mut P, node: &Item, place: fn(&mut P) -> &mu
     Some(())
 }
 
-/// Creates the key for a parameter of type `T`. `kind` is empty if the type determines it.
+/// Creates the scenario key for a parameter of type `T`. `kind` holds the kind of value that the
+/// key accepts, or is empty if `T` allows only one kind.
 ///
 /// # Panics
 ///
-/// Panics with the message `unfit` if `T` cannot hold all values of `kind`. In a constant, this is
+/// Panics with the message `error` if `T` cannot hold all values of `kind`. In a constant, this is
 /// a compile error.
 pub const fn row<P, T: Setting>(
     (name, error): (&'static str, &'static str),
@@ -135,7 +138,8 @@ impl Setting for LimitValue {
     }
 }
 
-/// Implements [`LabScenario`] for integer types, which also accept sizes if they are wide enough.
+/// Implements `Setting` for integer types. A type that is wide enough also accepts a size such as
+/// `64KB`.
 macro_rules! numbers {
     ($($type:ty)*) => { $(
         impl Setting for $type {
@@ -182,9 +186,9 @@ impl<T: EnumKind> Setting for T {
     }
 }
 
-/// A type of which a setting can hold a list.
+/// A type that can be an element of a list-valued setting.
 pub trait ListItem: Sized {
-    /// The kind of value that accepts such a list.
+    /// The kind of scenario value that represents a list of this type.
     const LIST: Kind;
     /// Reads one item of the list; returns `None` if it is not valid.
     fn read_item(node: &Item) -> Option<Self>;

@@ -136,8 +136,8 @@ pub(crate) fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
 /// The lists whose entries have labels. Setting a whole entry under a new label adds it.
 const LABELLED: [&str; 2] = ["fault", "step"];
 
-/// Adds `node` as a new list entry if `path` names an unused label. Otherwise returns `node` as the
-/// error.
+/// Appends `node` to the `fault` or `step` list if `path` has the form `list.label` and no entry
+/// has that label yet. Otherwise, gives `node` back in `Err`.
 fn add_labelled(root: &mut Table, path: &[PathSegment], mut node: Item) -> Result<(), Item> {
     let [(list, list_span), (label, span)] = path else { return Err(node) };
     let Toml::Table(entry) = &mut node.value else { return Err(node) };
@@ -172,8 +172,10 @@ pub(crate) fn set(
     set_in(root, path, node, if named { 2 } else { 1 })
 }
 
-/// Sets the value at `path` within `table`. The first `strict` segments must already exist if other
-/// segments follow them.
+/// Sets the value at `path` within `table`, creating missing tables along the way.
+///
+/// The first `strict` segments of the path must name tables that already exist. The final segment
+/// may always be new.
 fn set_in(
     table: &mut Table,
     path: &[PathSegment],

@@ -67,7 +67,8 @@ pub struct Plan {
     pub notes: Vec<Note>,
     /// The files that the plan was read from: the scenario itself, then those it refers to.
     pub files: Vec<PathBuf>,
-    /// Whether the scenario defines a small variant, which [`SMALL`](super::SMALL) selects.
+    /// Whether the scenario defines a scaled-down variant of itself. The override
+    /// [`SMALL`](super::SMALL) selects that variant.
     pub has_small: bool,
 }
 

@@ -15,7 +15,8 @@ use std::sync::Arc;
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum PluginError {
-    /// Two plugins, or the simulator and a plugin, claim the same thing.
+    /// Two plugins declare the same item, such as a port, a key or a metric name, or a plugin
+    /// declares an item that the simulator itself already uses.
     #[error("{} and plugin `{second}` both claim {what}", describe_owner(*.first))]
     Conflict {
         /// The earlier plugin, or `None` for the simulator itself.
@@ -30,7 +31,8 @@ pub enum PluginError {
     Invalid {
         /// The name of the plugin.
         plugin: &'static str,
-        /// A description of the declaration.
+        /// A description of what is wrong with the declaration, phrased to follow the plugin's
+        /// name.
         problem: String,
     },
 }
@@ -73,7 +75,8 @@ fn describe_owner(plugin: Option<&str>) -> String {
     plugin.map_or("winstorm itself".into(), |name| format!("plugin `{name}`"))
 }
 
-/// Returns the first conflict or invalid declaration in `list`, whose keys are `vocabulary`.
+/// Checks that the plugins in `list` can be used together, and returns the first conflict or
+/// invalid declaration as an error. `vocabulary` holds the scenario keys that these plugins add.
 fn check_plugins(list: &[&'static Plugin], vocabulary: &Vocabulary) -> Result<(), PluginError> {
     let names = Vec::from_iter(list.iter().map(|plugin| plugin.name));
     let name = |i: usize| vec![names[i]];
@@ -140,10 +143,13 @@ fn check_plugins(list: &[&'static Plugin], vocabulary: &Vocabulary) -> Result<()
     Ok(())
 }
 
-/// Compares each claim of each plugin with all earlier claims, starting with those of the `core`.
+/// Checks that no two plugins declare the same item, such as a port or a key.
 ///
-/// `conflict` receives the earlier claim, the later one, and whether one plugin made both. It
-/// describes the contested item, if there is one.
+/// `claims_of` returns the items of the plugin at an index. Each item is compared with the
+/// simulator's own items in `core` and with all items declared earlier.
+///
+/// `conflict` receives the earlier item, the later item, and whether both come from the same
+/// plugin. If the two conflict, `conflict` returns a description of the contested item.
 fn check<T: Copy>(
     names: &[&'static str],
     core: Vec<T>,

@@ -14,7 +14,8 @@ use std::sync::Arc;
 #[derive(Clone)]
 pub struct Plugins {
     pub(crate) list: Arc<[&'static Plugin]>,
-    /// The number of leading plugins that scenarios may use without listing them.
+    /// The number of plugins at the start of `list` that a scenario may use without naming them in
+    /// its `plugins` key.
     pub(crate) standard: usize,
     pub(crate) vocabulary: Arc<Vocabulary>,
     pub(crate) catalogue: Catalogue,

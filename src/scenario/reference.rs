@@ -52,7 +52,8 @@ pub fn reference(plugins: &Plugins) -> String {
 struct ReferencePage<'a> {
     plugins: &'a Plugins,
     text: String,
-    /// The nested tables of the keys listed so far.
+    /// The nested tables used by the keys written so far. Each table gets its own section at the
+    /// end of the page.
     inner: Vec<&'static Spec>,
 }
 

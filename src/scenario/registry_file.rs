@@ -31,8 +31,8 @@ impl RegistryFile {
 pub enum RegistryOrigin<'a> {
     /// The registry files of a host.
     Host(HostRef),
-    /// A step, with the scenario value that specifies the write, and the `.reg` file if it uses
-    /// one.
+    /// A scenario step. The first field is the scenario value that describes the registry write.
+    /// The second field is the `.reg` file that the step imports, if any.
     Step(&'a Item, Option<&'a RegistryFile>),
 }
 

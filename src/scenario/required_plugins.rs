@@ -7,12 +7,13 @@ use crate::language::SCENARIO;
 use crate::plugin_conflicts::vocabulary_of;
 use crate::plugins::Plugins;
 
-/// Checks the `plugins` key, and warns about third-party plugins that are used but not listed.
+/// Checks the scenario's `plugins` key, and warns about third-party plugins that are used but not
+/// listed.
 ///
 /// # Errors
 ///
-/// Returns one error for each listed plugin that the program lacks, and no other errors: the keys
-/// of a missing plugin would all be reported as unknown.
+/// Returns one error for each listed plugin that the program lacks. No other errors are included,
+/// because every key of a missing plugin would also be reported as unknown.
 pub(crate) fn check_required_plugins(
     plugins: &Plugins,
     root: &Table,
@@ -44,7 +45,7 @@ pub(crate) fn check_required_plugins(
     Ok(())
 }
 
-/// A search of a document for the first use of a key of one plugin.
+/// A search through a scenario document for the first key that belongs to a given plugin.
 struct KeySearch<'a> {
     all: &'a Vocabulary,
     wanted: &'a Vocabulary,

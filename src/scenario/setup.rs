@@ -41,22 +41,26 @@ pub trait Setup: Sync {
         &[]
     }
 
-    /// Returns the kind of entity defined by the top-level table `table`, or `None` if the table is
-    /// not this protocol's. Used to recognize errors that follow from an error in that table.
+    /// Returns the kind of entity defined by the top-level table `table`, or `None` if the table
+    /// does not belong to this protocol.
+    ///
+    /// The loader uses the kind to recognize errors that are only consequences of an error in that
+    /// table.
     fn entity_kind_of(&self, table: &str) -> Option<EntityKind> {
         None
     }
 
     // Phase 2: read.
 
-    /// Returns whether each host of the entry `host` is configured individually, as a host that
-    /// names partners is.
+    /// Returns `true` if the hosts of the scenario entry `host` each have their own configuration
+    /// instead of sharing one. A host that names its partners is an example.
     fn configures_individually(&self, host: &Table) -> bool {
         false
     }
 
-    /// Called when `host` is created from `entry`, in which `{n}` stands for `number`. Later hosts
-    /// do not exist yet.
+    /// Called when `host` is created from the scenario entry `entry`. `number` is the text that
+    /// replaces `{n}` in the entry's strings. Hosts that come later in the scenario do not exist
+    /// yet.
     fn read_host(&self, builder: &mut PlanBuilder<'_>, host: HostRef, entry: &Table, number: &str) {
     }
 
@@ -66,8 +70,9 @@ pub trait Setup: Sync {
         false
     }
 
-    /// Returns the address ranges (first, last) that the hosts of the entry `host` assign to
-    /// others. The plan assigns these addresses to no host.
+    /// Returns the address ranges that the hosts of the scenario entry `host` lease to other hosts.
+    /// Each range is given by its first and last address. The plan never uses these addresses as
+    /// fixed host addresses.
     fn address_pools(&self, host: &Table) -> Vec<(Ipv4Addr, Ipv4Addr)> {
         Vec::new()
     }
@@ -77,8 +82,8 @@ pub trait Setup: Sync {
 
     // Phase 3: resolve.
 
-    /// Returns the host selectors that this protocol defines, as diagnostics list them, such as
-    /// `domain NAME`.
+    /// Returns the syntax of each host selector that this protocol defines, such as `domain NAME`.
+    /// Error messages list these strings.
     fn host_selectors(&self, plan: &WorldPlan) -> &'static [&'static str] {
         &[]
     }
@@ -104,8 +109,8 @@ pub trait Setup: Sync {
         None
     }
 
-    /// Returns whether the selectors in `text` may refer to any entity of the kind `sort`,
-    /// regardless of its name.
+    /// Returns `true` if the host selectors in `text` may depend on entities of the kind `sort`
+    /// without mentioning them by name.
     fn may_refer_to(&self, text: &str, sort: EntityKind) -> bool {
         false
     }
@@ -116,8 +121,9 @@ pub trait Setup: Sync {
         None
     }
 
-    /// Returns the possible values of the uppercase placeholder `word` in this protocol's metric
-    /// names. `within` is the value of the preceding placeholder.
+    /// Returns the values that can replace the uppercase placeholder `word` in this protocol's
+    /// metric names. If another placeholder comes earlier in the metric name, `within` is the value
+    /// of that placeholder.
     fn placeholder_values(
         &self,
         plan: &WorldPlan,
@@ -145,7 +151,8 @@ pub trait Setup: Sync {
         true
     }
 
-    /// Reports the `hosts` that cannot take part in the workload that names them at `span`.
+    /// Reports an error for any of `hosts` that cannot take part in a workload. `span` is the
+    /// location where the workload names the hosts.
     fn check_workload_hosts(&self, builder: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) {}
 
     /// Returns this protocol's services whose registry settings have no effect on `host`, each with
@@ -168,13 +175,13 @@ pub trait Setup: Sync {
 
     // Phase 5: install.
 
-    /// Installs this protocol's services, after the services that obtain an address and before all
-    /// others.
+    /// Installs this protocol's services. This hook runs after the services that obtain a host's IP
+    /// address are installed, and before all other services.
     ///
     /// # Errors
     ///
-    /// Returns an error if the plan contains an invalid name, which the loader has already ruled
-    /// out.
+    /// Returns an error if the plan contains an invalid name. This cannot happen with a plan
+    /// produced by the loader.
     fn install(&self, raw: &mut WorldBuilder<'_>) -> Result<(), NameError> {
         Ok(())
     }
@@ -184,7 +191,9 @@ pub trait Setup: Sync {
     fn join(&self, raw: &mut WorldBuilder<'_>) {}
 }
 
-/// The result of offering a keyword to a plugin, or `None` if it belongs to another plugin.
+/// The result of asking a plugin to interpret a keyword. `None` means that the plugin does not
+/// recognize the keyword. `Some(Err(_))` means that the plugin recognized the keyword and reported
+/// an error.
 pub type KeywordMatch<T> = Option<Result<T, Reported>>;
 
 /// An error that has already been added to the diagnostics.
@@ -214,8 +223,8 @@ pub enum ReadPass {
 
 /// The kinds of entity in a scenario, ordered so that each depends only on earlier kinds.
 ///
-/// The kinds name no protocol. A plugin's own top-level table takes the kind that matches its place
-/// in this order; see [`Setup::entity_kind_of`].
+/// The kinds are independent of any protocol. A plugin that adds a top-level table classifies the
+/// table by where it fits in this dependency order; see [`Setup::entity_kind_of`].
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum EntityKind {
     /// A broadcast domain.
@@ -240,7 +249,8 @@ pub enum EntityKind {
     Expectation,
 }
 
-/// The cells of one row. The last cell is wrapped, and line breaks in it are preserved.
+/// The cells of one table row in the output of `explain`. The text of the last cell is
+/// word-wrapped, and its line breaks are preserved.
 pub type Cells = Vec<String>;
 
 /// The contributions of the protocols to the output of `explain`.
@@ -248,12 +258,13 @@ pub type Cells = Vec<String>;
 pub struct ExplainSections {
     /// Whether the encoding of some name depends on the code page.
     pub needs_code_page: bool,
-    /// Sections before the hosts, each with its title. Individually configured hosts are described
-    /// here.
+    /// The sections printed before the list of hosts, each as a title and its rows. Hosts that have
+    /// their own individual configuration are described in these sections.
     pub before_hosts: Vec<(&'static str, Vec<Cells>)>,
-    /// Lines about the remaining hosts, by host group.
+    /// Description lines for the hosts that are not described in `before_hosts`, keyed by host
+    /// group.
     pub host_lines: BTreeMap<GroupRef, Vec<String>>,
-    /// Sections after the hosts, each with its title.
+    /// The sections printed after the list of hosts, each as a title and its rows.
     pub after_hosts: Vec<(&'static str, Vec<Cells>)>,
 }
 

@@ -21,15 +21,17 @@ pub struct StepPlan {
     pub at: SimTime,
     /// The action to execute.
     pub action: Step,
-    /// The reason why no expectation depends on this step, if the file declares it as background.
+    /// The scenario's explanation of why no expectation depends on this step. `None` unless the
+    /// step is marked as background.
     pub background: Option<String>,
-    /// The file entry that this step shares with other steps, if any.
+    /// The bundle that the step belongs to, if one scenario entry expanded into this step and
+    /// others.
     pub bundle: Option<BundleRef>,
 }
 
 impl StepPlan {
-    /// Executes this step, whose index is `step`. Returns its description, followed by its
-    /// immediate outcome.
+    /// Executes this step. `step` is the step's own index in the plan. Returns the step's
+    /// description, followed by its immediate outcome.
     pub fn execute(&self, step: StepRef, context: &mut ActionContext<'_>) -> String {
         self.describe() + &context.execute_step(step, &self.action.act)
     }
@@ -54,7 +56,7 @@ pub struct Step {
     effect_check: Option<Box<dyn Fn(&World) -> EffectCheck + Send + Sync>>,
 }
 
-/// A predicate that returns whether whatever a step removes is gone.
+/// A predicate that returns `true` once a step that removes something has taken full effect.
 pub type EffectCheck = Arc<dyn Fn(&World) -> bool + Send + Sync>;
 
 impl Step {
@@ -97,8 +99,10 @@ impl Step {
         self.with_change_check(move |_| gone.clone())
     }
 
-    /// Marks the step as removing something, with a completion check that `from` builds from the
-    /// state of the world just before the step.
+    /// Marks the step as removing something, which takes time.
+    ///
+    /// `from` is called with the state of the world just before the step. It returns the predicate
+    /// that later tells whether the removal is complete.
     pub fn with_change_check(
         self,
         from: impl Fn(&World) -> EffectCheck + Send + Sync + 'static,
@@ -106,12 +110,12 @@ impl Step {
         Step { effect_check: Some(Box::new(from)), ..self }
     }
 
-    /// Returns a check for whether the step has taken effect, given the `world` just before it.
-    /// Returns `None` if the step takes effect at once or removes nothing.
+    /// Returns a predicate that tells whether the step has taken effect. `world` is the state just
+    /// before the step. Returns `None` if the step takes effect at once or removes nothing.
     ///
-    /// A goal that follows such a step must not be satisfied by the state before it. After a step
-    /// that adds something (online, boot, register), a goal is evaluated from the start, because
-    /// the time taken is what the goal measures.
+    /// The predicate keeps a goal that follows a removal from being satisfied by the old state. A
+    /// step that adds something (online, boot, register) needs no predicate. A goal after such a
+    /// step is evaluated immediately, because the goal measures how long the addition takes.
     pub fn completion_check(&self, world: &World) -> Option<EffectCheck> {
         self.effect_check.as_ref().map(|from| from(world))
     }

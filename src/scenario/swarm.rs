@@ -16,8 +16,8 @@ pub struct SwarmPlan {
     pub heal_at: SimTime,
     /// The limits within which the system promises to survive faults.
     pub budgets: Vec<FaultBudget>,
-    /// Whether a fault that exceeds a budget is suppressed. Otherwise the fault occurs, and only
-    /// safety is evaluated.
+    /// Whether a fault that would exceed a budget is suppressed. If `false`, the fault occurs
+    /// anyway, and the run is then checked only for safety properties.
     pub withholds: bool,
 }
 
@@ -37,7 +37,8 @@ pub struct FaultBudget {
     pub description: String,
     /// The hosts that the budget covers, sorted. `None` counts faults regardless of their target.
     pub hosts: Option<Vec<HostRef>>,
-    /// The maximum number affected at the same time, or `None` for no limit.
+    /// The maximum number of covered hosts that may be affected at the same time. If `hosts` is
+    /// `None`, this limits the number of simultaneous faults instead. `None` means no limit.
     pub at_once: Option<u64>,
     /// The maximum duration of each fault, or `None` for no limit.
     pub lasts: Option<SimDuration>,

@@ -10,8 +10,8 @@ use winstorm_sim::{Host, World};
 pub const NODES_HELP: &str =
     "Which nodes: names, quorum-owner, owner-of GROUP, both-nodes, all but owner-of GROUP.";
 
-/// Help text for a key that takes cluster nodes in a condition. No node is evaluated between a
-/// failover and the group's return.
+/// Help text for a key that selects cluster nodes in a condition. While a group is failing over,
+/// `owner-of` selects no node until the group is online again.
 pub(crate) const CONDITION_NODES_HELP: &str = "Which nodes: names, quorum-owner, owner-of GROUP (while the group is online there), \
      both-nodes, all but owner-of GROUP.";
 
@@ -41,7 +41,8 @@ pub struct DynamicTarget {
     pub is_settled: Box<dyn Fn(&World) -> bool + Send + Sync>,
 }
 
-/// Targets over the same hosts are equal if their descriptions are.
+/// Two dynamic targets are equal if their descriptions are equal. The comparison assumes that both
+/// select from the same candidate hosts.
 impl PartialEq for DynamicTarget {
     fn eq(&self, other: &DynamicTarget) -> bool {
         self.description == other.description
@@ -58,8 +59,9 @@ pub struct HostTarget {
 }
 
 impl HostTarget {
-    /// Draws the hosts that do not depend on the state of the world. Returns none for a dynamic
-    /// target.
+    /// Selects hosts from the candidates, using `stream` for a random selection. Returns an empty
+    /// list for a dynamic target, whose hosts depend on the state of the world at the time of the
+    /// action.
     pub fn draw(&self, stream: &mut RngStream) -> Vec<HostRef> {
         let count = match self.selection {
             Selection::All => return self.hosts.clone(),
@@ -76,7 +78,8 @@ impl HostTarget {
         hosts
     }
 
-    /// Returns the hosts currently targeted, given the hosts `drawn` earlier.
+    /// Returns the hosts that are targeted now. For a random selection, these are the hosts in
+    /// `drawn`, which an earlier call to `draw` returned.
     pub fn resolve(&self, drawn: &[HostRef], world: &World) -> Vec<HostRef> {
         match &self.selection {
             Selection::All => self.hosts.clone(),
@@ -87,11 +90,13 @@ impl HostTarget {
         }
     }
 
-    /// Returns whether at least one host is targeted and `holds` is true for each, or `None` while
-    /// the role is changing hands.
+    /// Returns `Some(true)` if at least one host is targeted and `holds` is true for every targeted
+    /// host.
     ///
-    /// The owner of a group is the node that has it online. There is no owner during a failover,
-    /// and a node that has taken the group but not yet restored its keys is not evaluated.
+    /// Returns `None` if the target is a role that no host has at the moment. For example, the
+    /// owner of a cluster group is the node that has the group online, so there is no owner during
+    /// a failover. A node that has taken over the group but not yet restored its registry keys does
+    /// not count as the owner.
     pub fn holds_for_all(&self, world: &World, holds: impl Fn(&Host) -> bool) -> Option<bool> {
         let is_there =
             !matches!(&self.selection, Selection::Dynamic(who) if !(who.is_settled)(world));

@@ -57,8 +57,8 @@ pub struct ParameterOverride {
 pub struct BundlePlan {
     /// The unique label, given in the file or derived from the label of the first member.
     pub label: String,
-    /// The reason why no expectation depends on the members, if the file declares them as
-    /// background.
+    /// The scenario's explanation of why no expectation depends on the faults or steps in this
+    /// bundle. `None` unless the entry is marked as background.
     pub background: Option<String>,
 }
 
@@ -97,9 +97,11 @@ pub struct KbPlan {
     pub cured: String,
     /// The symptom that users observe.
     pub symptom: String,
-    /// Overrides `path=value` that fix the affected side.
+    /// Overrides of the form `path=value` that remove the failure from the part of the scenario
+    /// that exhibits it.
     pub cure: Vec<String>,
-    /// Overrides `path=value` that introduce the failure on the unaffected side.
+    /// Overrides of the form `path=value` that introduce the failure into the part of the scenario
+    /// that does not exhibit it.
     pub harm: Vec<String>,
 }
 

@@ -13,9 +13,11 @@ use winstorm_base::{Odds, Prefix, SimDuration, SimTime};
 
 pub use winstorm_base::parse::{ParseError, duration};
 
-/// Returns whether `text` is a Knowledge Base article number (Q and five or six digits) or an
-/// accepted substitute: a section or note of a specification (`RAIW-3.1.4.3`), or a release that
-/// had a failure (`Samba-1.9.17`).
+/// Returns `true` if `text` is a valid reference to the source that documents a failure.
+///
+/// The reference is normally a Knowledge Base article number: Q followed by five or six digits. A
+/// section or note of a specification (`RAIW-3.1.4.3`) and a release that had the failure
+/// (`Samba-1.9.17`) are also accepted.
 pub fn is_article(text: &str) -> bool {
     if let Some(("RAIW" | "BRWS" | "NBTE" | "Samba", section)) = text.split_once('-') {
         return section.split('.').all(|n| !n.is_empty() && n.bytes().all(|b| b.is_ascii_digit()));
@@ -241,7 +243,8 @@ pub fn limit(text: &str) -> Parsed<LimitValue> {
     }
 }
 
-/// The bandwidth units, largest first: symbol, bits per second, and common misspellings.
+/// The bandwidth units, largest first. Each entry holds the unit's symbol, its value in bits per
+/// second, and common misspellings of the symbol.
 pub(crate) const BANDWIDTHS: [(&str, u64, &[&str]); 4] = [
     ("Gbit/s", 1_000_000_000, &["g", "gbit", "gbps", "gb/s", "gbit/s"]),
     ("Mbit/s", 1_000_000, &["m", "mbit", "mbps", "mb/s", "mbit/s"]),
@@ -294,10 +297,11 @@ pub fn size(text: &str) -> Parsed<u64> {
     }
 }
 
-/// Parses any numeric value or range into (low, high, unit), in the unit that metrics of its kind
-/// use.
+/// Parses a numeric value or range of any kind. Returns the lower bound, the upper bound and their
+/// unit. The bounds are converted to the unit that metrics use for that kind of value, such as
+/// seconds for a duration.
 ///
-/// For output tables only: nothing in a run depends on the result.
+/// The result is used only in output tables; nothing in a run depends on it.
 pub fn quantity(text: &str) -> Option<(f64, f64, &'static str)> {
     let one = |text: &str| {
         let share = |odds: Odds| f64::from(odds.numerator) * 100.0 / f64::from(odds.denominator);
@@ -327,7 +331,7 @@ pub fn address(text: &str) -> Parsed<Ipv4Addr> {
 }
 
 /// Parses a range such as `10.1.0.20..10.1.0.29` into its first and last address. A single address
-/// is both.
+/// is parsed as a range that starts and ends at that address.
 pub fn address_range(text: &str) -> Option<(Ipv4Addr, Ipv4Addr)> {
     let (first, last) = text.split_once("..").unwrap_or((text, text));
     address(first).ok().zip(address(last).ok())

@@ -17,8 +17,10 @@ const VALUES_MAX: usize = 1000;
 /// The maximum number of combinations of varied values. Each combination is checked as a whole
 /// scenario.
 const COMBINATIONS_MAX: usize = 1000;
-/// The host count above which loading a scenario takes seconds. The variants of such a scenario are
-/// checked at its small size, if it has one; a variant is loaded in full when it is run.
+/// The number of hosts above which loading a scenario takes seconds.
+///
+/// To save time, the variants of a larger scenario are validated against its scaled-down version,
+/// if it defines one. A variant is loaded at full size only when it is run.
 const LARGE_HOST_COUNT: usize = 100_000;
 
 /// Checks the `vary` table of a file with `hosts` hosts. `out` already contains the diagnostics of
@@ -78,7 +80,8 @@ pub(crate) fn check_vary(
     }
 }
 
-/// Checks the small size of a scenario. `out` already contains the diagnostics of the file itself.
+/// Checks that the scaled-down version of a scenario is valid, if the scenario defines one. `out`
+/// already contains the diagnostics of the file itself.
 pub(crate) fn check_small(
     plugins: &Plugins,
     root: &Table,
@@ -90,13 +93,13 @@ pub(crate) fn check_small(
     VariantChecker::new(plugins, root, start, out, read_file).check_variant(root, &variant, out);
 }
 
-/// Checks a scenario that reproduces a documented failure on one side and not on the other. `out`
-/// already contains the diagnostics of the file itself.
+/// Checks the `cure` and `harm` overrides in a scenario's `kb` table. `out` already contains the
+/// diagnostics of the file itself.
 ///
-/// `cure` and `harm` are overrides, as on the command line. `cure` makes the affected side behave
-/// like the other side, and `harm` does the reverse. Each must make an expectation fail, or the
-/// scenario proves nothing. This function checks only that they can be applied and cause no new
-/// diagnostics.
+/// Such a scenario has one part that reproduces a documented failure and one part that does not.
+/// `cure` removes the failure from the first part, and `harm` introduces it into the second. Each
+/// must make an expectation fail, or the scenario proves nothing. This function checks only that
+/// the overrides can be applied and cause no new diagnostics.
 pub(crate) fn check_kb(
     plugins: &Plugins,
     root: &Table,
@@ -139,7 +142,8 @@ struct VariantChecker<'a> {
     start: Span,
     root: Table,
     empty_diagnostics: Diagnostics,
-    /// The diagnostics of the unmodified file, computed once a variant has any.
+    /// The diagnostics of the unmodified file. They are computed lazily, the first time that a
+    /// variant produces a diagnostic.
     known: OnceCell<Diagnostics>,
     read_file: &'a ReadFile<'a>,
 }
@@ -162,7 +166,8 @@ impl<'a> VariantChecker<'a> {
         }
     }
 
-    /// Reports the errors of a single variant. An invalid path is reported once for all its values.
+    /// Applies `variant` to the document `root` and reports the resulting errors. If the varied
+    /// path itself is invalid, the error is reported once rather than once per value.
     fn check_variant(&self, root: &Table, variant: &Variant, out: &mut Diagnostics) {
         match apply(self.plugins.vocabulary(), root, variant)
             .map(|changed| self.new_diagnostics(&changed))

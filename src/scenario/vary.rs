@@ -15,17 +15,18 @@ use crate::grammar::Vocabulary;
 use crate::metrics::values::slug;
 use std::collections::BTreeMap;
 
-/// The longest value, in characters, that is used as its own name. A longer value is named by its
-/// position in the list.
+/// The maximum length, in characters, of a varied value whose text is used as its name in reports.
+/// A longer value is named by its position in the list, as in `value 3`.
 const NAME_MAX: usize = 32;
 /// The key of an alternative that lists the paths to delete.
 const REMOVE: &str = "remove";
-/// The key of the table that defines a scenario's small size.
+/// The key of the `[small]` table, which defines a scaled-down version of the scenario.
 const SMALL: &str = "small";
-/// The override that chooses the small size of a scenario.
+/// The override that selects the scaled-down version of a scenario, which its `[small]` table
+/// defines.
 pub const SMALL_PICK: &str = "small=true";
 
-/// A dimension of a sweep.
+/// A setting that a sweep varies, with the values or named alternatives to try.
 pub(crate) struct Axis {
     /// The varied path, or the name of the set of alternatives.
     pub name: String,
@@ -182,8 +183,12 @@ fn alternative(
 }
 
 impl Variant {
-    /// Relocates or annotates a diagnostic caused by this variant, so that it points where a reader
-    /// would look.
+    /// Adjusts a diagnostic that was caused by applying this variant, so that the reader can see
+    /// the cause.
+    ///
+    /// A diagnostic that already points at one of the variant's paths or values is unchanged.
+    /// Otherwise, a named alternative adds a note with its name, and a plain value moves the
+    /// diagnostic to its own location.
     pub(crate) fn locate(&self, diagnostic: Diagnostic) -> Diagnostic {
         let own = |(_, path, node): &(String, Span, Item)| {
             // An unknown key at the end of a path is reported once, not once per value.
@@ -234,7 +239,7 @@ pub(crate) fn small(
     Some(Variant { pick: SMALL_PICK.to_string(), ..variant })
 }
 
-/// Applies `--small`: reduces the document to the small size that it defines.
+/// Applies `--small` by making the changes that the document's `[small]` table lists.
 fn choose_small(vocabulary: &Vocabulary, root: &mut Table, span: Span) -> Result<(), Diagnostic> {
     let Some(variant) = small(vocabulary, root, &mut Diagnostics::default()) else {
         let diagnostic = Diagnostic::new(span, "the scenario names no small size of itself");
@@ -333,8 +338,10 @@ fn keep_axes(root: &mut Table, stays: impl Fn(&Entry) -> bool) {
     }
 }
 
-/// Reports paths that `--set` and `--vary` specify more than once, where the later option would
-/// silently win. The source indices of `varied` follow those of `overrides`.
+/// Reports an error for each path that the `--set` and `--vary` options specify more than once.
+/// Without this check, the later option would silently replace the earlier one.
+///
+/// In the spans of the errors, the `varied` arguments are numbered after the `overrides`.
 pub(crate) fn check_options(overrides: &[String], varied: &[String], out: &mut Diagnostics) {
     let path = |text: &str| {
         let path = text.split_once('=')?.0.trim();
@@ -376,7 +383,8 @@ fn is_within(path: &str, above: &str) -> bool {
     path.strip_prefix(above).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
-/// Returns the document without `vary`, to which combinations are applied.
+/// Returns a copy of the document without its `vary` table. Each combination of a sweep is applied
+/// to this copy.
 pub(crate) fn base(root: &Table) -> Table {
     let mut base = root.clone();
     base.entries.retain(|entry| entry.key != "vary");

@@ -17,8 +17,8 @@ pub struct WorkloadPlan {
     pub name: String,
     /// The activity that the clients perform.
     pub workload: Workload,
-    /// The reason why no expectation depends on this workload, if the file declares it as
-    /// background.
+    /// The scenario's explanation of why no expectation depends on this workload. `None` unless the
+    /// workload is marked as background.
     pub background: Option<String>,
 }
 
@@ -40,7 +40,7 @@ pub struct Workload {
 pub(crate) type Work =
     Box<dyn Fn(HostRef, &mut ActionContext<'_>, &mut RngStream) -> NextWork + Send + Sync>;
 
-/// The schedule that follows an iteration of a workload on one host.
+/// The result of one iteration of a workload on a host, which says when the host acts next.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct NextWork {
     /// The time at which the host returns from an outage that has just begun, if any.
@@ -98,9 +98,11 @@ pub enum ProbeSource {
     /// A function that inspects the world and returns one value per series, or NaN where no value
     /// is available.
     World(Box<dyn Fn(&WorldPlan, &World) -> Vec<f64> + Send + Sync>),
-    /// The success of the lookups that these hosts made since the previous sample.
+    /// Samples the success rate of the lookups that these hosts have made since the previous
+    /// sample.
     Successes(Vec<HostRef>),
-    /// The latency of a lookup that this host makes for each sample, bypassing its cache.
+    /// Samples the time that the host takes to look up the name, bypassing its cache. The function
+    /// starts the lookup for each sample.
     Lookup(HostRef, NetbiosName, Box<dyn Fn(&mut ActionContext<'_>) + Send + Sync>),
 }
 

@@ -137,8 +137,8 @@ pub enum HostProfile {
 }
 
 impl HostProfile {
-    /// Returns why this system cannot run `service`, a component of Microsoft's server editions, or
-    /// `None` if it can.
+    /// Returns the reason why this operating system cannot run `service`, or `None` if it can.
+    /// `service` is the name of a component that ships only with Microsoft's server editions.
     pub fn why_unsupported(self, service: &str) -> Option<String> {
         use HostProfile::*;
         match self {
@@ -188,11 +188,11 @@ pub struct GroupPlan {
     pub disk: DiskParams,
     /// The time from power-on to the first packet.
     pub boot_takes: DurationRange,
-    /// Whether the group is a single, individually configured host, which the protocol that
-    /// requires this describes in `explain`.
+    /// Whether the group consists of a single host with its own protocol configuration. If so, that
+    /// protocol describes the host in the output of `explain`.
     pub is_individual: bool,
-    /// Whether the hosts belong to the set `clients`. A protocol sets this for the users of its
-    /// servers.
+    /// Whether the host selector `clients` includes these hosts. A protocol sets this flag for
+    /// hosts that use its servers.
     pub are_clients: bool,
     /// The files imported into each host's registry before the first boot, in order.
     pub registry: Vec<RegistryFile>,
@@ -298,7 +298,8 @@ impl WorldPlan {
         (0..self.hosts.len() as u32).map(HostRef)
     }
 
-    /// Returns an iterator over the groups, as (first host, all hosts of the group).
+    /// Returns an iterator over the host groups. Each item holds the reference to the group's first
+    /// host and the plans of all hosts in the group.
     pub fn by_group(&self) -> impl Iterator<Item = (HostRef, &[HostPlan])> {
         self.hosts.chunk_by(|a, b| a.group == b.group).scan(0, |next, hosts| {
             let first = std::mem::replace(next, *next + hosts.len() as u32);

@@ -18,8 +18,10 @@ pub(super) fn existing_backups(backup: Option<&Path>) -> Vec<PathBuf> {
     paths.filter(|path| has_content(path)).collect()
 }
 
-/// Checks that a backup can be written to `path`. The first backup may not be due for a day, and a
-/// failure would go unnoticed until the backup is needed.
+/// Checks that a backup can be written to `path`.
+///
+/// The check is made in advance because the first backup may not be due for a day, and a failure
+/// could go unnoticed until the backup is needed.
 pub(super) fn check_backup_path(path: &Path) -> io::Result<()> {
     if backup_generations(path).iter().any(|path| path.is_dir()) {
         return Err(io::ErrorKind::IsADirectory.into());
@@ -56,8 +58,10 @@ fn identity(path: &Path) -> Option<StoreIdentity> {
     identify(&StoreFile::read_only(path).ok()?).ok()?
 }
 
-/// Fails if one of `backups` was made from a database other than `store`. Files that are too
-/// damaged to tell, and backups from before databases had IDs, pass.
+/// Returns an error if one of `backups` was made from a database other than `store`.
+///
+/// A backup is accepted if it is too damaged to identify, or if it dates from before databases had
+/// IDs.
 pub(super) fn check_same_database(store: &Path, backups: &[PathBuf]) -> Result<(), String> {
     if backups.is_empty() {
         return Ok(());
@@ -102,8 +106,11 @@ pub(super) fn write_backup(backup: Backup, path: &Path) -> Result<usize, String>
     written.inspect_err(|_| drop(fs::remove_file(&beside)))
 }
 
-/// Renames `new` to `path`. Older generations move down as far as the first gap; without a gap, the
-/// oldest is dropped. An interruption leaves a gap and loses nothing else.
+/// Renames `new` to `path`, making it the newest backup generation.
+///
+/// The existing generations are first renamed to the next older name, stopping at the first name
+/// that is unused. If every name is in use, the oldest generation is overwritten. An interruption
+/// leaves one name unused and loses nothing else.
 fn rotate(new: &Path, path: &Path) -> io::Result<()> {
     let paths = backup_generations(path);
     // A backup without an ID may be the only copy of another database, so it leaves the rotation.

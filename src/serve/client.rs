@@ -123,7 +123,7 @@ pub enum ClientError {
     /// The local address or port cannot be used.
     #[error("{0}")]
     Local(String),
-    /// The data to be pulled does not exist.
+    /// The data that was to be pulled from the server does not exist.
     #[error("{0}")]
     NotFound(String),
     /// No response arrived, or the response was invalid or could not be stored.
@@ -200,7 +200,8 @@ struct Transaction<'a> {
     start: Instant,
 }
 
-/// The number of transmissions so far, and what has arrived other than the response.
+/// The progress of a request that has not been answered yet: how often it was sent, and which other
+/// datagrams have arrived.
 #[derive(Default)]
 struct TransactionProgress {
     tries: u32,

@@ -9,8 +9,11 @@
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use winstorm_base::{Now, SimTime, WallTime};
 
-/// Drift between the two clocks below this value is ignored. Otherwise a slewed clock would change
-/// the wall-time offset of every input.
+/// The largest drift between the monotonic clock and the system clock that is ignored, in
+/// nanoseconds.
+///
+/// Without this tolerance, a gradually adjusted system clock would give every input a different
+/// offset between the two times.
 const TOLERANCE_NS: u64 = 1_000_000;
 
 /// A source of monotonic time and wall time.

@@ -24,8 +24,11 @@ pub(super) type CommitBatch = Outbox<WinsOutput>;
 /// The result of a commit. The value is `true` if a checkpoint began after the commit.
 pub(super) type CommitOutcome = Result<bool, StoreError>;
 
-/// Maximum number of operations committed while a checkpoint runs; their changes stay in memory
-/// until the next checkpoint. At the limit, commits wait, so a slow disk slows the server down.
+/// The maximum number of operations that may be committed while a checkpoint is running. Their
+/// changes stay in memory until the next checkpoint.
+///
+/// At the limit, commits wait for the running checkpoint to finish. A slow disk therefore slows the
+/// server down.
 const OPERATIONS_MAX: usize = 2_000_000;
 
 /// A request to the database thread.

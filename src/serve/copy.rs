@@ -30,8 +30,10 @@ pub struct DatabaseCopy {
     pub statics: u64,
 }
 
-/// Pulls the owner-version map and the records into a new database that no server has claimed,
-/// storing them as replicas according to `profile`.
+/// Copies a WINS server's database to the file `path` by replication.
+///
+/// The owner-version map and the records are pulled into a new database that does not yet belong to
+/// any server. The records are stored as replicas, according to `profile`.
 ///
 /// The copy replaces `path` only once it is complete and durable, so a partial copy is never left
 /// there.
@@ -104,8 +106,11 @@ pub(super) fn put(store: &mut WinsStore, record: &NameRecord) {
     store.apply(&StoreOp::Put { record }, &out);
 }
 
-/// Reserves versions far above `seen`. The old server may have issued any number of versions after
-/// `seen`, and its successor must not reuse them.
+/// Advances the version counter of `store` far beyond `seen`, the highest version known from the
+/// original server.
+///
+/// The original server may have issued any number of later versions, and a server that takes over
+/// the database must not reuse them.
 pub(super) fn reserve_above(store: &mut WinsStore, seen: VersionId) {
     let upto = VersionId(seen.0.saturating_add(VERSION_JUMP));
     store.apply(&StoreOp::ReserveVersions { upto }, &Outbox::default());

@@ -22,13 +22,13 @@ pub(crate) struct LiveCounters {
     pub queries: RequestCounts,
     /// Requests for the host's own names that the host answered.
     pub host_answers: u64,
-    /// Attempts to register the host's own names that were rejected.
+    /// The number of rejected attempts by other nodes to register one of this host's own names.
     pub defended: u64,
-    /// Registrations answered early by burst handling.
+    /// The number of registrations that burst handling acknowledged before they were processed.
     pub burst: u64,
     /// Challenges started.
     pub challenges: u64,
-    /// Challenges that found the holder alive.
+    /// The number of name challenges to which the name's current holder responded.
     pub challenges_held: u64,
     /// Replicas that conflicted with a stored record.
     pub conflicts: u64,

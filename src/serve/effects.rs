@@ -43,9 +43,10 @@ pub(super) struct LiveEffects {
     /// The `--on-change` program.
     pub(super) hook: Option<Hook>,
     pub(super) hook_log: LogLimiter,
-    /// Limits the log lines about non-partners that were denied static mappings.
+    /// Rate-limits the log lines that report a pull by a server that is not a partner. Such a
+    /// server receives no static mappings.
     pub(super) statics_log: LogLimiter,
-    /// Limits the log lines about static-only names.
+    /// Rate-limits the log lines that report a dynamic record rejected because of `--static-only`.
     pub(super) blocked_log: LogLimiter,
     /// The number of dynamic records of static-only names deleted so far, or `None` after startup.
     pub(super) deleted_at_start: Option<usize>,

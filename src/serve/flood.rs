@@ -11,10 +11,11 @@ use winstorm_base::{SimTime, hash_bytes};
 /// Number of sources tracked. This exceeds the number of clients that a WINS server sees in any one
 /// second.
 const SOURCES_MAX: usize = 4096;
-/// Number of slots that an address can occupy.
+/// The number of slots in the rate limiter's table among which one address's token bucket can be
+/// placed.
 const WAYS: usize = 4;
-/// Default limit in requests per second per address. A site router that hides a thousand hosts
-/// behind one address stays far below it.
+/// The default rate limit, in requests per second from one address. Even a site router that hides a
+/// thousand hosts behind one address stays far below this limit.
 pub(crate) const DEFAULT_RATE: u32 = 10_000;
 
 /// The token bucket of one source address.

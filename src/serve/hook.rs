@@ -88,8 +88,10 @@ impl Hook {
 }
 
 impl HookCall {
-    /// Returns the invocation for a record stored with the state transition `turned`, or `None` if
-    /// the program should not run.
+    /// Returns the `--on-change` invocation for a record that was stored, or `None` if the program
+    /// should not run.
+    ///
+    /// `turned` is the record's change of state, or `None` if its state did not change.
     pub(super) fn stored(
         record: &NameRecord,
         turned: Option<RecordTransition>,

@@ -22,7 +22,8 @@ use winstorm_wire::name_service::NodeType;
 pub enum HostInput<'a> {
     /// The service starts.
     Start,
-    /// The host registers its own names. This requires the first version reservation to be durable.
+    /// The host registers its own NetBIOS names. This must wait until the WINS server's first
+    /// reservation of version numbers is durable.
     Boot,
     /// The service stops gracefully.
     Stop,
@@ -57,8 +58,10 @@ pub enum HostInput<'a> {
         /// Whether the store then started a checkpoint. This affects only the bytes of the database
         /// file, not the host's behavior.
         checkpoint: bool,
-        /// Whether the next commit has already begun. That commit covers everything stored before
-        /// this input and runs while the responses are sent.
+        /// Whether the next commit has already begun.
+        ///
+        /// The next commit contains every change stored before this input. It is written to disk
+        /// while the responses that waited for the finished commit are sent.
         next: bool,
     },
     /// The requested backup has finished or failed.

@@ -53,7 +53,8 @@ const DATAGRAM_BYTES: usize = 2048;
 const STREAM_BYTES: usize = 64 << 10;
 /// Maximum number of reads from one stream per iteration.
 const STREAM_READS: usize = 16;
-/// Interval between checks for stalled streams and due counter reports.
+/// The interval at which the event loop closes stalled streams and checks whether the counters are
+/// due to be logged.
 const HOUSEKEEPING: SimDuration = SimDuration::from_secs(1);
 /// Time that a graceful shutdown allows streams to send their remaining bytes.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(200);
@@ -95,7 +96,7 @@ struct LiveServer {
     backup_failed: Option<ServeError>,
     next_counters: SimTime,
     next_housekeeping: SimTime,
-    /// The time at which the next lazy commit is due.
+    /// The time at which the accumulated changes must be committed. Used only in lazy commit mode.
     lazy_due: Option<SimTime>,
     /// Whether the socket may have more datagrams.
     more_datagrams: bool,
@@ -202,8 +203,10 @@ impl LiveServer {
         Ok(live)
     }
 
-    /// Starts the service. The first version reservation and the static mappings are made durable
-    /// before any request is handled.
+    /// Starts the WINS service and imports the static mappings.
+    ///
+    /// Blocks until the server's first reservation of version numbers and the static mappings are
+    /// durable, so that no request is handled before then.
     fn begin(&mut self, settings: &Settings, statics: Vec<Vec<u8>>) -> Result<(), ServeError> {
         self.input(HostInput::Start);
         let deleted = self.effects.deleted_at_start.take().unwrap_or(0);
@@ -245,8 +248,10 @@ impl LiveServer {
         self.host.wins().expect("it was installed at the start and nothing removes it")
     }
 
-    /// Warns if static mappings will be replicated. A real Samba 4.17 was observed to end each pull
-    /// at a static record, so it never receives later records.
+    /// Logs a warning if static mappings will be replicated to any partner.
+    ///
+    /// The partner may be Samba. Samba 4.17 was observed to end each pull at a static record, so it
+    /// never receives the records that follow.
     fn warn_of_statics(&self, settings: &Settings) {
         let partners = settings.partners.iter().filter(|ip| !settings.only_dynamic.contains(ip));
         let partners: Vec<String> = partners.map(ToString::to_string).collect();
@@ -502,8 +507,10 @@ impl LiveServer {
         }
     }
 
-    /// Starts a commit if one is due: immediately in strict mode or when reserved versions run low,
-    /// and otherwise after changes have accumulated for a while.
+    /// Starts a commit if one is due.
+    ///
+    /// In strict mode, changes are committed immediately. In lazy mode they accumulate for a while
+    /// first, unless the server is running out of reserved version numbers or a backup is due.
     fn commit_if_due(&mut self) {
         if !self.host.is_dirty() || self.host.is_committing() {
             return;

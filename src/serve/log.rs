@@ -12,8 +12,8 @@ use tracing_subscriber::util::SubscriberInitExt;
 use winstorm_base::{EscapingWriter, SimDuration, SimTime, escape_controls, escape_json_controls};
 use winstorm_netbios::wins::{EventSubject, WinsEvent, WinsServer, WinsVersion};
 
-/// Minimum interval between lines about one kind of event. The next line reports how many were
-/// suppressed.
+/// The minimum interval between two log lines about the same kind of event. Lines within the
+/// interval are suppressed, and the next line that is written reports their number.
 const MIN_LOG_INTERVAL: SimDuration = SimDuration::from_secs(1);
 /// Log target of the counters. Counters are explicitly requested, so they are shown at every log
 /// level.
@@ -64,8 +64,10 @@ pub(super) struct LogLimiter {
 }
 
 impl LogLimiter {
-    /// Returns the number of lines suppressed since the last one if a line may be written now, or
-    /// `None` if this line must be suppressed.
+    /// Decides whether a log line may be written now.
+    ///
+    /// Returns `None` if the line must be suppressed. Otherwise returns the number of lines that
+    /// were suppressed since the last one was written.
     pub(super) fn admit(&mut self, now: SimTime) -> Option<u64> {
         if now < self.next {
             self.suppressed += 1;

@@ -20,8 +20,10 @@ use winstorm_netbios::wire::replication::{
     VERSION_MINOR_W2K,
 };
 
-/// Maximum number of owners accepted in an owner-version map. A Windows database held up to 255
-/// until late NT 4.0 (Q219315), and no recommended topology comes near this limit.
+/// The maximum number of owners accepted in an owner-version map.
+///
+/// The limit is generous. Until late NT 4.0, a Windows database held at most 255 owners (Q219315),
+/// and no recommended topology comes near the limit.
 pub(crate) const OWNERS_MAX: usize = 4096;
 /// Default limit on the number of records, which is more than any WINS server is known to hold.
 pub const RECORDS_MAX: u64 = 4_000_000;
@@ -32,8 +34,10 @@ const UNSOLICITED_MAX: u32 = 64;
 const ROUNDS_MAX: u32 = 10_000;
 /// Maximum number of bytes per read from the connection.
 const READ_CHUNK_LEN: usize = 64 * 1024;
-/// The local association handle, which the peer must include in its messages. Any nonzero value
-/// works, because a handle is specific to its connection.
+/// The handle that identifies this client's end of a replication association. The peer must include
+/// it in its messages.
+///
+/// Any nonzero value works, because a handle is specific to its connection.
 const HANDLE: u32 = 0x0077_696E;
 
 /// The addresses and limits of a pull.
@@ -50,8 +54,8 @@ pub struct PullOptions {
     pub owner: Option<Ipv4Addr>,
     /// The maximum number of records across all owners.
     pub records_max: u64,
-    /// Whether the command has a command-line option for each of these fields, which error messages
-    /// can then suggest.
+    /// Whether the running command has a command-line option for each field of this struct, such as
+    /// `--from` and `--timeout`. If so, error messages suggest those options.
     pub has_options: bool,
 }
 
@@ -302,12 +306,14 @@ type: 0x2
     }
 }
 
-/// Pulls the owner-version map and the records of every owner, or of the selected owner, then ends
-/// the association. Returns the map.
+/// Pulls a WINS server's owner-version map and records by replication, and returns the map.
+///
+/// The records of every owner, or only those of `pulling.owner`, are passed to `sink` as they
+/// arrive. The association is then ended.
 ///
 /// # Errors
 ///
-/// Returns an [`ClientError`] if the connection fails, the server violates the protocol or a limit,
+/// Returns a [`ClientError`] if the connection fails, the server violates the protocol or a limit,
 /// the selected owner is not in the map, or `sink` fails. Records passed to `sink` before the error
 /// are not rolled back.
 pub fn pull(

@@ -70,7 +70,8 @@ pub struct RecordingHeader {
     pub program: String,
     /// The settings of the recorded server.
     pub settings: Settings,
-    /// Digest of the configuration that the recording program derived from the settings.
+    /// A digest of the server configuration that was derived from `settings` when the recording was
+    /// made.
     pub config: u64,
     /// Digest of the database file at the start.
     pub store: u64,
@@ -83,7 +84,7 @@ pub struct RecordingHeader {
 pub(crate) struct RecordingTrailer {
     /// The number of recorded inputs.
     pub inputs: u64,
-    /// Digest of everything the host did.
+    /// A digest of all outputs that the host produced during the recording.
     pub digest: u64,
     /// Length of the final database file in bytes.
     pub store_len: u64,
@@ -121,7 +122,9 @@ pub enum RecordingError {
     Store(#[from] StoreError),
 }
 
-/// Returns a digest of `config`. Another version of the program may derive a different
+/// Returns a digest of `config` for a recording's header.
+///
+/// A replay compares the digest to detect that its version of the program derives a different
 /// configuration from the same settings.
 pub(crate) fn config_digest(config: &WinsConfig) -> u64 {
     let mut digest = Digest::default();

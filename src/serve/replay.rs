@@ -30,7 +30,7 @@ pub struct ReplayReport {
     pub sent: u64,
     /// Time from the first input to the last.
     pub time: SimTime,
-    /// Digest of everything the host did.
+    /// A digest of all outputs that the host produced during the replay.
     pub digest: u64,
     /// The database file at the end; empty when the replay ended early.
     pub store: Vec<u8>,
@@ -46,7 +46,8 @@ pub struct ReplayReport {
 pub enum ReplayVerdict {
     /// The responses and the database are identical.
     Same,
-    /// The responses match as far as the truncated recording goes. The database cannot be compared.
+    /// The recording is truncated. The responses match up to its end, but the final database cannot
+    /// be compared.
     CutOff,
     /// The host behaved differently.
     Differs(ReplayDifference),
@@ -64,7 +65,7 @@ pub enum ReplayVerdict {
 pub struct ReplayDifference {
     /// The number of the input, starting at 1.
     pub input: u64,
-    /// The time of the input.
+    /// The time at which the recorded server received the input, measured from the server's start.
     pub time: SimTime,
     /// A description of the input.
     pub what: String,

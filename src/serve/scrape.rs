@@ -44,10 +44,10 @@ impl MetricsPort {
         Ok(MetricsPort { listener, token, scrapes: VecDeque::new() })
     }
 
-    /// Does all work that is possible without blocking.
+    /// Advances the open metrics connections and accepts new ones, without blocking.
     ///
-    /// A new connection is writable at once, which triggers another call for any connections that
-    /// this call leaves in the backlog.
+    /// One call accepts a limited number of connections. Each accepted connection immediately
+    /// raises a writable event, which causes another call that accepts any remaining ones.
     pub(super) fn serve_ready(&mut self, registry: &Registry, page: impl Fn() -> String) {
         self.scrapes.retain_mut(|scrape| {
             scrape.advance(&page).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
@@ -62,8 +62,10 @@ impl MetricsPort {
     }
 }
 
-/// Checks that the port can be bound. A missing address is accepted if it is `coming`, the address
-/// that this host is about to take over.
+/// Checks that the metrics port `at` can be bound.
+///
+/// `coming` is the address that this host is about to take over. If `at` has that address, it is
+/// not an error that the host does not have the address yet.
 pub(super) fn try_port(at: SocketAddr, coming: Ipv4Addr) -> Result<(), ServeError> {
     match TcpListener::bind(at) {
         Err(error) if error.kind() == ErrorKind::AddrNotAvailable && at.ip() == coming => Ok(()),

@@ -6,8 +6,8 @@ use mio::Token;
 use winstorm_base::SimTime;
 use winstorm_browser::fetch::SessionEvent;
 
-/// Maximum number of consecutive reads from one stream. A peer that sends 4 MB without waiting for
-/// a response is disconnected.
+/// The maximum number of consecutive reads from one stream. A peer that reaches the limit, by
+/// sending about 4 MB without waiting for a response, is disconnected.
 const READS_MAX: usize = 64;
 
 /// A callback that receives a stream's ID and an event on that stream.

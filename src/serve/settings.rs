@@ -111,9 +111,10 @@ pub struct Settings {
     pub seed: u64,
 }
 
-/// Default number of responses waiting for a commit at which burst handling starts. This is the
-/// maximum value of `BurstQueSize` (Q184693). Group commit empties the queue many times per second,
-/// so only a real storm reaches it.
+/// The default number of responses that must be waiting for a commit before burst handling starts.
+///
+/// The value is the maximum that Windows allows for `BurstQueSize` (Q184693). Commits empty the
+/// queue many times per second, so only a real storm of registrations reaches it.
 pub(crate) const BURST_QUEUE: u32 = 5000;
 
 impl Settings {

@@ -13,8 +13,10 @@ use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 
-/// Receive buffer size, enough for a storm of 25,000 registrations (Q154410) at about 600 bytes of
-/// overhead each. The kernel may grant less.
+/// The requested size of the UDP receive buffer, in bytes. The kernel may grant less.
+///
+/// The size is enough for a storm of 25,000 registrations (Q154410), each with about 600 bytes of
+/// overhead.
 const RECEIVE_BUFFER_BYTES: usize = 16 << 20;
 /// Send buffer size for outgoing responses.
 const SEND_BUFFER_BYTES: usize = 4 << 20;
@@ -55,8 +57,10 @@ pub(super) fn udp(at: SocketAddrV4, alone: bool) -> io::Result<UdpSocket> {
     Ok(UdpSocket::from_std(socket.into()))
 }
 
-/// Returns the number of UDP sockets bound to exactly this address and port, or `None` if the OS
-/// has no `/proc/net/udp`. That table shows addresses in native byte order.
+/// Returns the number of UDP sockets bound to exactly this address and port, according to
+/// `/proc/net/udp`. Returns `None` if the operating system has no such file.
+///
+/// The address is looked up in native byte order, as the file shows it.
 fn sockets_at(at: SocketAddrV4) -> Option<usize> {
     let list = std::fs::read_to_string("/proc/net/udp").ok()?;
     let address = u32::from_ne_bytes(at.ip().octets());

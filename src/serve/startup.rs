@@ -86,7 +86,10 @@ pub(super) fn open_store(
     }
 }
 
-/// Refuses to serve a database whose backups would displace better ones.
+/// Checks that new backups of the database may safely replace the existing `backups`.
+///
+/// Returns an error if an existing backup belongs to another database. Unless `--restored` is
+/// given, it is also an error if a backup is newer than the database.
 fn check_backups(options: &LiveOptions, backups: &[PathBuf]) -> Result<(), ServeError> {
     let LiveOptions { store, settings, .. } = options;
     let checked = check_same_database(store, backups)
@@ -183,10 +186,10 @@ pub(super) fn create_poll(
     Ok((poll, asked))
 }
 
-/// Reads and validates the static mappings files, and returns their contents.
+/// Reads and validates the files of static mappings, and returns their contents.
 ///
-/// Skipped lines are logged here, where file and reason are known, even if the database already has
-/// the other mappings.
+/// Skipped lines are logged here, because the file name and the reason are not available later.
+/// They are logged even if the database already contains the file's valid mappings.
 pub(super) fn read_statics(files: &[PathBuf], page: CodePage) -> Result<Vec<Vec<u8>>, ServeError> {
     let read = |file: &PathBuf| {
         let wrong = |why: String| ServeError::Statics(file.clone(), why);
@@ -210,8 +213,10 @@ pub(super) fn read_statics(files: &[PathBuf], page: CodePage) -> Result<Vec<Vec<
     files.iter().map(read).collect()
 }
 
-/// Returns `true` if the database already contains every mapping in `text`. Skipping such a file
-/// keeps a restart from assigning new versions to unchanged records.
+/// Returns `true` if the database already contains every static mapping in the LMHOSTS file `text`.
+///
+/// Such a file need not be imported again. Importing it would assign new versions to unchanged
+/// records at every restart.
 pub(super) fn is_imported(text: &[u8], server: &WinsServer) -> bool {
     let (core, page) = (server.core(), server.code_page);
     let Ok((entries, _)) = parse_lmhosts(text, page) else { return false };

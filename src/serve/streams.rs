@@ -24,13 +24,13 @@ const STREAMS_PER_PEER_MAX: usize = 32;
 /// Maximum number of unsent bytes per stream. The response to a pull of a million records is about
 /// 60 MB.
 const OUT_BYTES_MAX: usize = 256 << 20;
-/// Maximum time for which a peer may accept no pending bytes, or leave a message incomplete without
-/// progress.
+/// The time after which a stalled stream is closed. A stream is stalled while the peer accepts none
+/// of the pending bytes, or sends no more of a partly received message.
 const STALL_MAX: SimDuration = SimDuration::from_secs(60);
 /// Maximum time for one message to arrive.
 const MESSAGE_MAX: SimDuration = SimDuration::from_mins(10);
-/// Maximum idle time of a non-partner's stream. Partners keep their associations open (MS-WINSRA
-/// 3.1.5.1).
+/// The time after which an idle stream is closed if the peer is not a replication partner. Partners
+/// are exempt, because they keep their associations open (MS-WINSRA 3.1.5.1).
 const NON_PARTNER_IDLE_MAX: SimDuration = SimDuration::from_mins(5);
 /// Size of the length prefix of a message, in bytes.
 const LENGTH_LEN: usize = 4;
@@ -58,7 +58,8 @@ struct PeerStream {
     /// Offset of the first unsent byte in `out`.
     out_at: usize,
     inbound: InboundFraming,
-    /// The last time that the socket accepted bytes or had none pending.
+    /// The last time at which the socket accepted outgoing bytes, or at which no bytes were waiting
+    /// to be sent.
     last_write: SimTime,
     /// The last time that bytes arrived.
     last_read: SimTime,
@@ -82,7 +83,8 @@ pub(super) struct StreamTable {
     slots: Vec<Option<PeerStream>>,
     by_id: BTreeMap<StreamId, usize>,
     accepted: u32,
-    /// Stream events that the host did not cause and that the event loop has not yet delivered.
+    /// The stream events that wait to be delivered to the host, such as an established or lost
+    /// connection. No event is queued when the host itself closes a stream.
     pub(super) pending_events: Vec<HostInput<'static>>,
 }
 
@@ -143,7 +145,8 @@ impl StreamTable {
         Some((peer, added.map(|()| id).map_err(|_| RejectReason::TooMany)))
     }
 
-    /// Starts an outgoing connection. A failure is queued in `news`.
+    /// Starts an outgoing connection. If the attempt fails immediately, a `StreamRefused` event is
+    /// queued in `pending_events`.
     pub(super) fn connect(&mut self, id: StreamId, own: Ipv4Addr, to: SocketAddrV4, now: SimTime) {
         let begun = sockets::connect(own, to)
             .and_then(|socket| self.add(id, socket, *to.ip(), true, false, now));

@@ -25,14 +25,16 @@ use winstorm_netbios::wins::{
     NameRecord, Owner, StoreError, VersionId, WinsProfile, WinsStore, identify,
 };
 
-/// Interval between checks of whether the address has become available.
+/// The interval at which a takeover checks whether the old server's address has become available to
+/// this host.
 const ADDRESS_POLL_INTERVAL: SimDuration = SimDuration::from_secs(1);
-/// Maximum interval between fresh copies while the old server is still running.
+/// The maximum interval at which a takeover copies the old server's database again while that
+/// server is still running.
 const COPY_INTERVAL_MAX: SimDuration = SimDuration::from_secs(60);
 /// Timeout for each message from the old server.
 const COPY_TIMEOUT: SimDuration = SimDuration::from_secs(30);
-/// Timeout for each message from a partner. It is short because clients are waiting in the
-/// meantime.
+/// The timeout for each message from a replication partner during a takeover. The timeout is short,
+/// because no server answers clients until the takeover is complete.
 const PARTNER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
 
 /// Copies the database of the server at `old`, and blocks until the database and the address are
@@ -98,8 +100,11 @@ fn check_options(options: &LiveOptions) -> Result<(), ServeError> {
     Ok(())
 }
 
-/// Returns the number of static records in the existing copy, or 0 if there is none. Rejects a copy
-/// that does not list `old` as an owner.
+/// Returns the number of static records in the database copy at `store`, or 0 if there is no copy
+/// yet.
+///
+/// Returns an error if the copy does not list the server `old` as an owner, because it was then
+/// copied from a different server.
 fn statics_in_copy(store: &Path, old: Ipv4Addr) -> Result<u64, ServeError> {
     if !has_content(store) {
         return Ok(0);
@@ -153,8 +158,10 @@ fn wait_for_address(
     Ok(())
 }
 
-/// Returns `true` if another host has the address or another program has the ports. Other errors
-/// are reported at startup.
+/// Returns `true` if this server cannot listen yet, because its address is not assigned to this
+/// host or another program is using its ports.
+///
+/// Any other socket error gives `false`, and is reported when the server starts.
 fn is_held_elsewhere(settings: &Settings) -> bool {
     let at = |port| SocketAddrV4::new(settings.listen, port);
     sockets::tcp(at(settings.replication_port))
@@ -187,8 +194,8 @@ fn inherit(options: &LiveOptions, profile: &WinsProfile) -> Result<(), StoreErro
     store.close()
 }
 
-/// Returns the old server's records with versions above `copied`, as far as its partners have
-/// replicated them.
+/// Pulls from the replication partners those records of the old server that are newer than the
+/// local copy. `copied` is the highest version in the copy.
 fn known_to_partners(
     settings: &Settings,
     copied: VersionId,

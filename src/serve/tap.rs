@@ -9,7 +9,8 @@ use winstorm_netbios::wins::StreamId;
 use winstorm_netbios::wire::replication;
 use winstorm_wire::{SniffedPacket, name_service};
 
-/// First of the port numbers assigned to peers. Recordings do not store the peers' real ports.
+/// The lowest of the TCP port numbers that are made up for peers in a replayed capture. A recording
+/// does not store the peers' real TCP ports.
 const PEER_PORTS: u16 = 0x8000;
 
 pub(super) struct ReplayTap<'a> {
@@ -17,7 +18,8 @@ pub(super) struct ReplayTap<'a> {
     server: Ipv4Addr,
     time: WallTime,
     packets: u64,
-    /// For each stream, the peer's address and the next sequence numbers, inbound and outbound.
+    /// The state of each open TCP stream, as `(peer address, [next inbound sequence number, next
+    /// outbound sequence number])`.
     streams: BTreeMap<StreamId, (SocketAddrV4, [u32; 2])>,
 }
 

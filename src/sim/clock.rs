@@ -5,7 +5,8 @@
 
 use winstorm_base::{SimTime, WallTime};
 
-/// The divisor for drift, which is given in nanoseconds gained per second.
+/// The number of nanoseconds in a second. Drift is given in nanoseconds gained per second, so drift
+/// calculations divide by this number.
 const NANOS_PER_SEC: i128 = 1_000_000_000;
 
 /// A host's wall clock, with an adjustable offset and drift.

@@ -39,18 +39,18 @@ pub struct Cpu<T> {
     pub peak_lengths: [usize; 3],
 }
 
-/// Queue of name changes in [`Cpu::peak_lengths`].
+/// The index in [`Cpu::peak_lengths`] of the queue for name registrations, refreshes and releases.
 pub const NAME_CHANGES: usize = 0;
-/// Queue of queries in [`Cpu::peak_lengths`].
+/// The index in [`Cpu::peak_lengths`] of the queue for name queries.
 pub const QUERIES: usize = 1;
-/// Queue of replication segments in [`Cpu::peak_lengths`].
+/// The index in [`Cpu::peak_lengths`] of the queue for replication segments.
 pub const REPLICATION: usize = 2;
 
 /// Maximum number of queued replication segments. TCP's window keeps a well-behaved peer below this
 /// limit.
 const REPLICATION_MAX: usize = 65_536;
 
-/// Bytes of a unique record in a replication message (MS-WINSRA 2.2.10).
+/// The size in bytes of the record for a unique name in a replication message (MS-WINSRA 2.2.10).
 const RECORD_BYTES: u64 = 48;
 
 impl CpuConfig {
@@ -72,7 +72,8 @@ impl<T> Cpu<T> {
         Cpu { config, queues: Default::default(), next_queue: 0, busy: None, peak_lengths: [0; 3] }
     }
 
-    /// Queues `item`, whose message is `bytes` long.
+    /// Queues `item` for processing. `work` selects the queue and the service time. `bytes` is the
+    /// length of the item's message, which affects the service time of replication.
     ///
     /// # Errors
     ///

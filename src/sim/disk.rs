@@ -33,7 +33,8 @@ use image::FileImage;
 pub use image::LazyContent;
 pub use lease::{DiskLease, Drive};
 
-/// The smallest unit a disk writes as a whole; a power cut tears writes at its multiples.
+/// The size in bytes of a sector, the smallest unit that a disk writes atomically. A power cut can
+/// interrupt a write only at a sector boundary.
 pub(crate) const SECTOR_BYTES: usize = 512;
 /// The size of the pages in which files are stored. A page that was never written takes no memory.
 pub const PAGE_BYTES: usize = 4096;
@@ -47,7 +48,7 @@ pub struct DiskParams {
     pub read: SimDuration,
     /// Transfer time per 4096 bytes.
     pub per_page: SimDuration,
-    /// Time of one sync on top of the writes it waits for.
+    /// The time that a sync takes, in addition to the time of the writes that it waits for.
     pub sync: SimDuration,
     /// Maximum total size of all files, in bytes. Growing beyond it fails with "disk full".
     pub capacity: u64,
@@ -64,7 +65,8 @@ pub enum DiskLoss {
     Wipe,
 }
 
-/// The outcome of a fault for the pending writes, reported in the trace.
+/// Counts of what a disk fault did to the writes that were not yet durable. The counts appear in
+/// the trace.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct DiskLossReport {
     /// Writes that survived whole.
@@ -78,9 +80,9 @@ pub struct DiskLossReport {
 /// Operation counts of a disk since its creation.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct DiskCounters {
-    /// Writes and changes of length.
+    /// The number of writes, including operations that only change the length of a file.
     pub writes: u64,
-    /// Bytes written.
+    /// The total number of bytes written to all files.
     pub bytes_written: u64,
     /// Number of syncs issued.
     pub syncs: u64,
@@ -101,8 +103,9 @@ pub struct Disk(Arc<Mutex<DiskState>>);
 pub struct DiskFile {
     disk: Disk,
     file: usize,
-    /// The disk's generation when the file was opened. The handle is invalid once the generation
-    /// changes.
+    /// The value of the disk's generation counter when the file was opened.
+    ///
+    /// A disk fault or the exit of a program increments the counter, which invalidates this handle.
     generation: u32,
     /// The lease under which a file on a shared disk was opened; `None` on a local disk.
     lease: Option<u32>,
@@ -155,7 +158,8 @@ enum DiskChange {
         old: FileImage,
         new: FileImage,
     },
-    /// Renames the file `from` over another file, whose previous content is `old`.
+    /// The file with index `from` was renamed, replacing the operation's target file. `old` holds
+    /// the replaced contents, so that the rename can be undone.
     Rename {
         from: usize,
         old: FileImage,
@@ -213,12 +217,15 @@ impl Disk {
         Ok((len > 0).then_some(bytes))
     }
 
-    /// Atomically replaces a small file, at the cost of a write to a temporary file, a sync, a
-    /// rename and another sync. After any fault, the file has either the old or the new content.
+    /// Atomically replaces the contents of a small file. After any fault, the file has either the
+    /// old or the new contents.
+    ///
+    /// The operation takes as long as writing a temporary file, syncing, renaming and syncing
+    /// again.
     ///
     /// # Errors
     ///
-    /// Fails if the disk is full, has failed or has stopped. The file then keeps its old content.
+    /// Fails if the disk is full, has failed or has stopped. The file then keeps its old contents.
     pub fn replace_file(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
         self.replace(name, FileImage::from_bytes(bytes))
     }
@@ -245,9 +252,11 @@ impl Disk {
         state.sync(file)
     }
 
-    /// Returns the content stored by [`Disk::replace_content`], charging the read time without
-    /// generating the bytes. Returns `None` if the file is missing, was written another way or has
-    /// been modified since.
+    /// Returns the content that [`Disk::replace_content`] stored in the file `name`.
+    ///
+    /// The call takes the simulated time of reading the file, but does not generate the file's
+    /// bytes. Returns `None` if the file is missing, was written by another method or has been
+    /// modified since.
     ///
     /// # Errors
     ///
@@ -354,7 +363,8 @@ impl Disk {
         self.state().operations_left = Some(operations);
     }
 
-    /// Discards the journal entries that are durable at `now`. This affects only memory use.
+    /// Frees the undo information for all writes that are durable at `now`. This affects only
+    /// memory use.
     pub fn settle(&self, now: SimTime) {
         self.state().settle(now);
     }
@@ -402,7 +412,8 @@ impl DiskState {
         Err(io::Error::new(kind, text))
     }
 
-    /// Fails if the disk has failed or has reached its operation limit.
+    /// Fails if the disk has failed, or if the number of operations allowed by `Disk::stop_after`
+    /// has been used up.
     fn check_operational(&mut self) -> io::Result<()> {
         if self.failed {
             return self.refuse(io::ErrorKind::Other, "the disk has failed");
@@ -609,8 +620,8 @@ impl DiskOperation {
 }
 
 impl DiskFile {
-    /// Charges the time of reading `read` and writing `written` single pages, without transferring
-    /// any data.
+    /// Simulates the time that it takes to read `read` pages and write `written` pages, one page at
+    /// a time. No data is transferred.
     ///
     /// # Errors
     ///

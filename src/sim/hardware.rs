@@ -34,7 +34,8 @@ pub struct Hardware {
 }
 
 impl Hardware {
-    /// Creates idle hardware. `path` is the prefix of the name of the disk's random number stream.
+    /// Creates idle hardware. The disk draws its random numbers from the stream named
+    /// `{path}/disk`.
     pub(super) fn new(spec: HardwareSpec, cpu_timer: TimerId, path: &str) -> Hardware {
         Hardware {
             cpu: Cpu::new(spec.cpu),

@@ -24,7 +24,7 @@ pub struct HostContext<'a> {
     pub(super) world: &'a mut World,
     pub(super) sched: &'a mut Kernel,
     pub(super) h: usize,
-    /// The service's index among the services of its host.
+    /// The index of the calling service in its host's list of services.
     pub(super) slot: usize,
 }
 
@@ -79,15 +79,15 @@ impl HostContext<'_> {
         self.world.hosts[self.h].system.as_mut().map(|system| &mut system.hives.registry)
     }
 
-    /// Reports that the service has modified the registry. The other services are notified when the
-    /// current callback returns.
+    /// Reports that this service has modified the registry. The host's other services are notified
+    /// when the current callback returns.
     pub fn registry_changed(&mut self) {
         self.world.record_registry_change(self.h, self.sched);
         self.world.pending.push_back((self.h, PendingNotification::Registry(self.slot)));
     }
 
-    /// Makes the service responsible for persisting the hive `name`; the system no longer keeps a
-    /// file for it.
+    /// Makes this service responsible for saving the registry hive `name`. The host's operating
+    /// system no longer keeps a file for that hive.
     ///
     /// # Panics
     ///
@@ -123,8 +123,10 @@ impl HostContext<'_> {
         self.world.hosts[self.h].hardware.as_deref()
     }
 
-    /// Returns the drive that holds a service's file: the shared disk of `place` in a cluster, or
-    /// else the file `own` on the local disk. Returns `None` if there is neither.
+    /// Returns the drive that holds a service's file.
+    ///
+    /// A clustered service passes its `place` and gets the shared disk. Otherwise the result is the
+    /// file named `own` on the local disk, or `None` if the host has no disk.
     pub fn drive<'a>(
         &'a self,
         place: Option<&'a ServicePlacement>,
@@ -136,7 +138,8 @@ impl HostContext<'_> {
         }
     }
 
-    /// Folds `digest` into the run's digest.
+    /// Mixes `digest` into the run's digest, the running hash that shows whether two runs were
+    /// identical.
     pub fn fold(&mut self, digest: u64) {
         self.sched.fold(digest);
     }
@@ -151,8 +154,10 @@ impl HostContext<'_> {
         self.world.events.emit(self.sched.now(), HostId(self.h as u32), event);
     }
 
-    /// Stores addresses for an event to refer to, and returns their start and end indices in the
-    /// event buffer's address list.
+    /// Copies `addresses` into the event buffer, so that an event can refer to them by position.
+    ///
+    /// Returns the start index and the exclusive end index of the copies in the buffer's address
+    /// list.
     pub fn store_addresses(&mut self, addresses: impl Iterator<Item = Ipv4Addr>) -> (u32, u32) {
         let first = self.world.events.addresses.len() as u32;
         self.world.events.addresses.extend(addresses);
@@ -172,14 +177,14 @@ impl HostContext<'_> {
         self.world.pending.push_back((self.h, PendingNotification::Stopped));
     }
 
-    /// Cleans up after the service's process has exited: its TCP streams lose their owner and its
-    /// queued processor work is discarded.
+    /// Cleans up after the service's process has exited. The service's TCP streams are detached
+    /// from the service, and its work in the processor queues is discarded.
     pub fn end_work(&mut self) {
         self.world.end_work(self.h, Some(self.slot), self.sched);
     }
 
-    /// Returns the world's single instance of `T`, which services can share, for example as a
-    /// scratch buffer.
+    /// Returns a value of type `T` that all services in the simulation share, such as a scratch
+    /// buffer. There is one value of each type.
     #[inline]
     pub fn shared<T: Any + Default>(&mut self) -> &mut T {
         self.world.shared_mut()
@@ -208,8 +213,10 @@ impl HostContext<'_> {
         (interface, subnet, address)
     }
 
-    /// Returns the adapter from which the host sends to `to`: the adapter on that subnet, or else
-    /// the first one with a route there.
+    /// Returns the adapter that the host uses to send to the address `to`.
+    ///
+    /// An adapter on the same subnet as `to` is preferred. Otherwise the first adapter with a route
+    /// to `to` is used.
     #[inline]
     pub fn adapter_toward(&self, to: Ipv4Addr) -> Adapter {
         self.world.adapter_toward(self.h, to)
@@ -232,7 +239,9 @@ impl HostContext<'_> {
     }
 
     /// Assigns the host an address on its subnet, or removes its address if `address` is `None`.
-    /// The services installed after this one start or stop accordingly.
+    ///
+    /// The services that were installed after the calling service depend on the address. They start
+    /// when the host gains an address, and stop when the host loses it.
     ///
     /// Returns `false` if the address is not available on the subnet.
     pub fn set_address(&mut self, address: Option<Ipv4Addr>) -> bool {
@@ -293,11 +302,12 @@ impl HostContext<'_> {
             .any(|card| net.receives_broadcast(received.packet, card, now))
     }
 
-    /// Turns on or off the delivery of every broadcast to `port` on a subnet, regardless of its
-    /// topic and of which service owns the port. See
-    /// [`Service::on_sniffed`](super::Service::on_sniffed).
+    /// Starts (`wants` is `true`) or stops sniffing the broadcasts to `port` on the subnet `on`.
     ///
-    /// Use this sparingly: every such broadcast wakes the service.
+    /// A sniffing service receives every such broadcast through
+    /// [`Service::on_sniffed`](super::Service::on_sniffed), even if another service owns the port
+    /// or the host has not subscribed to the broadcast's topic. Use this sparingly, because every
+    /// broadcast wakes the service.
     pub fn sniff(&mut self, on: SubnetId, port: u16, wants: bool) {
         self.world.ports.sniff((on, port), (self.h, self.slot), wants);
     }

@@ -51,14 +51,14 @@ pub enum HostEventKind<'a> {
         /// Whether the reset was an injected fault rather than a node's command.
         is_fault: bool,
     },
-    /// The host could not renew a reservation.
+    /// The host could not renew its reservation of a disk on a shared bus.
     ReservationLost,
     /// The host has checked a shared volume.
     VolumeChecked {
         /// The exit status of the check (Q265533).
         status: u32,
     },
-    /// The host made a write that it was not allowed to make.
+    /// The host broke a rule of the shared bus by making a write that it was not allowed to make.
     Violated(BusViolation),
     /// A protocol-specific event, with its type ID cached because every observer tests it. See
     /// [`HostEventKind::protocol_event`].
@@ -67,8 +67,10 @@ pub enum HostEventKind<'a> {
 
 /// A protocol-specific event, emitted to the observers of that protocol.
 pub trait ProtocolEvent: Any + Debug + Send + Sync + CopyEvent {
-    /// Returns `true` if the event may have moved a role by which scenarios select hosts, such as
-    /// the owner of a group, to another host.
+    /// Returns `true` if the event may have moved a role to another host.
+    ///
+    /// A role is a function by which a scenario can select a host, such as being the owner of a
+    /// cluster group.
     fn moves_roles(&self) -> bool {
         false
     }
@@ -109,7 +111,8 @@ impl<'a> HostEventKind<'a> {
         }
     }
 
-    /// Returns `true` for a protocol-specific event whose [`ProtocolEvent::moves_roles`] is `true`.
+    /// Returns `true` if this is a protocol-specific event that may have moved a role, such as
+    /// ownership of a cluster group, to another host. See [`ProtocolEvent::moves_roles`].
     pub fn moves_roles(&self) -> bool {
         matches!(self, HostEventKind::Protocol(_, event) if event.moves_roles())
     }
@@ -120,16 +123,19 @@ impl<'a> HostEventKind<'a> {
 pub struct LogEntry {
     /// The Windows event ID.
     pub id: u16,
-    /// The message text.
+    /// The text of the entry, as shown in the event log.
     pub message: &'static str,
     /// The NetBIOS name that the entry concerns, if any.
     pub name: Option<NetbiosName>,
     /// The address of the remote host that the entry concerns, if any.
     pub peer: Option<Ipv4Addr>,
-    /// Whether every occurrence is worth reporting. Other entries are reported once per partner,
-    /// because a busy server logs them thousands of times.
+    /// Whether the entry is rare enough that every occurrence is reported.
+    ///
+    /// If `false`, the entry is reported only once per partner, because a busy server logs such
+    /// entries thousands of times.
     pub is_rare: bool,
-    /// Whether the protocol already reports the same occurrence to the timeline with its own event.
+    /// Whether the timeline already shows this occurrence, because the protocol emits a separate
+    /// event for it.
     pub is_reported: bool,
 }
 

@@ -36,8 +36,10 @@ pub trait Actors<K = Kernel> {
     }
 }
 
-/// The event loop over any store of pending events. `DIGEST` is only ever false in the benchmark that
-/// measures what the digest costs.
+/// An event loop that keeps its pending events in a queue of type `Q`.
+///
+/// `DIGEST` controls whether dispatched events are hashed into the run's digest. Only the benchmark
+/// that measures the cost of this hashing sets it to `false`.
 #[derive(Debug)]
 pub struct Engine<Q, const DIGEST: bool = true> {
     queue: Q,
@@ -108,8 +110,8 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
         self.lanes.len()
     }
 
-    /// Attributes events scheduled outside a dispatch to `actor` from now on. The default is actor
-    /// 0.
+    /// Sets the actor that counts as the cause of events that are scheduled while no event is being
+    /// dispatched. The default is actor 0.
     ///
     /// # Panics
     ///
@@ -218,7 +220,8 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
         &self.queue
     }
 
-    /// Leaves one sequence in an actor's lane.
+    /// Advances the sequence counter of `actor` so that the actor can cause only one more event.
+    /// Tests use this to check what happens when the counter runs out.
     #[cfg(test)]
     pub fn exhaust_lane(&mut self, actor: ActorId) {
         self.lanes[actor.0 as usize].next = EventId::new(actor, (1 << 40) - 2);
@@ -249,12 +252,14 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
         self.events
     }
 
-    /// Returns the digest of everything dispatched and folded so far.
+    /// Returns the run's digest: a hash of all events dispatched so far and all values passed to
+    /// `Scheduler::fold`.
     pub fn digest(&self) -> u64 {
         self.digest.value()
     }
 
-    /// Returns the digest of the events dispatched to `actor` and the values folded while it ran.
+    /// Returns the digest of one actor: a hash of the events dispatched to `actor` and the values
+    /// that it passed to `Scheduler::fold`.
     ///
     /// # Panics
     ///
@@ -341,8 +346,11 @@ impl<Q: Queue, const DIGEST: bool> Scheduler for Engine<Q, DIGEST> {
     }
 }
 
-/// Hashes an event into one word, so that a digest needs one fold per event instead of three. The
-/// multiplication here is outside the dependency chain between successive digest values.
+/// Hashes an event into a single word, so that updating a digest takes one fold per event instead
+/// of three.
+///
+/// This is faster because the hash does not depend on the previous digest value, so the processor
+/// need not wait for that value.
 #[inline(always)]
 fn event_word(event: &Event) -> u64 {
     let product = u128::from(event.time.0 ^ 0xA076_1D64_78BD_642F)

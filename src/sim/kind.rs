@@ -3,7 +3,7 @@
 
 use crate::net::NETWORK_EVENT;
 
-/// The mask of the index in a payload.
+/// The bit mask that extracts the index, the low 24 bits, from an event's payload.
 pub const INDEX: u32 = 0x00FF_FFFF;
 
 macro_rules! kinds {
@@ -38,7 +38,7 @@ kinds! {
     BEGIN = 65, "fault begins";
     /// An occurrence of a fault ends.
     END = 66, "fault ends";
-    /// A step is carried out.
+    /// A step of the scenario is carried out.
     STEP = 67, "step";
     /// A host performs the next action of a workload.
     WORK = 68, "workload";
@@ -46,6 +46,6 @@ kinds! {
     BACK = 69, "back from outage";
     /// A probe performs a lookup.
     PROBE = 70, "probe";
-    /// A host performs the deferred part of a step.
+    /// A host performs the part of a scenario step that was deferred to a later time.
     LATER = 71, "rest of a step";
 }

@@ -56,8 +56,10 @@ impl World {
         self.rearm(h, sched);
     }
 
-    /// Starts the remaining services, stopping early if the host does not yet have the address they
-    /// need.
+    /// Starts, in order, the services of host `h` that have not started yet.
+    ///
+    /// Stops early if a service that supplies the host's address has not obtained one yet, because
+    /// the later services need that address.
     fn start_next(&mut self, h: usize, sched: &mut Kernel) {
         while self.hosts[h].started < self.hosts[h].services.len() {
             let slot = self.hosts[h].started;
@@ -72,8 +74,10 @@ impl World {
         }
     }
 
-    /// Handles an address change made by the service at index `by`. If the address was removed, the
-    /// services after that index stop, and they restart when the host has an address again.
+    /// Handles a change of the address of host `h`, made by the service at index `by`.
+    ///
+    /// If the address was removed, all later services in the host's list stop. Those services
+    /// restart when the host has an address again.
     pub(super) fn address_changed(&mut self, h: usize, by: usize, sched: &mut Kernel) {
         let host = &self.hosts[h];
         if !matches!(host.state, HostState::On | HostState::ShuttingDown) {
@@ -175,8 +179,8 @@ impl World {
         }
     }
 
-    /// Resumes a paused host: first the interrupted work, then the buffered packets, then the
-    /// overdue deadlines.
+    /// Resumes a paused host. The host continues its interrupted work, then processes the packets
+    /// buffered during the pause, and finally handles its overdue deadlines.
     pub fn resume(&mut self, id: HostId, sched: &mut Kernel) {
         let h = id.0 as usize;
         if self.hosts[h].state != HostState::Paused {
@@ -198,9 +202,10 @@ impl World {
         self.on_timer(h, sched);
     }
 
-    /// Moves a host to `address` on another subnet and notifies its services immediately. If a
-    /// service supplies the host's address, `address` is ignored and the host has none until that
-    /// service obtains one.
+    /// Moves a host to `address` on another subnet and notifies its services immediately.
+    ///
+    /// If the host gets its address from a service, such as a DHCP client, `address` is ignored.
+    /// The host then has no address on the new subnet until that service obtains one.
     ///
     /// # Errors
     ///

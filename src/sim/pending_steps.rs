@@ -26,13 +26,15 @@ pub(super) enum ProgramStep {
     Stopped,
     /// The program exits unexpectedly.
     Crash,
-    /// The program performs the write with this index, counting registry values first and then
-    /// files.
+    /// The program performs one of its configured writes. The index refers to the program's
+    /// registry writes followed by its file writes, numbered as one list.
     Write(usize),
 }
 
-/// The scheduled steps of a host's programs, keyed by step number. The programs' configuration
-/// bounds their count.
+/// The scheduled steps of a host's programs, keyed by step number.
+///
+/// The collection needs no size limit, because the programs' configuration determines how many
+/// steps can be pending.
 #[derive(Debug, Default)]
 pub(super) struct PendingProgramSteps {
     next: u32,

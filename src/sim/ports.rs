@@ -17,8 +17,8 @@ pub type Topic = [u8; 16];
 pub enum Addressees {
     /// Every subscriber to the topic.
     All(Topic),
-    /// Only exclusive subscribers to the topic. Group members ignore other members joining and
-    /// leaving.
+    /// Only the hosts that subscribe to the topic as its sole owner. Group members are skipped,
+    /// because they ignore other members joining and leaving.
     Exclusive(Topic),
     /// No host; the broadcast is ignored.
     NoHosts,
@@ -31,10 +31,16 @@ pub type TopicReader = fn(&[u8]) -> Addressees;
 #[derive(Debug, Default)]
 struct Listeners {
     topics: NameInterner,
-    /// The first subscriber to each topic. Most topics have only one, and a set per topic would use
-    /// more memory than the host that owns the name.
+    /// The first host that subscribed to each topic, and the kind of its subscription. Indexed by
+    /// topic number.
+    ///
+    /// Most topics have only one subscriber. Keeping a set for each topic would use more memory
+    /// than the subscribing host itself.
     first: Vec<(u32, Subscription)>,
-    /// Further subscribers, as bitmaps of 64 hosts keyed by `(topic, is group member, host / 64)`.
+    /// The subscribers after the first, stored as bitmaps with one bit per host.
+    ///
+    /// Each bitmap covers 64 hosts. The key consists of the topic number, a flag that is `true` for
+    /// group members and `false` for exclusive subscribers, and the host index divided by 64.
     others: BTreeMap<(u32, bool, u32), u64>,
     /// Whether each topic has ever had a second subscriber.
     has_others: Vec<bool>,
@@ -45,12 +51,16 @@ struct Listeners {
 pub(super) struct Ports {
     readers: Vec<(u16, TopicReader)>,
     listeners: BTreeMap<(SubnetId, u16), Listeners>,
-    /// The services that sniff all broadcasts, as `((subnet, port), (host, service index))`.
+    /// The services that receive every broadcast on a port, regardless of topic.
+    ///
+    /// The first pair of each entry is the subnet and port. The second pair is the index of the
+    /// host and the index of the service on that host.
     sniffers: BTreeSet<((SubnetId, u16), (usize, usize))>,
 }
 
 impl Ports {
-    /// Registers the topic reader for `port`, unless the port already has one.
+    /// Registers the function that extracts the topic from broadcasts to `port`. Does nothing if
+    /// the port already has such a function.
     pub(super) fn open(&mut self, port: u16, reader: TopicReader) {
         if self.readers.iter().all(|(known, _)| *known != port) {
             self.readers.push((port, reader));
@@ -88,7 +98,10 @@ impl Ports {
         }
     }
 
-    /// Turns sniffing of a `(subnet, port)` on or off for a `(host, service index)`.
+    /// Starts (`wants` is `true`) or stops delivering every broadcast on a port to a service.
+    ///
+    /// `at` is the subnet and port. `who` is the index of the host and the index of the service on
+    /// that host.
     pub(super) fn sniff(&mut self, at: (SubnetId, u16), who: (usize, usize), wants: bool) {
         match wants {
             true => self.sniffers.insert((at, who)),
@@ -96,7 +109,10 @@ impl Ports {
         };
     }
 
-    /// Returns the sorted `(host, service index)` pairs that sniff a `(subnet, port)`.
+    /// Returns the services that receive every broadcast on the subnet and port in `at`.
+    ///
+    /// Each service is identified by the index of its host and its own index on that host. The list
+    /// is sorted.
     pub(super) fn sniffers(&self, at: (SubnetId, u16)) -> Vec<(usize, usize)> {
         let there = self.sniffers.range((at, (0, 0))..(at, (usize::MAX, 0)));
         there.map(|(_, who)| *who).collect()
@@ -144,7 +160,8 @@ pub enum Subscription {
     Unsubscribed,
     /// Subscribed as one member of a group.
     Member,
-    /// Subscribed as the sole owner, which also needs to see other hosts' claims.
+    /// Subscribed as the sole owner of the topic. Unlike a group member, the owner also receives
+    /// other hosts' claims to the topic.
     Exclusive,
 }
 

@@ -40,7 +40,10 @@ impl World {
         }
     }
 
-    /// Applies a notice to the host's programs and addresses, after all services have received it.
+    /// Carries out what `notice` asks of host `h` itself: starting a program, stopping a program,
+    /// or detaching a virtual address.
+    ///
+    /// Called after all services on the host have received the notice.
     pub(super) fn apply_notice(&mut self, h: usize, notice: &HostNotice, sched: &mut Kernel) {
         let (name, act): (_, fn(&mut ProgramContext)) = match notice {
             HostNotice::Run(name, _) => (name, |program| program.start()),
@@ -76,7 +79,8 @@ impl ProgramContext<'_> {
         }
     }
 
-    /// Starts the program. If it is already running, only notifies the services of that.
+    /// Starts the program. If the program is already running, sends `HostNotice::Running` to the
+    /// host's services instead.
     fn start(&mut self) {
         match self.program().state {
             ProgramState::Stopped => {
@@ -108,7 +112,8 @@ impl ProgramContext<'_> {
         }
     }
 
-    /// Terminates the program immediately, without notifying the services.
+    /// Terminates the program immediately, without notifying the host's services. The program's
+    /// open registry keys are closed only if `closes_keys` is set.
     pub(super) fn end(&mut self, closes_keys: bool) {
         if self.program().state == ProgramState::Stopped {
             return;
@@ -147,8 +152,10 @@ impl ProgramContext<'_> {
         }
     }
 
-    /// Completes the start. The program runs if `well` is true and its required registry values are
-    /// present.
+    /// Ends the program's start-up phase.
+    ///
+    /// The program begins to run if `well` is `true` and the registry contains the values that the
+    /// program requires. Otherwise the start fails and the program stops.
     fn started(&mut self, well: bool) {
         let spec = self.program().spec.clone();
         let registry = &mut self.system().hives.registry;

@@ -28,25 +28,28 @@ pub trait Service: Any + Debug {
         self.listens_on(port)
     }
 
-    /// Returns `true` if this is the service's name in the service control manager, by which a
-    /// cluster starts and stops it. See [`HostNotice::Run`].
+    /// Returns `true` if the service is registered under the given name in the service control
+    /// manager. A cluster uses this name to start and stop the service; see [`HostNotice::Run`].
     fn has_service_name(&self, _name: &str) -> bool {
         false
     }
 
     /// Handles an incoming datagram.
     ///
-    /// Returning `Some` queues that work on the processor. [`Service::on_served`] is called when the
-    /// work is done, or never if the queue is full.
+    /// If handling the datagram takes processor time, returns the kind of work to queue on the
+    /// processor. [`Service::on_served`] is then called when the work is done. If the queue is
+    /// full, the datagram is dropped instead.
     fn on_datagram(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>)
     -> Option<CpuWork>;
 
     /// Handles a datagram after the processor has done the work requested by [`Service::on_datagram`].
     fn on_served(&mut self, _received: &Received<'_>, _cx: &mut HostContext<'_>) {}
 
-    /// Handles a broadcast on a subnet and port that the service [sniffs](HostContext::sniff), after
-    /// the subscribers have received it. Use [`HostContext::reaches`] to check whether the broadcast
-    /// reaches this host.
+    /// Handles a broadcast to a subnet and port for which the service has enabled
+    /// [sniffing](HostContext::sniff). Ordinary subscribers receive the broadcast first.
+    ///
+    /// This method is called even if the broadcast does not reach this host. Use
+    /// [`HostContext::reaches`] to check.
     fn on_sniffed(&mut self, _received: &Received<'_>, _cx: &mut HostContext<'_>) {}
 
     /// Returns `true` if TCP connections to the given port must be refused at the given address of
@@ -79,8 +82,10 @@ pub trait Service: Any + Debug {
         false
     }
 
-    /// Starts the service after the host has booted. The host has an address, unless a service has
-    /// yet to supply it.
+    /// Starts the service after the host has booted.
+    ///
+    /// The host already has an address at this point, except when the service that supplies the
+    /// address has yet to obtain one.
     fn boot(&mut self, cx: &mut HostContext<'_>);
 
     /// Begins a graceful stop during the host's shutdown.
@@ -161,11 +166,15 @@ pub enum HostNotice {
         /// The interface that had the address.
         interface: InterfaceId,
     },
-    /// A request to start the named service or program. A service with a database keeps it at the
-    /// given placement.
+    /// A request to start the named service or program.
+    ///
+    /// The optional `ServicePlacement` gives the virtual address and shared disk to use. A service
+    /// with a database keeps the database on that disk.
     Run(Arc<str>, Option<ServicePlacement>),
-    /// A request to stop the named service or program. A graceful stop is acknowledged by
-    /// [`HostNotice::NotRunning`]; any other kind is immediate and unacknowledged.
+    /// A request to stop the named service or program.
+    ///
+    /// With `StopKind::ShutDown`, the stop is graceful and [`HostNotice::NotRunning`] reports its
+    /// completion. With any other `StopKind`, the stop is immediate and no notice follows.
     Halt(Arc<str>, StopKind),
     /// The named service or program is running.
     Running(Arc<str>),

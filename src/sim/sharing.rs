@@ -20,9 +20,11 @@ use crate::net::InterfaceId;
 use std::net::Ipv4Addr;
 use winstorm_base::{ActorId, Scheduler, SimTime, SuspendedRngStream};
 
-/// The number of bytes in one write by a program: one sector.
+/// The number of bytes that a scenario-defined program writes to a shared file at a time. This is
+/// the size of one disk sector.
 const RECORD_BYTES: usize = 512;
-/// Event 26: a delayed write was lost.
+/// The event log entry (event 26) that reports the loss of a cached write before it reached a
+/// shared disk.
 pub const LOST_DELAYED_WRITE: LogEntry =
     LogEntry::new(26, "a delayed write to a shared disk was lost");
 
@@ -33,7 +35,8 @@ pub struct BusSpec {
     pub params: BusParams,
     /// The disks in index order, each with the drive letter that its volume has on every host.
     pub disks: Vec<(char, SharedDiskSpec)>,
-    /// The hosts, in the order of their [`Initiator`]s. Each has a [`super::SystemSpec`].
+    /// The hosts attached to the bus. A host's position in this list is its [`Initiator`] number.
+    /// Each host must have been installed with a [`super::SystemSpec`].
     pub hosts: Vec<HostId>,
     /// The name of the bus's random number stream.
     pub path: String,
@@ -216,10 +219,11 @@ impl HostContext<'_> {
         self.world.with_host_bus(self.h, act, self.sched)
     }
 
-    /// Resolves a path on a shared disk to a lease and the path on that disk.
+    /// Resolves a path on a shared disk, such as `F:\data\x`. Returns `None` if the path is not on
+    /// a shared disk.
     ///
-    /// The lease is `None` unless this host has the disk mounted. Returns `None` if the path is not
-    /// on a shared disk.
+    /// The result holds a lease for accessing the disk, and the path without its drive letter. The
+    /// lease is `None` unless this host has the disk mounted.
     pub fn shared_file<'p>(&mut self, path: &'p str) -> Option<(Option<DiskLease>, &'p str)> {
         let (number, _) = self.world.bus_of(self.h)?;
         let (disk, file) = self.world.buses[number].file_of(path)?;
@@ -227,10 +231,11 @@ impl HostContext<'_> {
         Some((lease, file))
     }
 
-    /// Returns the disk that holds the shared folders of the host `there`.
+    /// Returns the disk that holds the shared folders of the host `there`, or `None` if that host
+    /// cannot be reached.
     ///
-    /// Returns `None` for a remote host unless it is running and one of the `(local, remote)`
-    /// adapter pairs in `ways` has connectivity in both directions.
+    /// `ways` lists the possible routes, each as a local adapter and an adapter of `there`. A
+    /// remote host can be reached if it is running and at least one route works in both directions.
     pub fn folders_of(
         &mut self,
         there: HostId,
@@ -262,13 +267,15 @@ impl HostContext<'_> {
         self.world.net.set_interface_up(adapter, works);
     }
 
-    /// Adds a virtual address on the subnet of `adapter` after an ARP probe, and returns its
-    /// interface.
+    /// Adds the virtual address `address` to this host, on the subnet of `adapter`, and returns the
+    /// interface for the address.
     ///
-    /// Returns `None` if the current holder answers the probe or the address cannot be attached. A
-    /// holder that cannot answer, because it is paused or cut off, loses the address: the network
-    /// follows the most recent claim. `before` is the interface that the address last had on this
-    /// host, which is reused. Release the address with
+    /// The host first sends an ARP probe for the address. Returns `None` if the current holder
+    /// answers, or if the address cannot be attached. A holder that is paused or cut off cannot
+    /// answer and loses the address, because the network follows the most recent claim.
+    ///
+    /// If this host has held the address before, pass the interface from that time as `before` to
+    /// reuse it. Release the address with
     /// [`HostNotice::AddressDown`](super::HostNotice::AddressDown).
     pub fn take_address(
         &mut self,

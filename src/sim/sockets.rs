@@ -25,8 +25,10 @@ impl StreamSockets {
         self.listeners.push((port, slot));
     }
 
-    /// Returns the index of the service that should receive `event`, recording new streams and
-    /// forgetting closed ones.
+    /// Returns the index of the service that should receive `event` for the stream `id`.
+    ///
+    /// Also keeps the table of stream owners up to date. A newly opened stream is assigned to the
+    /// service that listens on its port, and a closed stream is removed.
     pub(super) fn user_of(&mut self, id: TcpStreamId, event: &StreamEvent) -> Option<usize> {
         if let StreamEvent::Opened(_, port) = *event {
             let &(_, slot) = self.listeners.iter().find(|(own, _)| *own == port)?;
@@ -35,10 +37,10 @@ impl StreamSockets {
         if event.is_last() { self.users.remove(&id) } else { self.users.get(&id).copied() }
     }
 
-    /// Drops the ports and streams of service `of`, or of all services if `None`, without notifying
-    /// peers.
+    /// Drops the ports and streams of the service at index `of`, or of all services if `of` is
+    /// `None`. Peers are not notified.
     ///
-    /// Returns `true` if no ports or streams remain, in which case the stack has been reset.
+    /// If no ports or streams remain afterwards, resets the TCP stack and returns `true`.
     pub(super) fn drop_sockets(&mut self, of: Option<usize>) -> bool {
         let is_lost = |slot: usize| of.is_none_or(|of| of == slot);
         for (port, _) in self.listeners.extract_if(.., |(_, slot)| is_lost(*slot)) {

@@ -25,8 +25,10 @@ pub struct AdapterSpec {
     pub subnet: SubnetId,
     /// The adapter's address on that subnet.
     pub address: Ipv4Addr,
-    /// Whether the host's services are bound to the adapter. If so, NetBT registers its address,
-    /// and receives and sends queries on its subnet.
+    /// Whether the host's services are bound to the adapter.
+    ///
+    /// NetBT registers the address of a bound adapter, and sends and receives queries on that
+    /// adapter's subnet.
     pub bound: bool,
 }
 
@@ -58,7 +60,10 @@ pub struct ProgramSpec {
     pub start_fails: Odds,
     /// The mean running time until a crash; `None` if the program never crashes.
     pub crashes_every: Option<SimDuration>,
-    /// The registry values required for a start, as `(key, name, data)`. `None` accepts any data.
+    /// The registry values that must exist for the program to start.
+    ///
+    /// Each entry holds the key, the name of the value and the required data. If the data is
+    /// `None`, any data is accepted.
     pub needs: Vec<(KeyPath, String, Option<Value>)>,
     /// The registry values that the program writes while running.
     pub writes: Vec<ProgramWrite>,
@@ -68,8 +73,8 @@ pub struct ProgramSpec {
     pub keeps_open: Vec<KeyPath>,
     /// Whether the program leaves its keys open when it stops (Q316772).
     pub leaks_handles: bool,
-    /// The service-managed hive that the program writes to, if any. The keys in `writes` are then
-    /// relative to that hive.
+    /// The name of the hive that the program writes to, if a service manages that hive. The keys in
+    /// `writes` are then relative to the hive.
     pub hive: Option<&'static str>,
 }
 
@@ -80,8 +85,8 @@ pub struct ProgramFile {
     pub path: String,
     /// The minimum and maximum interval between writes.
     pub every: (SimDuration, SimDuration),
-    /// Whether writes are write-through, or write-behind and therefore held in the node's cache for
-    /// a while.
+    /// How writes reach the disk: immediately (write-through), or after some time in the node's
+    /// cache (write-behind).
     pub flush: Flush,
 }
 
@@ -90,7 +95,7 @@ pub struct ProgramFile {
 pub struct ProgramWrite {
     /// The key, which is created if it does not exist.
     pub key: KeyPath,
-    /// The value's name.
+    /// The name of the registry value to write in `key`.
     pub value: String,
     /// The data to write; `None` increments the number currently stored.
     pub data: Option<Value>,
@@ -146,7 +151,8 @@ pub struct StoredRegistry {
     pub(super) disk: Disk,
     /// Names of the hives that have files.
     names: Vec<String>,
-    /// Names of the hives that a service persists elsewhere.
+    /// The names of the hives that a service has taken over. The service stores these hives itself,
+    /// so they have no file on the system disk.
     kept_elsewhere: Vec<String>,
     /// The hive files as they were after setup, used to reinstall the system.
     installed: Vec<(String, Arc<HiveFile>)>,

@@ -53,8 +53,10 @@ impl HostContext<'_> {
 }
 
 impl World {
-    /// Gives a host a TCP stack unless it already has one. A host without a modelled processor
-    /// handles segments immediately.
+    /// Gives a host a TCP stack, unless the host already has one.
+    ///
+    /// If the host has no simulated processor, the stack handles incoming segments immediately
+    /// instead of queueing them.
     pub fn add_streams(&mut self, id: HostId, config: TcpConfig) {
         let sockets = &mut self.hosts[id.0 as usize].sockets;
         sockets.get_or_insert_with(|| Box::new(StreamSockets::new(config)));

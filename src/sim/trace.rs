@@ -14,12 +14,17 @@ pub struct Dispatched {
     pub ordinal: u64,
     /// The event that was dispatched.
     pub event: Event,
-    /// The target's next sequence number before the dispatch.
+    /// The sequence number that the receiving actor would assign to its next event, as of just
+    /// before this dispatch.
     pub first_sequence: u64,
-    /// The target's next sequence number after the dispatch. The events caused have the sequence
-    /// numbers `first_sequence..next_sequence`.
+    /// The sequence number that the receiving actor would assign to its next event, as of just
+    /// after this dispatch.
+    ///
+    /// The events that this dispatch caused have the sequence numbers
+    /// `first_sequence..next_sequence`.
     pub next_sequence: u64,
-    /// The run's digest after the dispatch, including any values folded in by the handler.
+    /// The run's digest (its running hash) after the dispatch. This includes any values that the
+    /// event handler passed to `Scheduler::fold`.
     pub digest: u64,
 }
 
@@ -47,8 +52,9 @@ impl Dispatched {
 
 /// A recording of a run's events, for comparison with another run of the same scenario.
 ///
-/// Stores 48 bytes per event up to a limit, after which events are only counted. A difference
-/// beyond the limit is still detected by the digests, but cannot be located.
+/// Each stored event takes 48 bytes. Once a limit is reached, further events are only counted.
+/// Comparing the digests of the runs still detects a difference beyond the limit, but cannot locate
+/// it.
 #[derive(Clone, Debug)]
 pub struct RunTrace {
     dispatched: Vec<Dispatched>,
@@ -62,9 +68,11 @@ pub struct RunTrace {
 pub struct Difference {
     /// The number of leading events that the runs have in common.
     pub ordinal: u64,
-    /// The first run's event at that point, or `None` if its recording ends there.
+    /// The event of the first run at which the runs diverge, or `None` if the first run's recording
+    /// has already ended.
     pub first: Option<TracedEvent>,
-    /// The second run's event at that point, or `None` if its recording ends there.
+    /// The event of the second run at which the runs diverge, or `None` if the second run's
+    /// recording has already ended.
     pub second: Option<TracedEvent>,
 }
 

@@ -27,7 +27,8 @@ use winstorm_base::{
     reserve_in_large_pages,
 };
 
-/// The sender index of a notice that does not come from a service.
+/// A placeholder that is used as the sending service's index when a notice does not come from a
+/// service.
 const OUTSIDE: usize = usize::MAX;
 
 /// The configuration of a host, before any services are installed.
@@ -41,18 +42,25 @@ pub struct HostSpec {
     pub clock: (i64, i32),
 }
 
-/// The undelivered notices of one type, oldest first. With a queue per type, sending a notice does
-/// not allocate once the queue has grown.
+/// A queue of undelivered notices of type `T`, oldest first.
+///
+/// Each type has its own queue, so that sending a notice does not allocate once the queue has
+/// grown.
 type NoticeQueue<T> = VecDeque<(PrivateKey, T)>;
 
-/// Keeps a [`NoticeQueue`] distinct from any shared value of a service.
+/// A private marker type in the elements of a [`NoticeQueue`].
+///
+/// Notice queues are stored with the values that services share, which are looked up by type. The
+/// marker ensures that no service can use the same type as a queue.
 struct PrivateKey;
 
 /// A notification to be processed after the current service callback returns.
 #[derive(Debug)]
 pub(super) enum PendingNotification {
-    /// The service at this index has sent a notice to the others. The function takes the notice
-    /// from the [`NoticeQueue`] of its type and delivers it.
+    /// A service has sent a notice to the other services on its host.
+    ///
+    /// The first field is the index of the sender. The second is a function that takes the notice
+    /// from its [`NoticeQueue`] and delivers it.
     Notice(usize, fn(&mut World, usize, usize, &mut Kernel)),
     /// The service at this index has changed or removed the host's address.
     Address(usize),
@@ -141,9 +149,10 @@ impl World {
         services.push(ServiceSlot { service: Some(service), next: SimTime::MAX });
     }
 
-    /// Makes a host a server by giving it a processor, a disk and a TCP stack. `path` is the prefix
-    /// of the name of the disk's random number stream. Does nothing if the host is already a
-    /// server.
+    /// Makes a host a server by giving it a processor, a disk and a TCP stack. Does nothing if the
+    /// host is already a server.
+    ///
+    /// The disk draws its random numbers from the stream named `{path}/disk`.
     pub fn add_hardware(&mut self, id: HostId, spec: HardwareSpec, path: &str, sched: &mut Kernel) {
         if self.hosts[id.0 as usize].hardware.is_some() {
             return;
@@ -179,8 +188,8 @@ impl World {
         std::iter::once((host.interface, host.subnet, host.address)).chain(more)
     }
 
-    /// Returns how many times a broadcast has woken a host, which indicates the simulation cost of
-    /// broadcasts.
+    /// Returns how many times a broadcast has been delivered to a host so far. The count indicates
+    /// how much simulation work broadcasts cause.
     pub fn wake_ups(&self) -> u64 {
         self.wake_ups
     }
@@ -216,8 +225,10 @@ impl World {
         self.events.push(sched.now(), HostId(h as u32), what);
     }
 
-    /// Returns the adapter from which host `h` sends to `to`: the adapter on that subnet, or else
-    /// the first one with a route there.
+    /// Returns the adapter that host `h` uses to send to the address `to`.
+    ///
+    /// An adapter on the same subnet as `to` is preferred. Otherwise the first adapter with a route
+    /// to `to` is used.
     #[inline]
     pub(super) fn adapter_toward(&self, h: usize, to: Ipv4Addr) -> Adapter {
         let host = &self.hosts[h];
@@ -282,7 +293,10 @@ impl World {
         done.flatten()
     }
 
-    /// Sends a notice to all services of a host, immediately unless a service callback is running.
+    /// Sends `notice` to all services of host `h`.
+    ///
+    /// The notice is delivered immediately, or after the current service callback if one is
+    /// running.
     pub(super) fn notify(&mut self, h: usize, notice: HostNotice, sched: &mut Kernel) {
         self.queue_notice(h, OUTSIDE, notice);
         self.deliver_pending(sched);
@@ -484,7 +498,8 @@ impl World {
         self.net.release(packet);
     }
 
-    /// Answers a segment as TCP does when the port has no listener.
+    /// Rejects a TCP segment by replying with a reset, as TCP does when no service listens on the
+    /// port.
     fn refuse_stream(&mut self, h: usize, packet: PacketHandle, sched: &mut Kernel) {
         let view = self.net.packet(packet);
         if let Some(header) = crate::net::reset_for_unknown_stream(&view.header, view.payload.len())

@@ -115,8 +115,10 @@ impl fmt::Debug for CodePage {
     }
 }
 
-/// The number and upper half (from 0x80) of each code page, from Unicode's mapping tables.
-/// `\u{fffd}` marks unassigned bytes.
+/// The supported code pages. Each entry holds the page number and a string with the characters for
+/// bytes 0x80 to 0xFF, taken from Unicode's mapping tables.
+///
+/// `\u{fffd}` marks an unassigned byte.
 #[rustfmt::skip]
 const PAGES: [(u16, &str); 26] = [
     (

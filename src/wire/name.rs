@@ -14,8 +14,10 @@ pub struct Suffix(pub u8);
 pub struct NetbiosName([u8; 16]);
 
 impl Ord for NetbiosName {
-    /// Compares bytewise, using a single integer comparison because names are the keys of most
-    /// tables.
+    /// Compares the names byte by byte.
+    ///
+    /// Names are the keys of most tables, so the comparison is done as a single 128-bit integer
+    /// comparison for speed.
     #[inline]
     fn cmp(&self, other: &NetbiosName) -> Ordering {
         u128::from_be_bytes(self.0).cmp(&u128::from_be_bytes(other.0))
@@ -35,8 +37,10 @@ impl PartialOrd for NetbiosName {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct ScopeId(Option<Box<ScopeText>>);
 
-/// The non-empty text of a scope. Boxed, because every message and record has a scope field but
-/// almost no name has a scope.
+/// The text of a non-empty NetBIOS scope.
+///
+/// Every message and record has a scope field, but almost no name has a scope. The text is boxed to
+/// keep that field small.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct ScopeText(Box<[u8]>);
 
@@ -52,7 +56,8 @@ pub enum NameError {
          quotes"
     )]
     BadSuffix(String),
-    /// The name has a suffix although the context determines the suffix.
+    /// The text includes a suffix in a place where only the bare name is allowed, because the
+    /// suffix is implied.
     #[error("`{0}` has a suffix, which has no place here: write the name alone")]
     SuffixGiven(String),
     /// The name is empty apart from any suffix.
@@ -79,19 +84,21 @@ pub enum NameError {
 impl Suffix {
     /// The suffixes that a computer name implies: `<00>`, `<03>` and `<20>` (Q172734).
     pub const OF_COMPUTER: [Suffix; 3] = [Suffix::WORKSTATION, Suffix::MESSENGER, Suffix::SERVER];
-    /// Workstation service of a computer, or (as a group) a domain or workgroup.
+    /// `<00>`: the Workstation service of a computer. On a group name, this suffix denotes a domain
+    /// or workgroup.
     pub const WORKSTATION: Suffix = Suffix(0x00);
-    /// Messenger service: computer or logged-on user.
+    /// `<03>`: the Messenger service, registered for a computer or for a logged-on user.
     pub const MESSENGER: Suffix = Suffix(0x03);
     /// Domain master browser: the primary domain controller.
     pub const DOMAIN_MASTER: Suffix = Suffix(0x1B);
-    /// Domain controllers (internet group).
+    /// `<1C>`: the group name that a domain's controllers share. WINS calls this kind of name an
+    /// internet group.
     pub const DOMAIN_CONTROLLERS: Suffix = Suffix(0x1C);
     /// Master browser of a subnet.
     pub const LOCAL_MASTER: Suffix = Suffix(0x1D);
-    /// Browser elections (normal group).
+    /// `<1E>`: the group name used for browser elections. WINS treats the name as a normal group.
     pub const BROWSER_ELECTIONS: Suffix = Suffix(0x1E);
-    /// Server service.
+    /// `<20>`: the Server service of a computer.
     pub const SERVER: Suffix = Suffix(0x20);
 
     /// Returns `true` if the suffix belongs to a domain rather than a computer: domain controllers,
@@ -105,8 +112,10 @@ impl NetbiosName {
     /// The name every host accepts in node status requests: `*` and fifteen zero bytes (RFC 1002 4.2.17).
     pub const ANY: NetbiosName = NetbiosName([b'*', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
 
-    /// `*<1B>`, the query for the holders of all `<1B>` names that Samba's domain masters send to a
-    /// name server.
+    /// The special name `*<1B>`.
+    ///
+    /// Samba's domain master browsers query a name server for this name to obtain the holders of
+    /// all `<1B>` names.
     pub const ALL_DOMAIN_MASTERS: NetbiosName = NetbiosName::ANY.with_suffix(Suffix::DOMAIN_MASTER);
 
     /// The group of all local master browsers (Q188305).
@@ -145,11 +154,11 @@ impl ScopeId {
     pub fn none() -> ScopeId {
         ScopeId::default()
     }
-    /// Maximum length in bytes of a scope in a packet.
+    /// The maximum length in bytes of a scope in a packet.
     ///
-    /// RFC 1002 4.1 limits an encoded name to 255 bytes, which leaves 220 for the scope. However,
-    /// WINS stores up to [`ScopeId::STORED_MAX`] bytes and answers SRV_ERR beyond that, so longer
-    /// scopes must be decodable.
+    /// RFC 1002 4.1 limits an encoded name to 255 bytes, which leaves 220 for the scope. This limit
+    /// is higher because WINS stores scopes of up to [`ScopeId::STORED_MAX`] bytes. WINS also
+    /// answers a still longer scope with SRV_ERR, so such a request must be decodable.
     pub const LEN_MAX: usize = 255;
     /// Maximum length in bytes of a scope that a WINS server stores.
     pub const STORED_MAX: usize = 237;
@@ -173,8 +182,8 @@ impl ScopeId {
     }
     /// Creates a scope received from a replication partner, without validating its labels.
     ///
-    /// Replication carries the scope as one string, and Windows accepts labels there that no name
-    /// service packet could hold.
+    /// Replication carries the scope as one string. In that string, Windows accepts labels that
+    /// would not fit in a name service packet.
     ///
     /// # Errors
     ///
@@ -209,10 +218,11 @@ pub mod first_level {
     /// The number of letters in the first label, which is also the value of its length byte.
     const LETTERS: usize = 32;
 
-    /// The two letters that encode a zero byte.
+    /// `AA`, the encoding of a zero byte, as a little-endian `u16`.
     ///
-    /// Every datagram carries a name, so letters are processed in pairs and without branches to
-    /// allow vectorisation.
+    /// Both letters of a byte are converted at once by adding or subtracting this value. The
+    /// conversion has no branches and can be vectorised, which matters because every datagram
+    /// carries a name.
     const ZERO: u16 = u16::from_le_bytes(*b"AA");
 
     /// Appends the encoded name and scope to `out`.
@@ -248,7 +258,7 @@ pub mod first_level {
         Truncated,
         /// The name is malformed; see `DecodeError::BadName`.
         Malformed,
-        /// The name continues at a compression pointer.
+        /// The name contains a compression pointer, which refers to a name elsewhere in the packet.
         Pointer,
     }
 
@@ -279,7 +289,8 @@ pub mod first_level {
         Ok((name, scope, LETTERS + 1 + len))
     }
 
-    /// Classifies input that is too short for a name or starts with the wrong length byte.
+    /// Returns the decoding error for input that is too short to hold a name or that starts with
+    /// the wrong length byte.
     #[cold]
     fn classify_bad_start(bytes: &[u8]) -> NameDecodeError {
         match bytes.first() {
@@ -297,8 +308,8 @@ pub mod first_level {
         }
     }
 
-    /// Classifies an invalid length byte. If both high bits are set, the byte starts a two-byte
-    /// compression pointer.
+    /// Returns the decoding error for a label whose length byte, `len`, is invalid. A byte with
+    /// both high bits set is not a length but the start of a two-byte compression pointer.
     fn classify_bad_length(len: usize, bytes: &[u8]) -> NameDecodeError {
         match (len >= 0xC0, bytes.len()) {
             (false, _) => NameDecodeError::Malformed,

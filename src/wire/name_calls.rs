@@ -27,14 +27,16 @@ pub enum NameCall {
         /// The index of the adapter on which to claim the name.
         adapter: u8,
     },
-    /// Withdraws a claim, no matter how many times it was made. The name stays registered if other
-    /// services on the host use it. There is no reply.
+    /// Withdraws the caller's claim to a name. A single release is enough, even if the name was
+    /// claimed several times.
+    ///
+    /// The name stays registered if other services on the host use it. There is no reply.
     Release {
         name: NetbiosName,
         /// The adapter index given in the claim.
         adapter: u8,
     },
-    /// Asks whether the host holds a name on behalf of any service. [`NameReply::Holds`] follows
+    /// Asks whether any service on the host holds a name. The reply, [`NameReply::Holds`], follows
     /// immediately.
     Holds {
         name: NetbiosName,
@@ -73,8 +75,8 @@ pub enum NameCall {
         /// A caller-chosen id that the reply echoes.
         request: u32,
     },
-    /// Subscribes to [`NameReply::Settings`], which is sent now and whenever the settings are
-    /// applied again.
+    /// Subscribes to the configuration of the name service. [`NameReply::Settings`] is sent
+    /// immediately, and again each time the configuration is applied.
     Settings,
 }
 
@@ -87,13 +89,14 @@ pub enum NameReply {
         /// The adapter index given in the claim.
         adapter: u8,
     },
-    /// The name was refused, or was lost later. The claim is discarded and may be made again.
+    /// The claim was refused, or the host has lost a name that it held. The name service forgets
+    /// the claim, and the caller may claim the name again.
     Refused {
         name: NetbiosName,
         /// The adapter index given in the claim.
         adapter: u8,
-        /// The host that holds the name or the server that refused it; the host's own address if
-        /// the host accepts no names.
+        /// The address of the host that holds the name, or of the server that refused the claim. If
+        /// the local host accepts no names at all, this is its own address.
         by: Ipv4Addr,
     },
     /// The reply to [`NameCall::Holds`].
@@ -107,8 +110,10 @@ pub enum NameReply {
         /// The id given in the request.
         request: u32,
         name: NetbiosName,
-        /// The addresses in response order, or empty if the name was not found. A server returns
-        /// 255.255.255.255 for a normal group.
+        /// The addresses in the order of the response, or empty if the name was not found.
+        ///
+        /// For a normal group name, a name server returns 255.255.255.255 instead of the members'
+        /// addresses.
         addresses: Vec<Ipv4Addr>,
         /// Whether the name is a group name.
         group: bool,
@@ -162,7 +167,8 @@ pub struct FoundDomainMaster {
 /// The sources that a user program's lookup consults.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum LookupSources {
-    /// The sources that the node type prescribes, then LMHOSTS.
+    /// Consults the name servers or broadcasts, as the host's NetBIOS node type prescribes, and
+    /// then searches the LMHOSTS file.
     All,
     /// The name servers, then LMHOSTS.
     Servers,
@@ -170,7 +176,10 @@ pub enum LookupSources {
     Broadcast,
 }
 
-/// How a name was resolved or, if it was not, why DNS did not resolve it.
+/// The outcome of a name lookup.
+///
+/// For a successful lookup, the variant identifies the source of the answer. For a failed lookup,
+/// the variant gives the reason why DNS did not find the name.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum LookupOutcome {
     /// The name is the host's own.
@@ -209,10 +218,10 @@ pub enum LookupOutcome {
 
 impl LookupOutcome {
     /// Returns a troubleshooting hint for a name that used to resolve and now fails, or an empty
-    /// string.
+    /// string if there is no hint.
     ///
-    /// `before` lists how the name was found, and `now` gives the reason for the failure, both in
-    /// the wording of [`LookupOutcome::description`].
+    /// `before` lists the sources that used to find the name. `now` is the reason for the current
+    /// failure. Both use the phrases that [`LookupOutcome::description`] returns.
     pub fn hint(before: &str, now: &str) -> &'static str {
         let had_it = before.split(' ').any(|word| word == LookupOutcome::Dns.description());
         if had_it && now == LookupOutcome::NotInDns.description() {
@@ -222,7 +231,9 @@ impl LookupOutcome {
         }
     }
 
-    /// Returns a phrase that completes "found by" or "not found:".
+    /// Describes the outcome for use in a message. A success yields a phrase to follow "found by",
+    /// such as `WINS`. A failure yields a phrase to follow "not found:", such as
+    /// `no DNS server is set`.
     pub fn description(self) -> &'static str {
         match self {
             LookupOutcome::Own => "the host itself",

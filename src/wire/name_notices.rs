@@ -11,7 +11,7 @@ use std::sync::Arc;
 pub struct VirtualNameRequest {
     /// The number that identifies the virtual address on its host.
     pub number: u16,
-    /// The name to register or release.
+    /// The NetBIOS name that the virtual address is to register or release.
     pub name: NetbiosName,
     /// `true` to register the name, `false` to release it.
     pub wanted: bool,
@@ -24,7 +24,7 @@ pub struct VirtualNameChange {
     pub number: u16,
     /// The name whose state changed.
     pub name: NetbiosName,
-    /// The new state.
+    /// The registration state of the name after the change.
     pub state: VirtualNameStatus,
 }
 
@@ -57,11 +57,11 @@ pub struct NetworkSettings {
     pub name_servers: Arc<[Ipv4Addr]>,
     /// The NetBIOS node type, if the network specifies one.
     pub node_type: Option<NodeType>,
-    /// The NetBIOS scope.
+    /// The NetBIOS scope that the host is to use for its names; empty if there is none.
     pub scope: ScopeId,
     /// Whether NetBIOS is to be switched off.
     pub netbios_off: bool,
-    /// The DNS servers.
+    /// The addresses of the DNS servers that the host is to query.
     pub domain_servers: Arc<[Ipv4Addr]>,
     /// The DNS domain name; empty if there is none.
     pub domain: Arc<[u8]>,

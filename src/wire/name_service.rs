@@ -26,8 +26,8 @@ use winstorm_base::enum_names;
 /// UDP port of the name service.
 pub const PORT: u16 = 137;
 
-/// Maximum number of addresses in a response without a scope, given the limit of 576 bytes
-/// including IP and UDP headers (RFC 1002 6).
+/// The maximum number of addresses that fit in a response for a name without a scope. RFC 1002 6
+/// limits a packet to 576 bytes, including the IP and UDP headers.
 pub const ENTRIES_MAX: usize = 82;
 
 /// The operation of a name service message, in bits 14 to 11 of the flags word.
@@ -78,8 +78,9 @@ pub enum Rcode {
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct Flags(pub u16);
 
-/// The method by which a node registers and resolves names (RFC 1001 10; the H node is Microsoft's
-/// extension, Q189101).
+/// The method by which a node registers and resolves names (RFC 1001 10).
+///
+/// The H node is Microsoft's extension to the RFC (Q189101).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum NodeType {
     /// Broadcast node: uses broadcasts only.
@@ -133,8 +134,10 @@ pub struct Question {
 /// A resource record in a name service message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ResourceRecord<'a> {
-    /// The name and scope, or `None` if the record uses a pointer (0xC00C) to the packet's first
-    /// name, usually that of the question.
+    /// The name and scope that the record describes.
+    ///
+    /// `None` means that the record holds a compression pointer (0xC00C) instead. The pointer
+    /// refers to the packet's first name, which is usually the name in the question.
     pub name: Option<(NetbiosName, ScopeId)>,
     /// The record type, normally NB, NBSTAT or NULL.
     pub rr_type: u16,
@@ -149,16 +152,19 @@ pub struct ResourceRecord<'a> {
 /// A name service message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NamePacket<'a> {
-    /// Transaction id.
+    /// The transaction id, which matches a response to its request.
     pub id: u16,
-    /// Response bit, opcode, flags and code.
+    /// The header's flags word, which holds the response bit, the opcode, the flag bits and the
+    /// result code.
     pub flags: Flags,
     /// The question, present in requests.
     pub question: Option<Question>,
     /// The answer record, present in responses.
     pub answer: Option<ResourceRecord<'a>>,
-    /// Whether the header's answer count includes the answer. Microsoft's servers append a record
-    /// to a negative query response without counting it, as shown in RFC 1002 4.2.14.
+    /// Whether the answer count in the header includes `answer`.
+    ///
+    /// This is `false` in a negative query response from Microsoft's servers. These servers append
+    /// a record but leave the count at zero, as shown in RFC 1002 4.2.14.
     pub answer_is_counted: bool,
     /// The authority record, present only in redirects.
     pub authority: Option<ResourceRecord<'a>>,
@@ -287,8 +293,8 @@ impl Flags {
         Opcode::from_code((self.0 >> 11) as u8)
     }
 
-    /// Returns the RD bit. In a request, it means that the sender treats the receiver as a name
-    /// server.
+    /// Returns `true` if the recursion desired (RD) bit is set. A sender sets this bit in a request
+    /// to treat the receiver as a name server.
     pub const fn recursion_desired(self) -> bool {
         self.0 & Flags::RECURSION_DESIRED != 0
     }
@@ -303,22 +309,22 @@ impl Flags {
         Rcode::from_code(self.0 as u8)
     }
 
-    /// Returns these flags with the AA bit set to `on`.
+    /// Returns these flags with the authoritative answer (AA) bit set to `on`.
     pub const fn with_authoritative(self, on: bool) -> Flags {
         self.with(Flags::AUTHORITATIVE, on)
     }
 
-    /// Returns these flags with the RD bit set to `on`.
+    /// Returns these flags with the recursion desired (RD) bit set to `on`.
     pub const fn with_recursion_desired(self, on: bool) -> Flags {
         self.with(Flags::RECURSION_DESIRED, on)
     }
 
-    /// Returns these flags with the RA bit set to `on`.
+    /// Returns these flags with the recursion available (RA) bit set to `on`.
     pub const fn with_recursion_available(self, on: bool) -> Flags {
         self.with(Flags::RECURSION_AVAILABLE, on)
     }
 
-    /// Returns these flags with the B bit set to `on`.
+    /// Returns these flags with the broadcast (B) bit set to `on`.
     pub const fn with_broadcast(self, on: bool) -> Flags {
         self.with(Flags::BROADCAST, on)
     }
@@ -416,8 +422,9 @@ impl NamePacket<'_> {
         first.name.as_ref().map(|(name, scope)| (name, scope))
     }
 
-    /// Returns `true` if the message concerns this name and the answer record, if it has a name,
-    /// agrees.
+    /// Returns `true` if the message is about `name` in `scope`.
+    ///
+    /// If the answer record carries a name of its own, that name and its scope must match as well.
     #[inline]
     pub fn is_about(&self, name: &NetbiosName, scope: &ScopeId) -> bool {
         let record = self.answer.as_ref().and_then(|record| record.name.as_ref());

@@ -63,7 +63,8 @@ impl ParsedName {
         ParsedName::parse(text, Some(page))
     }
 
-    /// Gives `suffix` to a name that was parsed from `text` and must not have a suffix of its own.
+    /// Returns the parsed name with `suffix` as its last byte. Fails if `text`, from which the name
+    /// was parsed, already specified a suffix.
     fn with_suffix(self, suffix: Suffix, text: &str) -> Result<NetbiosName, NameError> {
         match self.suffix {
             Some(_) if text != "*" => Err(NameError::SuffixGiven(text.to_string())),
@@ -145,8 +146,10 @@ impl Suffix {
     }
 }
 
-/// Encodes `text` in `page` or else in ASCII, converting it to upper case unless `exactly` is set.
-/// `whole` is the full input, for error messages.
+/// Converts `text` to the bytes of a name, using code page `page`, or ASCII if `page` is `None`.
+///
+/// Letters are converted to upper case unless `exactly` is set. `whole` is the complete input,
+/// which error messages quote.
 fn encode_text(
     text: &str,
     exactly: bool,
@@ -190,7 +193,7 @@ impl NetbiosName {
         ParsedName::parse(text, None)?.with_suffix(suffix, text)
     }
 
-    /// Parses a name that has no suffix in `page`, and gives it `suffix`.
+    /// Parses a name without a suffix, encodes it in code page `page`, and gives it `suffix`.
     ///
     /// # Errors
     ///

@@ -8,8 +8,8 @@ use winstorm_wire::ScopeId;
 
 /// The maximum number of datagrams being reassembled. Beyond it, the oldest is discarded.
 pub(super) const UNFINISHED_MAX: usize = 64;
-/// The maximum length of a data section in bytes: two names of 35 bytes plus a scope each, and the
-/// user data.
+/// The maximum length of a datagram's data section, in bytes. The section holds the source name,
+/// the destination name and the user data. Each name takes 35 bytes plus its scope.
 const SECTION_MAX: usize = 2 * (35 + ScopeId::LEN_MAX) + USER_DATA_MAX;
 
 /// Partly received datagrams, oldest first.

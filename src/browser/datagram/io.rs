@@ -19,8 +19,9 @@ pub struct DatagramProfile {
     /// MaxDgramBuffering: the maximum number of bytes queued for name resolution. Further datagrams
     /// are dropped.
     pub buffering_max: u32,
-    /// Whether domain controllers found by broadcast are sent only the broadcast, even though a
-    /// proxy may have answered for remote ones (Q233517).
+    /// Whether a datagram for domain controllers is only broadcast if their name was resolved by
+    /// broadcast. Controllers on other subnets, for which a proxy answered the query, then miss the
+    /// datagram (Q233517).
     pub trusts_broadcast_answers: bool,
     /// Whether a datagram to a group is sent only to the first member that answered (Q136458).
     pub sends_to_one_member: bool,

@@ -101,7 +101,7 @@ impl DatagramSender {
         Ok(())
     }
 
-    /// Sends the current datagram to the holders of `to`.
+    /// Sends the datagram in `self.section` to the hosts that a lookup of the name `to` returned.
     fn distribute(
         &mut self,
         to: NetbiosName,

@@ -20,11 +20,14 @@ const UPTIME_WRAP: SimDuration = SimDuration::from_millis(1 << 32);
 /// The interval between announcements during the storm after the uptime wraps. Chosen: Q136935
 /// gives no rate.
 const STORM_GAP: SimDuration = SimDuration::from_millis(100);
-/// The announcement count to which an announcement request resets nmbd's back-off (measured: the
-/// next period is 240 s).
+/// The value to which nmbd lowers its count of sent announcements when it receives an announcement
+/// request. The count determines the announcement interval, which was measured as 240 s after such
+/// a request.
 const NMBD_FALLS_BACK_TO: u8 = 3;
 
-/// Returns the period stated in the `count`th announcement.
+/// Returns the interval until the next announcement, as stated in announcement number `count`
+/// (counted from 1). `first` lists the initial intervals in minutes, and `steady` is the final and
+/// longest interval.
 fn period(first: &[u8], count: u8, steady: SimDuration) -> SimDuration {
     let early = first.get(usize::from(count.saturating_sub(1)));
     early.map_or(steady, |&minutes| SimDuration::from_mins(minutes.into()).min(steady))
@@ -74,7 +77,8 @@ impl BrowserContext<'_> {
         period(&self.profile.first_periods, self.own.announced[0], self.profile.announce)
     }
 
-    /// Sends the next scheduled announcement and advances the back-off.
+    /// Sends the next scheduled announcement and moves on to the next announcement interval. The
+    /// intervals grow after startup until they reach a steady value.
     pub(crate) fn announce(&mut self) {
         self.own.announced[0] = self.own.announced[0].saturating_add(1);
         let period = self.own_period();
@@ -88,7 +92,7 @@ impl BrowserContext<'_> {
         self.own.update_count = self.own.update_count.wrapping_add(1);
     }
 
-    /// Sends an announcement without advancing the back-off.
+    /// Sends an announcement without changing the announcement interval or schedule.
     pub(crate) fn announce_again(&mut self) {
         let text = self.announcement(self.own_period(), self.profile.comment.as_bytes());
         if self.claims_to_be_master() {

@@ -16,12 +16,14 @@ use winstorm_wire::{NetbiosName, Suffix};
 const TRIES: u8 = 3;
 const BROWSERS_ASKED_FOR: u8 = 4;
 const BROWSERS_KEPT: usize = 3;
-/// The token bit that marks requests to a `<1B>` name, so that a response shows which browser was
-/// asked.
+/// The bit that is set in the token of a backup list request sent to the domain master (the `<1B>`
+/// name). The response echoes the token, so the client can tell whether the domain master or the
+/// local master answered.
 const TO_DOMAIN_MASTER: u32 = 1 << 31;
 /// The maximum number of pending browse requests (chosen).
 const BROWSES_MAX: usize = 64;
-/// The called name for a server whose real name is unknown (Q161431).
+/// The destination name to use in a NetBIOS session request when the server's real name is unknown
+/// (Q161431).
 const ANY_SERVER: NetbiosName = NetbiosName::from_bytes(*b"*SMBSERVER     \0");
 
 fn servers_of(domain: NetbiosName) -> Vec<ListQuestion> {

@@ -12,8 +12,8 @@ use winstorm_base::{DurationRange, Machine, Now, Outbox, RngStream, SimDuration,
 use winstorm_wire::name_calls::NameCall;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The bit that marks the IDs of the browser's NetBT requests. Other services on the host also
-/// receive the replies.
+/// The bit that is set in the ID of every request that the browser makes to NetBT. All services on
+/// the host receive NetBT's replies, and this bit keeps the browser's IDs distinct from theirs.
 const OWN_REQUEST: u32 = 1 << 31;
 
 /// A browser and its host, borrowed while one input is handled.
@@ -103,8 +103,9 @@ impl BrowserContext<'_> {
         &self.own.lists[ListKind::Servers as usize]
     }
 
-    /// Applies `how` to a list and reports the added and removed names. For nmbd the report waits
-    /// until `browse.dat` is written.
+    /// Applies `how` to the browse list of the given kind, and reports the names that were added or
+    /// removed. If the browser models Samba's nmbd, the changes are reported only when nmbd next
+    /// writes its `browse.dat` file.
     pub(crate) fn modify_list(
         &mut self,
         kind: ListKind,

@@ -20,11 +20,12 @@ const FRAMES_TO_WIN: u8 = 4;
 /// not receive them.
 const FRAMES_MAX: u8 = 30;
 const SECOND: SimDuration = SimDuration::from_secs(1);
-/// How long a loser ignores election frames. Chosen so that weaker frames still in flight do not
-/// draw it back in.
+/// How long a browser ignores election frames after losing an election. The value is chosen so that
+/// frames still in flight from weaker candidates do not make the loser a candidate again.
 const REST: SimDuration = SECOND;
-/// The silence after which a frame belongs to a new election. Chosen to exceed `REST` plus the
-/// longest delay.
+/// The time without election frames after which the next frame starts a new election. The value is
+/// chosen to exceed the time that a loser ignores frames (`REST`) plus the longest delay before an
+/// election frame.
 const ROUND_GAP: SimDuration = SimDuration::from_secs(6);
 
 impl BrowserContext<'_> {
@@ -82,10 +83,10 @@ impl BrowserContext<'_> {
         self.broadcast(self.group(Suffix::BROWSER_ELECTIONS), BrowseFrame::RequestElection(frame));
     }
 
-    /// Returns the uptime, in milliseconds, at the first frame of the current election.
+    /// Returns the uptime that this browser states in the current election, in milliseconds.
     ///
-    /// All frames of a candidate carry the same uptime (seen), so all candidates compare the same
-    /// instant.
+    /// The uptime is sampled at the first frame of the election and then stays fixed, as seen in
+    /// network captures. All candidates therefore compare their uptimes at the same instant.
     fn round_uptime(&mut self) -> u32 {
         let (uptime, over) = &mut self.own.election.round;
         if self.clock >= *over {

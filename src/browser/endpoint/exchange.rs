@@ -21,19 +21,23 @@ use winstorm_wire::{NetbiosName, Suffix};
 
 /// The delay before a backup retries after a failed fetch, or when it knows no master (chosen).
 const RETRY: SimDuration = SimDuration::from_secs(30);
-/// The number of consecutive failed fetches at which a backup calls an election. The next two
-/// constants are the counts at which it logs event 8021 and stops (MS-BRWS 3.3.6, event texts).
+/// The number of consecutive failed fetches after which a backup browser calls an election. It
+/// later logs event 8021 (`FAILURES_TO_LOG`) and finally stops (`FAILURES_TO_STOP`). The counts
+/// come from MS-BRWS 3.3.6 and the event texts.
 const FAILURES_TO_ELECT: u8 = 2;
 const FAILURES_TO_LOG: u8 = 4;
 const FAILURES_TO_STOP: u8 = 5;
-/// The delay before a stopped backup that always maintains a list tries again (Q135404: the events
-/// recur about every two hours).
+/// The delay before a backup browser resumes after too many failed fetches made it stop. Only a
+/// host that is configured to always maintain a list resumes. According to Q135404, the resulting
+/// events recur about every two hours.
 const RECOVERY: SimDuration = SimDuration::from_hours(2);
-/// The delay that lets the domain master fetch first (chosen). Otherwise a local master would get
-/// its own dead entries back.
+/// How long a local master waits between contacting the domain master and fetching its lists. The
+/// delay lets the domain master fetch the local list first. Otherwise the local master would
+/// receive entries that it has already removed. The value is an assumption.
 const HEAD_START: SimDuration = SimDuration::from_secs(2);
-/// The delay before nmbd fetches from a local master: just over a minute (measured: 70 to 90 s,
-/// including its main loop).
+/// The delay between a local master's announcement to an nmbd domain master and nmbd's fetch of
+/// that master's lists. The measured delay is 70 to 90 s, which includes the latency of nmbd's main
+/// loop.
 const NMBD_CALLS_BACK: SimDuration = SimDuration::from_secs(61);
 /// The maximum number of local masters waiting to be fetched by the domain master. Chosen to bound
 /// floods.

@@ -18,8 +18,8 @@ use winstorm_wire::{NetbiosName, Suffix};
 pub(crate) const PERIODS_KEPT: u64 = 3;
 /// How long the master waits for a response to a BecomeBackup frame (seen: 43.3 s).
 const DRAFT_WAIT: SimDuration = SimDuration::from_millis(43_300);
-/// The number of permanent backup browsers at which the master promotes no others (NT 4.0 Resource
-/// Kit).
+/// If this many backup browsers are configured to always maintain a list, the master promotes no
+/// further backups (NT 4.0 Resource Kit).
 const PERMANENT_BACKUPS_ENOUGH: usize = 3;
 
 impl BrowserContext<'_> {

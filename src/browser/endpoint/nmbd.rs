@@ -21,16 +21,20 @@ const SECOND: SimDuration = SimDuration::from_secs(1);
 const IDLE_WAIT: SimDuration = SimDuration::from_millis(10_010);
 const FRAME_GAP: SimDuration = SimDuration::from_secs(2);
 const FRAMES_TO_WIN: u8 = 5;
-/// The number of rivals at which a subnet counts as busy, so that uptimes are fresh. Only simulated
-/// hosts could all stay in step. Chosen between the measurements: three hosts tied, and among
-/// sixteen none did.
+/// The number of election rivals at which nmbd treats its subnet as busy. On a busy subnet, its
+/// election frames state the current uptime instead of the stale uptime from its main loop.
+///
+/// Only simulated hosts could keep so many main loops synchronized. The value lies between two
+/// measurements: three real hosts tied in an election, but sixteen did not.
 const BUSY_RIVAL_COUNT: usize = 6;
 /// The minimum time from startup until nmbd joins an election, because it needs its `<1E>` name
 /// first.
 const NAME_REGISTRATION_TIME: SimDuration = SimDuration::from_secs(4);
-/// The minimum interval between writes of `browse.dat`. The next constant is how long an answered
-/// query keeps nmbd busy. Neither is visible on the wire; both are inferred from when that file
-/// changes.
+/// The minimum interval between two writes of `browse.dat`, the file in which nmbd stores its
+/// lists.
+///
+/// This value and `BUSY_AFTER_QUERY` (how long nmbd stays busy after a query is answered) are not
+/// visible on the wire. Both were inferred from the times at which the file changes.
 const FILE_GAP: SimDuration = SimDuration::from_secs(5);
 const BUSY_AFTER_QUERY: SimDuration = SimDuration::from_secs(2);
 
@@ -48,8 +52,9 @@ impl NmbdLoop {
         }
     }
 
-    /// Accounts for the idle iterations before `now`, and returns the clock value of the next
-    /// iteration.
+    /// Skips the iterations that nmbd's main loop would have run while idle before `now`. Returns
+    /// the time that the next iteration treats as current: the whole second in which its wait
+    /// began.
     pub(crate) fn catch_up(&mut self, now: SimTime) -> SimTime {
         let idle_turns = now.since(self.waits_since).0.saturating_sub(1) / IDLE_WAIT.0;
         self.waits_since += IDLE_WAIT * idle_turns;
@@ -72,8 +77,9 @@ impl NmbdLoop {
 }
 
 impl BrowserContext<'_> {
-    /// Finishes the loop iteration after its packet has been handled, then runs the iterations that
-    /// nmbd's own broadcasts trigger.
+    /// Runs the part of an iteration of nmbd's main loop that follows packet handling: elections,
+    /// timers and list updates. Because nmbd receives its own broadcasts, the loop iterates again
+    /// whenever it has sent one.
     pub(crate) fn nmbd_iterate(&mut self) {
         while self.own.nmbd.is_some() {
             self.nmbd_elect();
@@ -97,8 +103,9 @@ impl BrowserContext<'_> {
         (0..1 + u8::from(self.profile.hears_twice)).for_each(|_| self.nmbd_iterate());
     }
 
-    /// Writes `browse.dat` and then merges the fetched lists, so that they are served one iteration
-    /// later.
+    /// Ends an iteration of nmbd's main loop by writing `browse.dat` if a write is due, and then
+    /// merging any fetched lists. Clients are served from the file, so they see the fetched entries
+    /// only after a later iteration.
     fn nmbd_finish_iteration(&mut self) {
         let Some(nmbd) = &mut self.own.nmbd else { return };
         nmbd.busy_until.take_if(|until| *until <= self.clock);
@@ -162,7 +169,8 @@ impl BrowserContext<'_> {
         }
     }
 
-    /// Resumes an election that a clash between masters interrupted, with one frame left to send.
+    /// Makes nmbd a candidate again after a conflict with another master interrupted its election.
+    /// It then needs to send only one more frame to win.
     pub(crate) fn nmbd_resume_election(&mut self) {
         if self.is_browser() {
             self.own.election.candidacy = Candidacy::Running(FRAMES_TO_WIN - 1);

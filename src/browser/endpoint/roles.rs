@@ -18,18 +18,19 @@ use winstorm_base::{Odds, SimDuration};
 use winstorm_wire::name_calls::NameCall;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The delay from a refused `<1D>` registration to the next search for the master (seen: a cycle of
-/// 310 s).
+/// How long a browser waits before searching for the master again, after its registration of the
+/// `<1D>` name was refused. In network captures, the whole cycle repeats every 310 s.
 const AFTER_REFUSAL: SimDuration = SimDuration::from_mins(5);
 /// The number of consecutive refusals that are logged. Chosen: Q143153 gives no number.
 const REFUSALS_LOGGED: u8 = 5;
-/// The list size below which nmbd requests announcements after winning an election.
+/// After winning an election, nmbd asks all hosts to announce themselves if its server list has
+/// fewer entries than this.
 const NMBD_CALLS_ROLL_BELOW: usize = 10;
-/// The probability that nmbd continues an election after meeting another master in the middle of
-/// it.
+/// The probability that nmbd continues a running election after it receives an announcement from
+/// another master.
 ///
-/// Usually both abandon the election. In 3 of 26 measured pairs one continued; the cause is
-/// unknown.
+/// Usually both masters abandon the election. In 3 of 26 measured pairs, one of the two continued.
+/// The cause is unknown.
 const NMBD_RESUMES_ELECTION: Odds = Odds { numerator: 3, denominator: 52 };
 /// The name that one nmbd uses to address another.
 const ANY_SAMBA: NetbiosName = NetbiosName::from_bytes(*b"__SAMBA__       ");
@@ -147,8 +148,8 @@ impl BrowserContext<'_> {
         }
     }
 
-    /// Marks all list entries as copies that last until the next fetch, or clears the lists if
-    /// `keeps` is `false`.
+    /// Keeps or clears both browse lists. If `keeps` is `true`, every entry is marked as fetched
+    /// from the master, so that the next fetch replaces it. Otherwise all entries are removed.
     fn keep_lists(&mut self, keeps: bool) {
         for kind in [ListKind::Servers, ListKind::Domains] {
             self.modify_list(kind, |list| {
@@ -160,7 +161,8 @@ impl BrowserContext<'_> {
         }
     }
 
-    /// Returns the master's names in registration order (seen, measured).
+    /// Returns the two names that a master browser registers, `<1D>` and `__MSBROWSE__`, in the
+    /// order of registration. Windows and nmbd were observed to use opposite orders.
     fn master_names(&self) -> [NetbiosName; 2] {
         let (own, all) = (self.group(Suffix::LOCAL_MASTER), NetbiosName::MSBROWSE);
         if self.profile.nmbd { [all, own] } else { [own, all] }
@@ -205,8 +207,9 @@ impl BrowserContext<'_> {
         }
     }
 
-    /// Handles a refused master name. Another master exists that missed the election, or whose
-    /// frames were lost.
+    /// Handles the refusal of one of the master browser's names by the host at `by`. A refusal
+    /// means that another master exists. That master either missed the election or sent election
+    /// frames that were lost.
     pub(crate) fn name_refused(&mut self, name: NetbiosName, by: Ipv4Addr) {
         let is_needed = self.is_master() || self.own.election.claims.is_some();
         if !is_needed || !self.master_names().contains(&name) {

@@ -34,7 +34,8 @@ pub(crate) struct Computer {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum BrowserTimer {
     Start,
-    /// A candidate's next frame, a winner's name registration, or the end of a loser's rest.
+    /// The election timer. When it expires, a candidate sends its next frame, a winner registers
+    /// the master names, or a loser stops ignoring election frames.
     Election,
     Search,
     Announce,
@@ -42,8 +43,8 @@ pub(crate) enum BrowserTimer {
     Storm,
     AnnounceDomain,
     Draft,
-    /// The periodic exchange: a backup with its master, a master with the domain master, or the
-    /// domain master with WINS.
+    /// The timer for the periodic list exchange. A backup fetches from its master, a local master
+    /// exchanges lists with the domain master, and the domain master queries WINS.
     Exchange,
     /// The earliest fetch in [`Endpoint::scheduled_fetches`].
     ScheduledFetch,
@@ -102,9 +103,10 @@ pub(crate) struct ElectionState {
 pub(crate) struct NmbdLoop {
     /// The start of the current wait.
     pub waits_since: SimTime,
-    /// Whether work is due or pending, so that the exact wake-up time matters.
+    /// Whether nmbd has work that is due or pending. While this is set, each wake-up of the main
+    /// loop is simulated, because its exact time matters.
     pub is_alert: bool,
-    /// The loop's clock at its last election processing.
+    /// The main loop's clock value when nmbd last checked whether to send an election frame.
     pub elections_at: SimTime,
     pub needs_election: bool,
     /// The first few candidates seen since the last search for a master.
@@ -113,7 +115,8 @@ pub(crate) struct NmbdLoop {
     pub has_won: bool,
     /// Whether nmbd has sent a broadcast, which also wakes nmbd itself.
     pub has_broadcast: bool,
-    /// The loop clock value until which an answered query keeps nmbd busy.
+    /// The main loop's clock value until which nmbd counts as busy after one of its queries was
+    /// answered. A busy nmbd wakes every second instead of every ten.
     pub busy_until: Option<SimTime>,
     /// Lists that child processes have fetched and that have not been merged yet.
     pub fetched: Vec<(EntrySource, Vec<FetchedList>)>,
@@ -165,8 +168,8 @@ pub(crate) struct OpenBrowse {
     /// The deadline for the backup list, or `None` if no backup list is awaited.
     pub until: Option<SimTime>,
     pub failure: BrowseFailure,
-    /// Whether the domain master has already answered, so that it only remains to check that this
-    /// subnet has a master.
+    /// Whether the domain master has already answered the user's request. If so, the request stays
+    /// open only to check that the local subnet has a master browser.
     pub is_served: bool,
 }
 
@@ -182,8 +185,8 @@ pub(crate) struct Endpoint {
     pub role: BrowserRole,
     pub election: ElectionState,
     pub nmbd: Option<Box<NmbdLoop>>,
-    /// The number of host announcements and of domain announcements sent, which determine the
-    /// back-off periods.
+    /// The number of announcements sent: host announcements at index 0 and domain announcements at
+    /// index 1. Each count determines the interval until the next announcement of its kind.
     pub announced: [u8; 2],
     pub update_count: u8,
     /// The browse lists, indexed by [`ListKind`].
@@ -194,7 +197,9 @@ pub(crate) struct Endpoint {
     pub master: Option<NetbiosName>,
     /// The number of consecutive failed fetches from `master`.
     pub failures: u8,
-    /// The time at which `master` will have been silent on this subnet for three of its periods.
+    /// The time at which a backup browser forgets `master`, unless the master announces itself
+    /// again on this subnet. This is normally three announcement periods after the last
+    /// announcement.
     pub master_until: SimTime,
     pub domain_master: Option<(NetbiosName, Ipv4Addr)>,
     /// Scheduled fetches: the due time, the purpose, and the name and address of the server.

@@ -8,8 +8,8 @@ use thiserror::Error;
 use winstorm_base::{ByteRange, SimDuration};
 use winstorm_wire::NetbiosName;
 
-/// The first ID of streams that the host opens. Accepted streams are numbered by the caller, below
-/// this value.
+/// The lowest ID that is given to a stream opened by this host. The caller must assign IDs below
+/// this value to the streams that it accepts from peers.
 pub const FIRST_OWN_STREAM: u32 = 1 << 31;
 
 /// The session behaviour that differs between hosts.
@@ -78,7 +78,8 @@ pub enum SessionOutput {
     Send { stream: u32, bytes: ByteRange },
     /// Closes a stream after its remaining bytes have been sent.
     Close { stream: u32 },
-    /// A fetch finished. On success there is one list per requested list.
+    /// The fetch with the ID `request` finished. On success, `lists` holds the requested browse
+    /// lists in the order in which they were requested.
     Fetched { request: u32, lists: Result<Vec<FetchedList>, FetchFailure> },
 }
 
@@ -143,8 +144,8 @@ pub trait ListSource {
 pub struct FetchedList {
     /// Whether the list is truncated because the server has more entries.
     pub is_truncated: bool,
-    /// For each entry: the offset of the name in `texts`, the lengths of the name and of the
-    /// comment that follows it, the OS version and the server type.
+    /// One tuple per list entry: `(offset, [name length, comment length], OS version, server
+    /// type)`. The entry's name starts at `offset` in `texts`, and its comment follows immediately.
     entries: Vec<(u32, [u8; 2], [u8; 2], ServerType)>,
     texts: Vec<u8>,
 }

@@ -30,8 +30,9 @@ use winstorm_wire::{NetbiosName, ScopeId};
 const AUTO_DISCONNECT: SimDuration = SimDuration::from_mins(15);
 /// The number of open streams at which new ones are refused (chosen).
 const STREAMS_MAX: usize = 2048;
-/// The maximum number of response bytes that a client may request without waiting; beyond it the
-/// client is disconnected. Chosen as four full responses.
+/// The maximum number of response bytes that may accumulate for a client that sends requests
+/// without waiting for the responses. A client that exceeds the limit is disconnected. The value is
+/// chosen to hold four full responses.
 const ANSWERS_MAX: usize = 1 << 18;
 
 type SessionOutbox = Outbox<SessionOutput>;

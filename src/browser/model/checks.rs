@@ -63,8 +63,8 @@ pub(super) fn check(builder: &mut PlanBuilder<'_>) {
     two_primaries(builder);
 }
 
-/// Rejects a comment that no server can have. A comment that masters merely drop is a valid
-/// scenario (Q231312).
+/// Rejects a server comment longer than 255 bytes. Shorter comments are accepted even if Windows
+/// masters would drop the announcement, because a scenario may test that behaviour (Q231312).
 fn long_comment(builder: &mut PlanBuilder<'_>, table: &Table) {
     if table.text("comment").is_some_and(|text| text.len() > u8::MAX.into()) {
         let hint = "255 bytes at most; masters under Windows take 48 (Q231312)";
@@ -93,8 +93,11 @@ fn domain_master(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     builder.out.refuse(table.span("domain_master"), message, hint);
 }
 
-/// Checks `nbt.local_master`, which registers a master's names without running a browser and is
-/// meant for scenarios that have no browsers.
+/// Reports a host that sets `nbt.local_master` where a simulated browser would conflict with it.
+///
+/// The key registers the master browser's names without running a browser, and is meant for
+/// scenarios without browsers. It is an error if the host itself runs a browser, and a warning if
+/// another host of its workgroup on the subnet does.
 fn unelected_master(builder: &mut PlanBuilder<'_>, host: HostRef, nbt: &Table) {
     let plan = &builder.plan;
     let Some(span) = nbt.key_span("local_master").filter(|_| nbt.is_on("local_master")) else {

@@ -145,8 +145,11 @@ fn affects_lists(what: &HostEventKind<'_>) -> bool {
     )
 }
 
-/// Builds a condition that holds if `place` has a running host and every electorate there with a
-/// running host satisfies `fits`.
+/// Builds a condition over the electorates that `place` selects. An electorate is the set of hosts
+/// that elect one master browser.
+///
+/// Electorates without a running host are ignored. The condition holds if at least one electorate
+/// remains and all remaining ones satisfy `fits`.
 fn electorate_condition(
     description: String,
     place: ElectorateFilter,
@@ -248,7 +251,8 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
     }))
 }
 
-/// Returns the servers and domains that `table` names, and a description of them.
+/// Reads the servers (`hosts`) and domains (`domains`) named in `table`. Returns each name with the
+/// kind of browse list in which it belongs, together with a text that describes all the names.
 fn entries_in(
     builder: &mut PlanBuilder<'_>,
     table: &Table,

@@ -6,7 +6,8 @@ use winstorm_scenario::{WorldPlan, amounts};
 use winstorm_sim::LogEntry;
 use winstorm_wire::NetbiosName;
 
-/// Describes an electorate, for example `CORP on east`.
+/// Describes an electorate (the hosts that elect one master browser) by its workgroup and subnet,
+/// for example `CORP on east`.
 pub(super) fn describe_electorate(plan: &WorldPlan, it: &Electorate) -> String {
     let scope = String::from_utf8_lossy(it.scope.as_bytes());
     let dot = if scope.is_empty() { "" } else { "." };

@@ -50,7 +50,8 @@ pub(super) enum BrowserEventKind {
     Status(Option<BrowserStatus>),
     /// The browser called an election in this domain.
     Election(NetbiosName, ElectionCause),
-    /// The browser's position in this domain's election changed.
+    /// The browser reached a new step, such as winning or losing, in the election of the named
+    /// domain.
     Contest(NetbiosName, ElectionStep),
     /// The browser sent a frame in a datagram of the given size in bytes.
     Sent(FrameKind, usize),

@@ -24,7 +24,8 @@ pub(super) struct BrowserPlan {
 /// The hosts that make browse requests.
 pub(super) struct BrowsingHosts(pub Vec<HostRef>);
 
-/// Selects electorates by group and by subnet. A field that is `None` matches all.
+/// Selects electorates (sets of hosts that elect one master browser) by domain or workgroup and by
+/// subnet. A field that is `None` matches any value.
 #[derive(Copy, Clone)]
 pub(super) struct ElectorateFilter {
     pub group: Option<NetbiosName>,
@@ -89,8 +90,9 @@ impl BrowserPlanExt for WorldPlan {
     }
 }
 
-/// Converts `text` to a list name. An invalid name has already been reported and prevents the run,
-/// so the fallback is never used in one.
+/// Converts a computer or domain name to the NetBIOS name that appears in browse lists. An invalid
+/// name yields `*`. That fallback never reaches a simulation, because invalid names are reported
+/// earlier as errors.
 fn listed_name(text: &str, page: CodePage) -> NetbiosName {
     NetbiosName::new_in(text, Suffix::WORKSTATION, page).unwrap_or(NetbiosName::ANY)
 }

@@ -13,8 +13,8 @@ use winstorm_registry::services::browser::{
 };
 use winstorm_scenario::{PlanBuilder, RegistryValues, known_key};
 
-/// The valid range of MasterPeriodicity in seconds (Q134985). A master stores it as milliseconds in
-/// 31 bits.
+/// The valid range of the MasterPeriodicity registry value, in seconds (Q134985). The upper limit
+/// arises because a master stores the value as a 31-bit number of milliseconds.
 const MASTER_PERIODS: RangeInclusive<u32> = 300..=2_147_483;
 /// The valid range of BackupPeriodicity in seconds (Q134985).
 const BACKUP_PERIODS: RangeInclusive<u32> = 300..=4_294_967;
@@ -93,8 +93,10 @@ fn keeps_list(text: TextSwitch) -> MaintainServerList {
     }
 }
 
-/// Interprets IsDomainMaster. Windows Setup writes False even on a PDC, which is still a preferred
-/// master (MS-BRWS 3.3.3).
+/// Converts the IsDomainMaster registry value to the `preferred_master` setting.
+///
+/// False yields `None`, which selects the default for the host's role. Windows Setup writes False
+/// even on a PDC, and a PDC is nevertheless a preferred master (MS-BRWS 3.3.3).
 fn is_preferred(text: TextSwitch) -> Result<Option<bool>, String> {
     match text {
         TextSwitch::Yes => Ok(Some(true)),

@@ -10,7 +10,8 @@ use winstorm_sim::net::{StreamEvent, TcpStreamId};
 
 #[derive(Default, Debug)]
 pub(super) struct SessionStreams {
-    /// The streams that the state machine opened, one per browser that it fetches from.
+    /// The streams that the browser opened to fetch lists, one per remote browser. Each pair maps
+    /// the browser's stream ID to the TCP stream ID.
     own: Vec<(u32, TcpStreamId)>,
     /// Streams that failed immediately and have not yet been reported to the state machine.
     pub broken: Vec<u32>,

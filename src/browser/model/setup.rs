@@ -28,7 +28,7 @@ use winstorm_scenario::{
 };
 use winstorm_wire::{NameError, NetbiosName, Suffix};
 
-/// The name of the set of all hosts that run the service.
+/// The host selector that a scenario uses to refer to all hosts that run the browser service.
 const ALL: &str = "browsers";
 
 pub(super) struct BrowserSetup;
@@ -212,7 +212,8 @@ fn version_of(profile: HostProfile) -> (BrowserVersion, u8) {
     }
 }
 
-/// Describes the service as it first starts, with the host's registry applied.
+/// Describes the role and announcement settings with which a host's browser first starts, for the
+/// plan's explanation. Values from the host's registry files are taken into account.
 fn describe(plan: &Plan, host: HostRef, own: &BrowserPlan) -> String {
     let mut registry = Registry::with_hives();
     for file in &plan.group_of(host).registry {

@@ -11,8 +11,9 @@ use winstorm_sim::HostContext;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::name_service;
 
-/// The maximum number of wake-ups per second: one to read the clock, one to act on it, and one for
-/// the consequences.
+/// The maximum number of times per second that other hosts' broadcasts wake nmbd. Three iterations
+/// of its main loop suffice: the first reads the clock, the second acts on the new time, and the
+/// third handles the consequences.
 const WAKEUPS_PER_SECOND: u8 = 3;
 const SECOND: SimDuration = SimDuration::from_secs(1);
 
@@ -32,7 +33,9 @@ impl Sniffing {
         (self.is_wanted && self.wakeups >= WAKEUPS_PER_SECOND).then_some(self.until)
     }
 
-    /// Advances to the current time, adds `turns` wake-ups, and updates the subscription.
+    /// Adds `turns` to the number of wake-ups in the current second, restarting the count if a new
+    /// second has begun. Then enables or disables the delivery of broadcasts on subnet `on`
+    /// according to the new count.
     pub(super) fn count(&mut self, turns: u8, on: SubnetId, cx: &mut HostContext<'_>) {
         let now = cx.time();
         if now >= self.until {
@@ -42,8 +45,9 @@ impl Sniffing {
         self.apply(true, on, cx);
     }
 
-    /// Enables sniffing on subnet `on` if it is wanted and not suppressed. If `open` is `false`,
-    /// disables it.
+    /// Enables or disables the delivery of all broadcasts to ports 137 and 138 on subnet `on`.
+    /// Delivery is enabled only if `open` is `true`, the browser has asked for it, and the limit of
+    /// wake-ups per second has not been reached.
     pub(super) fn apply(&self, open: bool, on: SubnetId, cx: &mut HostContext<'_>) {
         for port in [name_service::PORT, datagram::PORT] {
             cx.sniff(on, port, open && self.is_wanted && self.wakeups < WAKEUPS_PER_SECOND);

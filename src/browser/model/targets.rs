@@ -15,7 +15,9 @@ use winstorm_scenario::{
 use winstorm_sim::World;
 use winstorm_wire::NetbiosName;
 
-/// The role selectors: keyword, description and predicate.
+/// The selectors with which a scenario picks browsers by their current role. Each tuple holds the
+/// selector's keyword, its description in reports, and a function that tests whether a browser has
+/// the role.
 pub(super) const ROLES: [(&str, &str, fn(&BrowserStatus) -> bool); 3] = [
     ("master-browser", "target is master browser", BrowserStatus::is_master),
     ("backup-browsers", "target is backup browser", |post| post.role == BrowserRole::Backup),

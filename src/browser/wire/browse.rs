@@ -39,7 +39,8 @@ pub enum BrowseFrame<'a> {
     HostAnnouncement(ServerAnnouncement<'a>),
     /// Opcode 0x02: asks every receiver to announce itself (MS-BRWS 2.2.2).
     AnnouncementRequest {
-        /// Normally 0; nmbd sends the workgroup's index in its table.
+        /// A reserved byte, normally 0. Samba's nmbd fills it with the index of the workgroup in
+        /// its internal table.
         unused: u8,
         /// The name of the requester.
         name: &'a [u8],
@@ -110,8 +111,10 @@ pub struct ServerAnnouncement<'a> {
     pub os_version: [u8; 2],
     /// The services that the server offers, and its browser role.
     pub server_type: ServerType,
-    /// The browser version, major and minor. In domain announcements, this field and the signature
-    /// hold stale memory from the NT family and 0 from Windows 98.
+    /// The browser version, major and minor.
+    ///
+    /// In domain announcements, this field and `signature` are meaningless. The NT family leaves
+    /// stale memory in them, and Windows 98 sends 0.
     pub browser_version: [u8; 2],
     /// Normally [`SIGNATURE`].
     pub signature: u16,

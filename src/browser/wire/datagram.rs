@@ -27,8 +27,8 @@ pub struct DatagramPacket<'a> {
     pub flags: DatagramFlags,
     /// The sender's datagram counter. All fragments of a datagram have the same id.
     pub id: u16,
-    /// The address that the sender claims. Some senders write port 0, and NAT leaves the internal
-    /// address in place (Q172227).
+    /// The source address stated in the datagram header, which may differ from the one in the IP
+    /// header. Some senders write port 0, and NAT does not translate this field (Q172227).
     pub source: SocketAddrV4,
     pub body: DatagramBody<'a>,
     /// Any bytes after the end of the packet, preserved unchanged.
@@ -62,8 +62,9 @@ pub enum DatagramBody<'a> {
     /// A datagram was rejected (RFC 1002 4.4.3). Code 0x82 means that the destination name is not
     /// present, 0x83 an invalid source name and 0x84 an invalid destination name.
     Error(u8),
-    /// A query, or its response, about whether a datagram distribution server relays to a name (RFC
-    /// 1002 4.4.4, 4.4.5). WINS is not such a server.
+    /// A request that asks a datagram distribution server whether it can relay datagrams to a name,
+    /// or the server's response (RFC 1002 4.4.4, 4.4.5). WINS is not a datagram distribution
+    /// server.
     Query {
         /// Whether the response is positive; `None` in a request.
         answer: Option<bool>,
@@ -76,7 +77,7 @@ pub enum DatagramBody<'a> {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum DatagramKind {
-    /// DIRECT_UNIQUE.
+    /// DIRECT_UNIQUE: a datagram addressed to a unique name.
     Unique = 0x10,
     /// DIRECT_GROUP. Real systems use this type for everything that they broadcast to a name, even
     /// the unique `<1D>` name.
@@ -112,7 +113,8 @@ pub enum DatagramError {
     /// A name is truncated, does not consist of 32 letters from A to P, or has an invalid scope.
     #[error("bad encoded name in a datagram")]
     BadName,
-    /// The length field exceeds the available data, or a fragment extends beyond it.
+    /// The length field does not match the data. Either the packet is shorter than the stated
+    /// length, or a fragment extends past the stated length.
     #[error("the datagram says it has {said} bytes and has {found}")]
     Length {
         /// The value of the length field.
@@ -152,14 +154,16 @@ impl DatagramFlags {
     const MORE: u8 = 0x01;
     const FIRST: u8 = 0x02;
 
-    /// The flags that nmbd sends regardless of its configuration: an M node (measured on nmbd
-    /// 4.17).
+    /// The flags in datagrams from Samba's nmbd, which claims to be an M node regardless of its
+    /// configuration (measured on nmbd 4.17).
     pub const SAMBA: DatagramFlags = DatagramFlags::for_node_type(NodeType::M);
     /// The flags observed from NT 4.0: an M node, with one reserved bit set.
     pub const NT4: DatagramFlags = DatagramFlags(0x1A);
 
-    /// Returns the flags of an unfragmented datagram from a node of this type. Windows encodes an H
-    /// node with the value that RFC 1002 assigns to a distribution server.
+    /// Returns the flags of an unfragmented datagram from a node of the given type.
+    ///
+    /// An H node is encoded as Windows encodes it, with the value that RFC 1002 assigns to a
+    /// datagram distribution server.
     pub const fn for_node_type(node_type: NodeType) -> DatagramFlags {
         DatagramFlags(node_type.bits() << 2 | DatagramFlags::FIRST)
     }

@@ -20,11 +20,13 @@ pub struct MailslotWrite<'a> {
     pub name: &'a [u8],
     /// The message payload.
     pub data: &'a [u8],
-    /// The remaining fields, which reveal only the sender's implementation.
+    /// The remaining fields of the SMB transaction. Receivers ignore them, and their values depend
+    /// only on the sender's implementation.
     pub envelope: MailslotEnvelope<'a>,
 }
 
-/// The ways in which different senders fill in the envelope, as seen in captures.
+/// Selects the values that a sender puts in the fields of a mailslot write that receivers ignore.
+/// Each style matches a kind of sender seen in network captures.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum MailslotStyle {
     /// Windows 95, Windows 98 and Samba: no timeout, priority 1.
@@ -34,8 +36,8 @@ pub enum MailslotStyle {
     /// The NT family's server service, which sends host and local master announcements: timeout
     /// 1000 ms, priority 0.
     NtServer,
-    /// A program on the NT family, such as Netlogon: the redirector's SMB header, the one-way flag,
-    /// priority 0, and the message aligned to four bytes.
+    /// The style of a program on the NT family, such as Netlogon. The write has the redirector's
+    /// SMB header, the one-way flag and priority 0. The message is aligned to four bytes.
     NtProgram,
 }
 
@@ -44,7 +46,7 @@ pub enum MailslotStyle {
 pub struct MailslotEnvelope<'a> {
     /// The part of the SMB header after the command: status, flags and ids.
     pub smb_header: [u8; 27],
-    /// TotalParameterCount and ParameterCount.
+    /// The TotalParameterCount and ParameterCount fields of the SMB transaction, in that order.
     pub parameter_counts: [u16; 2],
     pub parameter_offset: u16,
     /// MaxParameterCount, MaxDataCount, MaxSetupCount and a reserved byte: limits for a response
@@ -53,7 +55,7 @@ pub struct MailslotEnvelope<'a> {
     /// The transaction flags; 2 means one-way.
     pub flags: u16,
     pub timeout_ms: u32,
-    /// Reserved2 and Reserved3.
+    /// The Reserved2 and Reserved3 fields of the SMB transaction, in that order.
     pub reserved: (u16, u8),
     /// The message priority, from 0 to 9.
     pub priority: u16,
@@ -77,7 +79,8 @@ pub enum MailslotError {
     /// The input ends inside a field or inside the message.
     #[error("the mailslot write ends at byte {0}, inside a field")]
     Truncated(usize),
-    /// The transaction does not have 17 words, including 3 setup words of which the first is 1.
+    /// The SMB transaction is not a mailslot write. A mailslot write has 17 parameter words,
+    /// including 3 setup words, and its first setup word is 1.
     #[error("the transaction is no mailslot write")]
     NoWrite,
     /// DataCount differs from TotalDataCount, although a mailslot write cannot have a second part.

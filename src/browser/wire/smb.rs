@@ -7,21 +7,21 @@ pub(crate) mod rap;
 use crate::wire::session::write_frame;
 use winstorm_base::{BinaryFormatError, ByteReader};
 
-/// SMB_COM_TRANSACTION.
+/// The SMB_COM_TRANSACTION command code, which carries browse list requests and responses.
 pub(crate) const TRANSACTION: u8 = 0x25;
-/// SMB_COM_TREE_DISCONNECT.
+/// The SMB_COM_TREE_DISCONNECT command code, which disconnects from a share.
 pub(crate) const TREE_DISCONNECT: u8 = 0x71;
-/// SMB_COM_NEGOTIATE.
+/// The SMB_COM_NEGOTIATE command code, which selects the protocol dialect.
 pub(crate) const NEGOTIATE: u8 = 0x72;
-/// SMB_COM_SESSION_SETUP_ANDX.
+/// The SMB_COM_SESSION_SETUP_ANDX command code, which logs a user on.
 pub(crate) const SESSION_SETUP: u8 = 0x73;
-/// SMB_COM_LOGOFF_ANDX.
+/// The SMB_COM_LOGOFF_ANDX command code, which logs a user off.
 pub(crate) const LOGOFF: u8 = 0x74;
-/// SMB_COM_TREE_CONNECT_ANDX.
+/// The SMB_COM_TREE_CONNECT_ANDX command code, which connects to a share.
 pub(crate) const TREE_CONNECT: u8 = 0x75;
-/// ERRDOS, ERRnoaccess.
+/// The SMB status for denied access: error class ERRDOS with code ERRnoaccess.
 pub const ACCESS_DENIED: u32 = 0x0005_0001;
-/// ERRSRV, ERRnosupport.
+/// The SMB status for an unsupported command: error class ERRSRV with code ERRnosupport.
 pub(crate) const NOT_SUPPORTED: u32 = 0xFFFF_0002;
 /// The dialect index with which a server rejects all offered dialects.
 pub(crate) const NO_DIALECT: u16 = 0xFFFF;
@@ -81,7 +81,8 @@ pub struct SmbMessage<'a> {
 pub(crate) struct TransactionPart<'a> {
     /// The total lengths in bytes of the parameters and of the data.
     pub totals: [u16; 2],
-    /// This message's fragments of the parameters and of the data, each with its displacement.
+    /// The parameter bytes (index 0) and data bytes (index 1) that this message carries. Each slice
+    /// is paired with its offset within the complete parameters or data.
     pub fragments: [(&'a [u8], u16); 2],
 }
 
@@ -140,8 +141,8 @@ impl<'a> SmbMessage<'a> {
         SmbReader::new(self.words.get(2 * place..).ok_or(MalformedSmb)?).u16()
     }
 
-    /// Returns the bytes whose length is in the word at index `place` and whose offset is in the
-    /// following word.
+    /// Returns a byte range of the message that two parameter words describe. The word at index
+    /// `place` holds the length, and the next word holds the offset.
     fn counted_bytes(&self, place: usize) -> Result<&'a [u8], MalformedSmb> {
         let (count, offset) = (usize::from(self.word(place)?), usize::from(self.word(place + 1)?));
         if count == 0 {

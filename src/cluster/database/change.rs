@@ -13,8 +13,9 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use winstorm_registry::{KeyPath, RegKey};
 
-/// The name of the value that stores the highest number of any deleted group or resource. Windows
-/// does not need it, because its GUIDs are always new.
+/// The name of the registry value that stores the highest ID of any deleted group or resource, so
+/// that IDs are not reused. Windows has no such value, because it generates a new GUID for every
+/// object.
 const LAST_NUMBER: &str = "LastNumber";
 
 impl Database {
@@ -119,18 +120,19 @@ impl Database {
         Ok(changes)
     }
 
-    /// Returns the first number above all that are or were used below the key `above`. `last` is
-    /// the highest number in use.
+    /// Returns the ID for a new group or resource below the key `above` (`Groups` or `Resources`).
+    /// The ID is greater than `last`, the highest ID in use, and greater than every deleted ID.
     fn next_unused_number(&self, above: &str, last: Option<u16>) -> u16 {
         let retired = self.key(above).and_then(|key| number(key, LAST_NUMBER));
         let retired = retired.and_then(|number| u16::try_from(number).ok());
         last.max(retired).map_or(0, |last| last + 1)
     }
 
-    /// Returns the change that records the highest deleted number, if `gone` raises it.
+    /// Returns the change that records `gone` as the highest deleted ID below the key `above`.
+    /// Returns `None` if an equal or higher ID is already recorded.
     ///
-    /// Numbers are never reused, because other nodes and observers may still associate them with
-    /// the deleted object.
+    /// IDs are never reused, because other nodes and observers may still associate them with the
+    /// deleted object.
     fn retire(&self, above: &str, gone: u16) -> Option<DbChange> {
         let retired = self.key(above).and_then(|key| number(key, LAST_NUMBER));
         let data = DbData::Number(gone.into());

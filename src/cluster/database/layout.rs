@@ -81,7 +81,8 @@ impl KeyWriter {
 const SETUP_KEYS: [&str; 7] =
     ["Nodes", "Groups", "Resources", "ResourceTypes", "Networks", "NetworkInterfaces", "Quorum"];
 
-/// Returns `true` if a change may affect the typed view. Changes to programs' own keys do not.
+/// Returns `true` if a database change may affect the cluster's configuration, such as its nodes,
+/// groups or resources. Changes to keys that cluster-aware programs created for themselves do not.
 pub(in super::super) fn affects_configuration(change: &DbChange) -> bool {
     let (DbChange::CreateKey(key)
     | DbChange::DeleteKey(key)

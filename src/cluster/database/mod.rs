@@ -89,8 +89,8 @@ impl Database {
         }
     }
 
-    /// Returns `true` if an import must not change this key below `HKLM\Cluster`, or this value of
-    /// it.
+    /// Returns `true` if an import must leave a key or value unchanged. `key` is relative to
+    /// `HKLM\Cluster`, and `value` is a value name, or `None` to ask about the key itself.
     ///
     /// The cluster's identity, its nodes and the location of its quorum are protected.
     pub(crate) fn is_protected(key: &str, value: Option<&str>) -> bool {
@@ -114,8 +114,9 @@ impl Database {
         Database::load_with(bytes, Checks::All)
     }
 
-    /// Loads a hive with the given checks. With fewer checks, torn bytes yield the contents before
-    /// the tear (Q216064).
+    /// Loads a hive, verifying its integrity as far as `checks` specifies. With fewer checks, a
+    /// partly written file loads successfully and yields the contents that precede the damage
+    /// (Q216064).
     ///
     /// # Errors
     ///

@@ -217,8 +217,8 @@ impl Database {
     }
 }
 
-/// Returns the disk whose signature matches `parameters`, or an ID that no disk has if none matches
-/// (event 1034).
+/// Returns the ID of the disk that has the signature given in a resource's `Parameters` key. If no
+/// disk has that signature, returns an invalid ID, which later causes event 1034.
 fn disk(parameters: &RegKey, config: &ClusterConfig) -> DiskId {
     let signature = number(parameters, "Signature");
     let place = config.disks.iter().position(|disk| Some(disk.signature) == signature);

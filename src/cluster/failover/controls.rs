@@ -15,7 +15,8 @@ use crate::{
 use std::collections::BTreeSet;
 use winstorm_registry::KeyPath;
 
-/// The result of a request: an error, or the database changes, possibly none, that complete it.
+/// The outcome of an administrator's request. `Ok` holds the database changes that must still be
+/// applied to complete the request, and may be empty.
 type ControlOutcome = Result<Vec<DbChange>, ClusterError>;
 
 impl Failover {
@@ -83,7 +84,8 @@ impl Failover {
         }
     }
 
-    /// Deletes a resource unless it is running, which only its owner knows.
+    /// Requests the deletion of a resource, or reports an error if the resource is running. This
+    /// runs on the resource's owner, because no other node knows the resource's state.
     fn delete(&mut self, origin: Requester, id: ResourceId, step: &mut ClusterContext<'_>) {
         let state = self.resources[&id].state();
         if !matches!(state, ResourceState::Offline | ResourceState::Failed) {
@@ -108,7 +110,8 @@ impl Failover {
         }
     }
 
-    /// Executes a request about nodes, which any node can propose.
+    /// Executes a request to pause or resume a node. Such a request need not be forwarded, because
+    /// any member can propose the update.
     fn carry_out_here(
         &mut self,
         origin: Requester,
@@ -236,8 +239,8 @@ impl Failover {
         Ok(Vec::new())
     }
 
-    /// Returns the transitive closure of `from` along one direction of the dependencies, including
-    /// `from`.
+    /// Returns `from` and every resource that can be reached from it by repeatedly following
+    /// `next`. The function `next` returns either a resource's dependencies or its dependents.
     fn closure(
         &self,
         from: ResourceId,
@@ -253,8 +256,8 @@ impl Failover {
         all
     }
 
-    /// Clears the holds and restart history of resources, as an administrator's request to bring
-    /// them online does.
+    /// Resets the restart counts of the given resources and lifts any delay or ban on starting
+    /// them. This happens when an administrator brings the resources online.
     fn clear_failure_history(&mut self, ids: &BTreeSet<ResourceId>) {
         for &id in ids {
             let resource = self.resource_mut(id);
@@ -266,8 +269,8 @@ impl Failover {
         }
     }
 
-    /// Returns the database changes that set the persistent state of those resources for which it
-    /// differs.
+    /// Returns the database changes that record the given resources as online or offline in their
+    /// PersistentState values. Resources that already have that state are skipped.
     fn persistent_state_changes(&self, ids: &BTreeSet<ResourceId>, online: bool) -> Vec<DbChange> {
         let differs = |id: &&ResourceId| {
             let resource = &self.resources[*id];
@@ -281,8 +284,9 @@ impl Failover {
         ids.iter().filter(differs).map(wish).collect()
     }
 
-    /// Returns the database changes that set a group's persistent state and override conflicting
-    /// states of its resources.
+    /// Returns the database changes that record a group as online or offline in its PersistentState
+    /// value. Any resource in the group that is individually set to the opposite state is changed
+    /// too.
     fn group_state_changes(&self, id: GroupId, online: bool) -> Vec<DbChange> {
         let group = &self.groups[&id];
         let mut changes = Vec::new();

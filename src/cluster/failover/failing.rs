@@ -15,10 +15,11 @@ use std::collections::VecDeque;
 use winstorm_base::{SimDuration, SimTime};
 
 impl Failover {
-    /// Schedules the poll that will find the resource dead, if there will be one.
+    /// Schedules the health poll that will detect a dead resource. No poll is scheduled while the
+    /// resource is healthy.
     ///
-    /// Polls occur at whole intervals after the resource went online. A failed LooksAlive poll
-    /// triggers IsAlive immediately, and the result of IsAlive decides.
+    /// Polls occur at fixed intervals from the time the resource went online. A failed LooksAlive
+    /// poll triggers an IsAlive poll immediately, and the resource fails only if IsAlive fails.
     pub(super) fn plan_poll(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         let profile = &step.config.profile;
         let resource = &self.resources[&id];
@@ -179,7 +180,7 @@ impl Failover {
         }
     }
 
-    /// Clears a resource's hold after its restart delay, so that it can start.
+    /// Allows a failed resource to start again, for example once its restart delay has passed.
     pub(super) fn release(&mut self, id: ResourceId) {
         if let Some(resource) = self.resources.get_mut(&id) {
             resource.hold = Hold::Free;

@@ -55,7 +55,8 @@ pub(super) struct Failover {
     groups: BTreeMap<GroupId, Group>,
     resources: BTreeMap<ResourceId, Resource>,
     timers: Timers,
-    /// The groups to reconcile before the current call returns.
+    /// The groups whose resources may need to be started or stopped. The set is processed and
+    /// emptied before the failover manager returns to its caller.
     dirty: BTreeSet<GroupId>,
     /// This node's outstanding proposals, by proposal number.
     proposals: BTreeMap<u32, ProposalPurpose>,
@@ -254,8 +255,10 @@ impl Failover {
             .to_bytes()
     }
 
-    /// Loads the sponsor's snapshot, which precedes this node's `NodeUp` update, and then applies
-    /// that update.
+    /// Initializes group ownership on a node that has just joined the cluster.
+    ///
+    /// `snapshot` is the ownership table from the member that admitted this node. The table does
+    /// not include this node yet, so the node's `NodeUp` update is applied after loading it.
     pub(crate) fn joined(&mut self, snapshot: &[u8], step: &mut ClusterContext<'_>) {
         // If the snapshot cannot be decoded, every group is left without an owner until its next
         // owner change corrects the table.
@@ -340,8 +343,8 @@ impl Failover {
         self.settle(step);
     }
 
-    /// Handles the result of a proposal by the failover manager: it has been applied on all
-    /// members, or never will be.
+    /// Handles the result of a global update that the failover manager proposed. `Ok` means that
+    /// all members have applied the update, and `Err` that none ever will.
     pub(crate) fn proposed(
         &mut self,
         number: u32,
@@ -491,7 +494,8 @@ impl Failover {
         self.timers.next()
     }
 
-    /// Reconciles the dirty groups until none is left.
+    /// Starts and stops resources in every group marked in `dirty`, and advances a graceful stop if
+    /// one is in progress. Repeats until no group is marked.
     fn settle(&mut self, step: &mut ClusterContext<'_>) {
         loop {
             while let Some(id) = self.dirty.pop_first() {
@@ -519,7 +523,8 @@ impl Failover {
         group.owner == Some(me) && !group.vacant
     }
 
-    /// Marks the resource's group for reconciliation.
+    /// Marks the resource's group so that the next call of `settle` checks whether any of the
+    /// group's resources must be started or stopped.
     fn mark_dirty(&mut self, id: ResourceId) {
         if let Some(resource) = self.resources.get(&id)
             && self.groups.contains_key(&resource.config.group)

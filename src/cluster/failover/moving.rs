@@ -10,13 +10,14 @@ use crate::step::{ClusterContext, Notice, Proposer};
 use crate::{ClusterObservation, Failback, GroupId, NodeId, OwnerChange, ResourceId, Update};
 use winstorm_base::SimDuration;
 
-/// The additional wait of each successive candidate before it claims a vacant group, so that a
-/// first choice that cannot act does not block the others. Chosen for this model.
+/// The delay between successive nodes' attempts to claim a group whose owner has left. The first
+/// candidate claims at once, and each later one waits this much longer, in case the earlier ones
+/// cannot act. The value is specific to this model.
 const CLAIM_DELAY: SimDuration = SimDuration::from_secs(5);
 /// The delay before a failed proposal is retried. Chosen for this model.
 const PROPOSE_AGAIN: SimDuration = SimDuration::from_secs(1);
-/// The maximum number of failover times kept per group. A higher threshold acts as no limit; real
-/// thresholds are ten or less.
+/// The maximum number of past failover times that are stored per group. A failover threshold above
+/// this number can never be reached. Real thresholds are ten or less.
 const FAILOVERS_MAX: usize = 1000;
 
 impl Failover {
@@ -164,8 +165,8 @@ impl Failover {
         group.resources.iter().all(|id| idle(id) || self.is_retained_quorum(*id))
     }
 
-    /// Proposes the new owner once all resources are offline. From here on, this node is no longer
-    /// reported as the owner.
+    /// Proposes the global update that makes `to` the owner of a group whose resources are all
+    /// offline. From this point on, this node is no longer reported as the group's owner.
     fn hand_over(
         &mut self,
         id: GroupId,
@@ -200,8 +201,9 @@ impl Failover {
         self.dirty.insert(id);
     }
 
-    /// Claims the vacant groups for which this node is the first candidate, and schedules later
-    /// claims for the others.
+    /// Finds owners for the groups that no current member owns. This node claims a group
+    /// immediately if it is the group's first candidate. If it is a later candidate, it schedules a
+    /// claim in case the earlier candidates do not act.
     pub(super) fn settle_vacancies(&mut self, step: &mut ClusterContext<'_>) {
         if !self.members.contains(step.me) {
             return;

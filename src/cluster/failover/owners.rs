@@ -113,8 +113,9 @@ impl Failover {
         heirs
     }
 
-    /// Returns the node that a group should fail back to: the first preferred owner that can take
-    /// it, if that precedes the current owner.
+    /// Returns the node that a group should fail back to, which is the most preferred owner that
+    /// can take the group. Returns `None` if no such node is preferred over the current owner
+    /// `from`.
     pub(super) fn failback_target(&self, group: &Group, from: NodeId) -> Option<NodeId> {
         let mut preferred = group.config.preferred_owners.iter().copied();
         preferred

@@ -15,8 +15,9 @@ use crate::{
 use std::collections::BTreeSet;
 
 impl Failover {
-    /// Reconciles a group that this node owns: stops and starts the resources that are ready, then
-    /// advances the group's activity.
+    /// Starts and stops the resources of a group so that they reach their desired states, as far as
+    /// their dependencies allow. Then continues any move or failback of the group. Does nothing
+    /// unless this node owns the group.
     pub(super) fn reconcile(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
         let Some(group) = self.groups.get(&id).filter(|group| self.is_mine(group, step.me)) else {
             return;
@@ -50,8 +51,9 @@ impl Failover {
         self.advance_group(id, step);
     }
 
-    /// Returns the resources of a group that should be online and whose dependencies all are, and
-    /// should be, online.
+    /// Returns the resources of a group that may run now. A resource qualifies if it is meant to be
+    /// online and is not held back after a failure. All its dependencies must also qualify and
+    /// already be online.
     fn runnable_resources(&self, group: &Group) -> BTreeSet<ResourceId> {
         let mut sound = BTreeSet::new();
         if group.activity != Activity::Steady || group.given_up {
@@ -70,8 +72,9 @@ impl Failover {
         sound
     }
 
-    /// Returns `true` for the quorum resource of a stopping node that cannot hand its group over.
-    /// The node releases that resource itself, after the last checkpoint.
+    /// Returns `true` if `id` is the quorum resource and this node is stopping with no other node
+    /// to take the resource's group. In that case the resource stays online until the node has
+    /// written its last checkpoint.
     pub(super) fn is_retained_quorum(&self, id: ResourceId) -> bool {
         let resource = &self.resources[&id];
         let group = self.groups.get(&resource.config.group);

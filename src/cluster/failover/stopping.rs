@@ -59,7 +59,7 @@ impl Failover {
         }
     }
 
-    /// Returns `true` if any other group has neither left this node nor gone offline.
+    /// Returns `true` if this node still has to move or stop any group other than `id`.
     fn others_left(&self, id: GroupId, me: NodeId) -> bool {
         self.groups.iter().any(|(&other, group)| other != id && !self.is_settled(group, me))
     }
@@ -69,7 +69,9 @@ impl Failover {
         !self.is_mine(group, me) || (group.activity == Activity::Closing && self.is_idle(group))
     }
 
-    /// Advances a graceful stop: moves the quorum's group once the others are done, then finishes.
+    /// Advances a graceful stop of the service. The group that contains the quorum resource is
+    /// moved only after all other groups have left or gone offline. The stop completes once that
+    /// group is done too.
     pub(super) fn advance_stop(&mut self, step: &mut ClusterContext<'_>) {
         if self.stop.as_ref().is_none_or(|stop| stop.done) {
             return;

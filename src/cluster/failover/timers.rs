@@ -19,7 +19,8 @@ pub(super) enum Timer {
     Kill(ResourceId),
     /// A group's failback window opens.
     Failback(GroupId),
-    /// No higher-ranked candidate has claimed a vacant group.
+    /// This node's turn has come to claim a group without an owner, unless a higher-ranked node has
+    /// already done so.
     Claim(GroupId),
     /// A failed handover is retried.
     Handover(GroupId),

@@ -38,7 +38,7 @@ struct QueuedProposal {
     update: Update,
 }
 
-/// This node's state as a sender.
+/// This node's progress in sending one global update to the other members.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 enum Sending {
     #[default]
@@ -47,15 +47,17 @@ enum Sending {
     Requested { origin: UpdateOrigin, update: Update },
     /// The change is being written to the quorum log.
     Logging(SequencedUpdate),
-    /// The update is being delivered. `left` holds the nodes that have yet to receive it, starting
-    /// with the locker.
+    /// The update is being delivered to the members one at a time. `left` holds the nodes that have
+    /// yet to receive it, in delivery order, and `waiting_for` is the node whose acknowledgement is
+    /// awaited.
     Spreading { what: SequencedUpdate, left: VecDeque<NodeId>, waiting_for: NodeId },
 }
 
-/// The update lock, as the locker keeps it.
+/// The cluster-wide lock that a node must hold to send a global update. Only one member, called the
+/// locker, maintains this state.
 #[derive(Clone, Debug, Default)]
 struct Lock {
-    /// The sender that holds the lock, and its number for the granted request.
+    /// The node that holds the lock, and the number of the request with which it obtained the lock.
     holder: Option<(NodeId, u32)>,
     queue: VecDeque<(NodeId, u32)>,
 }
@@ -80,12 +82,14 @@ pub(super) struct GlobalUpdates {
     /// The number of this node's latest lock request. Grants for older requests are ignored.
     request: u32,
     lock: Lock,
-    /// The repair reports that this node has received as the locker, by sender.
+    /// The reports in which members state their latest updates after a regroup, keyed by member.
+    /// Only the locker (the node that grants the update lock) collects them.
     reports: BTreeMap<NodeId, RepairReport>,
     repairing: bool,
     /// The epoch of the last completed regroup.
     epoch: u64,
-    /// The members that have not yet acknowledged the updates sent to them by the repair.
+    /// The members that have been sent missing updates after a regroup and have not yet
+    /// acknowledged them.
     catching_up: NodeSet,
     /// The number of outstanding quorum log replies that are obsolete and must be ignored.
     stale_logs: u32,
@@ -93,7 +97,8 @@ pub(super) struct GlobalUpdates {
 }
 
 impl GlobalUpdates {
-    /// Creates the state for the `start`th start of the service.
+    /// Creates the initial state. `start` is a number that distinguishes this start of the cluster
+    /// service from earlier ones on the same node.
     pub(crate) fn new(start: u32) -> GlobalUpdates {
         GlobalUpdates { start, ..GlobalUpdates::default() }
     }
@@ -212,7 +217,8 @@ impl GlobalUpdates {
         }
     }
 
-    /// Handles a member's lock request on the locker.
+    /// Queues a request by the member `by` for the update lock, and grants the lock if it is free.
+    /// Runs on the node that manages the lock.
     fn requested(&mut self, by: NodeId, number: u32, step: &mut ClusterContext<'_>) {
         // A new request supersedes the member's previous one.
         if self.lock.holder.is_some_and(|(holder, _)| holder == by) {
@@ -244,7 +250,8 @@ impl GlobalUpdates {
         }
     }
 
-    /// Handles the grant of the lock on the sender.
+    /// Starts sending this node's pending update after the node has been granted the update lock.
+    /// `sequence` is the sequence number assigned to the update.
     fn granted(&mut self, number: u32, sequence: u64, step: &mut ClusterContext<'_>) {
         if self.repairing || number != self.request {
             // The grant predates the locker's notice that members left, so it is void.

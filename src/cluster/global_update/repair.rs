@@ -6,10 +6,11 @@ use crate::wire::{RepairReport, SequencedUpdate, UpdateMessage};
 use crate::{ClusterObservation, NodeSet, Update};
 
 impl GlobalUpdates {
-    /// Starts the repair after a regroup, which completes or restarts the updates in flight.
+    /// Starts the repair that follows a regroup. The repair completes or restarts the global
+    /// updates that were being delivered when members left.
     ///
-    /// `epoch` distinguishes this repair from the previous one, which may have had the same
-    /// members.
+    /// `epoch` identifies the regroup. It distinguishes this repair from the previous one, which
+    /// may have had the same members.
     pub(crate) fn members_changed(
         &mut self,
         members: NodeSet,
@@ -57,8 +58,9 @@ impl GlobalUpdates {
         }
     }
 
-    /// On the locker, once every member has reported, sends each member the reported updates that
-    /// it lacks.
+    /// Sends each member the updates that it missed before a regroup. Does nothing unless this node
+    /// is the locker (the node that grants the update lock) and every member has reported its
+    /// latest updates.
     pub(super) fn repair(&mut self, step: &mut ClusterContext<'_>) {
         let reported =
             |node| self.reports.get(&node).is_some_and(|report| report.epoch == self.epoch);
@@ -98,8 +100,9 @@ impl GlobalUpdates {
         self.caught_up(step);
     }
 
-    /// On the locker, ends the repair once all members have caught up. No update is reported as
-    /// done before then.
+    /// Ends the repair that follows a regroup, if all members have acknowledged the updates that
+    /// they were missing. Runs on the node that grants the update lock. No update is reported as
+    /// complete until the repair has ended.
     pub(super) fn caught_up(&mut self, step: &mut ClusterContext<'_>) {
         if !self.catching_up.is_empty() {
             return;
@@ -111,8 +114,8 @@ impl GlobalUpdates {
         self.repaired(step);
     }
 
-    /// Resumes normal operation after a repair. This node's update is proposed again if no member
-    /// has it.
+    /// Resumes normal operation once the repair after a regroup has ended. If this node was sending
+    /// an update that no member applied, the update is proposed again.
     pub(super) fn repaired(&mut self, step: &mut ClusterContext<'_>) {
         self.repairing = false;
         let was = std::mem::replace(&mut self.sending, Sending::No);

@@ -5,12 +5,14 @@
 
 use crate::{NodeId, NodeSet};
 
-/// The maximum number of search branches, after which the best set so far is used. The nearly
-/// complete matrices of real clusters need only a few; only a contrived matrix reaches the limit.
+/// The maximum number of branches explored in the search for the largest set of fully connected
+/// nodes. At the limit, the best set found so far is used. Realistic clusters need only a few
+/// branches; only contrived connectivity reaches the limit.
 const BRANCHES_MAX: u32 = 100_000;
 
-/// Returns the largest clique among `nodes` that contains all of `needed`. `rows` must be
-/// [`symmetric`].
+/// Returns the largest subset of `nodes` in which all nodes can communicate with each other and
+/// which contains all of `needed`. `rows` holds the nodes that each node can communicate with, and
+/// must be [`symmetric`].
 pub(super) fn largest(rows: &[NodeSet], nodes: NodeSet, needed: NodeSet) -> NodeSet {
     let within =
         needed.iter().fold(nodes, |left, node| left.intersection(row(rows, node)).union(needed));
@@ -19,8 +21,8 @@ pub(super) fn largest(rows: &[NodeSet], nodes: NodeSet, needed: NodeSet) -> Node
     search.best
 }
 
-/// Returns the matrix in which row i contains j if i and j receive from each other. Every row
-/// contains its own node.
+/// Reduces a connectivity matrix to the links that work in both directions. Each input row holds
+/// the nodes that one node receives from. In the result, every row also contains its own node.
 pub(super) fn symmetric(rows: &[NodeSet]) -> Vec<NodeSet> {
     let both = |i: usize| {
         let me = NodeId(i as u8 + 1);
@@ -53,8 +55,9 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Searches for the best clique that contains `chosen` and a subset of `open`. Every node in
-    /// `open` is connected to all of `chosen`.
+    /// Searches for the largest fully connected set that consists of `chosen` and some of the nodes
+    /// in `open`, and records it in `self.best`. Every node in `open` must be connected to all
+    /// nodes in `chosen`.
     fn expand(&mut self, chosen: NodeSet, open: NodeSet) {
         let (mut chosen, mut open) = (chosen, open);
         // A node connected to all other candidates belongs to every largest clique.

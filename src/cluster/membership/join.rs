@@ -31,7 +31,8 @@ pub(super) struct Joining {
     until: SimTime,
     /// The time at which the next probe or join request is sent.
     next: SimTime,
-    /// How long to keep probing a cluster that has answered "busy". `None` if none has.
+    /// The time until which this node keeps probing a cluster that has answered "busy". `None` if
+    /// no cluster has given that answer.
     busy_until: Option<SimTime>,
     /// The number of failed attempts so far.
     failed_attempts: u32,
@@ -383,7 +384,8 @@ impl Membership {
         self.request_snapshot_if_announced(step);
     }
 
-    /// Requests the snapshot once every member has answered the announcement.
+    /// Asks the other parts of the service for a snapshot of the cluster state to send to the
+    /// joining node. Does nothing until every member has acknowledged the announcement of the join.
     fn request_snapshot_if_announced(&mut self, step: &mut ClusterContext<'_>) {
         let Some(join) = &mut self.sponsoring else { return };
         if join.phase == SponsorPhase::Announced && join.waiting.is_empty() {
@@ -413,8 +415,8 @@ impl Membership {
         self.send_join(joiner, &message, step);
     }
 
-    /// Ends the join that this node sponsors because its update failed (error 5083). The joiner
-    /// must start over.
+    /// Ends a join that this node sponsors, because the global update that would add `joiner` to
+    /// the cluster failed (error 5083). The joining node must start over.
     pub(crate) fn join_failed(
         &mut self,
         joiner: NodeId,
@@ -552,8 +554,8 @@ impl Membership {
         Ok(())
     }
 
-    /// Ends any join in progress after a regroup, and drops a joiner that the regroup did not make
-    /// a member.
+    /// Ends any join that was in progress when a regroup finished. The joining node is forgotten
+    /// unless the regroup made it a member.
     pub(super) fn forget_joiner(&mut self, step: &mut ClusterContext<'_>) {
         if let Some(join) = self.pending.take() {
             self.forget_attempt(join.joiner, join.incarnation);
@@ -572,11 +574,11 @@ impl Membership {
         }
     }
 
-    /// Detects a restart from the incarnation in a probe or join request.
+    /// Checks whether the sender of a probe or join request has restarted, which shows as a higher
+    /// incarnation number in the header.
     ///
-    /// A member with a new incarnation has died and restarted, so the regroup starts without
-    /// waiting for missed heartbeats. A joiner with a new incarnation has abandoned its previous
-    /// attempt.
+    /// If the sender is a member, a regroup starts at once instead of after missed heartbeats. If
+    /// the sender was joining through this node, its previous attempt is aborted.
     fn detect_restart(&mut self, header: &ClusterHeader, step: &mut ClusterContext<'_>) {
         let node = NodeId(header.from);
         let former =

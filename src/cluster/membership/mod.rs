@@ -33,11 +33,14 @@ use winstorm_base::{SimTime, hash_path};
 #[derive(Debug, Default)]
 pub(super) struct Membership {
     mode: MemberMode,
-    /// The installed member set. Empty while this node is not a member.
+    /// The current members of the cluster, as this node sees them. Empty while this node is not a
+    /// member.
     members: NodeSet,
-    /// The member set that the other parts were last notified of.
+    /// The member set that was last reported to the other parts of the cluster service, such as the
+    /// failover manager.
     noticed: NodeSet,
-    /// The current incarnation, which increases with every start of the service.
+    /// A number that identifies this run of the service to other nodes. It increases with every
+    /// start and every new join attempt, so that messages from an earlier run can be rejected.
     incarnation: u64,
     /// The epoch of the last regroup that this node completed.
     epoch: u64,
@@ -65,7 +68,8 @@ pub(super) struct Membership {
     joining: Option<Joining>,
     sponsoring: Option<Sponsoring>,
     pending: Option<PendingJoin>,
-    /// The joiners that this sponsor can no longer admit (Q238009).
+    /// The nodes whose join through this node once failed, and which this node therefore refuses
+    /// until its service restarts (the defect in Q238009).
     stale: NodeSet,
 }
 
@@ -84,7 +88,8 @@ enum MemberMode {
 /// The state kept for another node.
 #[derive(Debug, Default)]
 struct Peer {
-    /// The incarnation with which the peer is a member or is joining, or zero if neither.
+    /// The number that identifies the run of the peer's service that is a member or is joining.
+    /// Zero if the peer is neither.
     incarnation: u64,
     channel: Channel,
 }
@@ -124,15 +129,16 @@ impl Membership {
         step.observe(ClusterObservation::Members(self.members));
     }
 
-    /// Sets the owner of the quorum resource, which every node knows from the global updates.
+    /// Sets the owner of the quorum resource, which every node learns from the global updates.
     ///
-    /// A partition prefers to keep the owner, which defends the quorum on its behalf.
+    /// When a regroup must drop nodes, it prefers to keep the owner, because the owner defends the
+    /// quorum for the surviving nodes.
     pub(crate) fn set_quorum_owner(&mut self, owner: Option<NodeId>) {
         self.quorum_owner = owner;
     }
 
-    /// Sets the nodes that count in a majority node set, or `None` for all (the `forcequorum` list,
-    /// KB 258078).
+    /// Sets the nodes that count towards the majority in a majority node set cluster, or `None` to
+    /// count all nodes. The set comes from the `forcequorum` startup switch (KB 258078).
     pub(crate) fn set_voters(&mut self, voters: Option<NodeSet>) {
         self.voters = voters;
     }
@@ -328,7 +334,8 @@ impl Membership {
         }
     }
 
-    /// Starts a new incarnation that knows no peers.
+    /// Discards all knowledge of other nodes and assigns this node a new incarnation number, so
+    /// that messages addressed to its previous run are rejected.
     fn begin(&mut self, step: &ClusterContext<'_>) {
         self.reset();
         // Time advances between two starts of the service, so no incarnation repeats.
@@ -339,7 +346,8 @@ impl Membership {
         self.last_received = vec![never; nodes * step.config.networks.len()];
     }
 
-    /// Discards all cluster state, keeping only what outlasts a membership.
+    /// Discards all membership state. Only the incarnation number, the adapter states, the voter
+    /// and eviction lists and the account token are kept.
     fn reset(&mut self) {
         let kept = Membership {
             incarnation: self.incarnation,
@@ -374,8 +382,9 @@ impl Membership {
         }
     }
 
-    /// Returns `true` if the packet comes from the sender's known incarnation and is addressed to
-    /// this node's current one.
+    /// Returns `true` if a packet belongs to the current run of the service on both nodes. The
+    /// packet must carry the incarnation number known for its sender and must be addressed to this
+    /// node's current incarnation.
     fn is_current(&self, header: &ClusterHeader) -> bool {
         let known = self.peers.get(index(NodeId(header.from))).map_or(0, |peer| peer.incarnation);
         known != 0 && known == header.incarnation && header.to_incarnation == self.incarnation
@@ -476,7 +485,8 @@ fn is_internal(step: &ClusterContext<'_>, network: NetworkId) -> bool {
     step.config.internal_networks().any(|internal| internal == network)
 }
 
-/// Returns a value that represents the identity that Setup gave the cluster.
+/// Returns the cluster's instance ID for packet headers. The ID is a hash of the cluster name and
+/// stands in for the identity that Setup gives a real cluster.
 fn instance(step: &ClusterContext<'_>) -> u32 {
     hash_path(&step.config.name) as u32
 }

@@ -41,10 +41,11 @@ pub(super) struct RegroupState {
     frozen: NodeSet,
     owners: NodeSet,
     won: NodeSet,
-    /// The previous members, merged from the views of all nodes that have reported.
+    /// The union of the member sets that the participating nodes had before this regroup.
     previous: NodeSet,
     left: NodeSet,
-    /// Nodes that others already count as members but this node does not yet.
+    /// The nodes that take part in this regroup as members but that this node has not yet admitted
+    /// to its own member set.
     extra: NodeSet,
     proposal: Option<Proposal>,
     /// The latest report from each node.
@@ -210,7 +211,8 @@ impl Membership {
         }
     }
 
-    /// Advances the regroup as far as possible and sends its state to the candidates.
+    /// Advances the regroup through as many stages as possible, then sends this node's regroup
+    /// state to the other participating nodes.
     pub(super) fn regroup_tick(&mut self, step: &mut ClusterContext<'_>) {
         while let Some(mut regroup) = self.regroup.take() {
             let outcome = self.evaluate_stage(&mut regroup, step);
@@ -241,7 +243,8 @@ impl Membership {
         }
     }
 
-    /// Evaluates the current stage of `regroup`.
+    /// Decides whether `regroup` stays in its current stage, moves on to the next stage, restarts,
+    /// or halts this node.
     fn evaluate_stage(
         &mut self,
         regroup: &mut RegroupState,
@@ -327,7 +330,9 @@ impl Membership {
         RegroupStageOutcome::Stay
     }
 
-    /// Returns a membership proposal if this node is the tie-breaker.
+    /// Returns a proposal for the new membership, or `None` if another node should make the
+    /// proposal. The proposing node is the lowest-numbered one among the nodes that can reach each
+    /// other.
     fn propose(&self, regroup: &RegroupState, step: &ClusterContext<'_>) -> Option<Proposal> {
         let both = clique::symmetric(&regroup.rows);
         let reached = clique::component(&both, step.me);
@@ -433,8 +438,8 @@ impl Membership {
 }
 
 impl RegroupState {
-    /// Merges another node's packet for the same regroup. If `hears` is `false`, the sender is not
-    /// added to this node's row.
+    /// Merges another node's packet into the state of the same regroup. If `hears` is `false`, this
+    /// node does not record that it can receive from the sender.
     fn merge(&mut self, from: NodeId, packet: &Regroup, hears: bool, step: &ClusterContext<'_>) {
         let reported = NodeSet::from_bits(packet.row_nodes).iter().zip(&packet.rows);
         for (node, &row) in reported {
@@ -461,7 +466,8 @@ impl RegroupState {
         self.reports[index(from)] = Report { at: step.now.time, stage: packet.stage, set };
     }
 
-    /// Builds the packet that this node sends to the candidates.
+    /// Builds the packet in which this node reports its regroup state to the other participating
+    /// nodes.
     fn packet(&self) -> Regroup {
         let reported = (1u8..).map(NodeId).zip(&self.rows).filter(|(_, row)| !row.is_empty());
         Regroup {
@@ -478,8 +484,9 @@ impl RegroupState {
         }
     }
 
-    /// Returns `true` if the rows of all nodes connected to this partition, in either direction,
-    /// are final.
+    /// Returns `true` if every node connected to `me` has finished determining which nodes it
+    /// receives from. Connections count whether they are direct or indirect, and even if they work
+    /// in only one direction.
     fn is_matrix_final(&self, me: NodeId) -> bool {
         let mut either = self.rows.clone();
         for (node, row) in (1u8..).map(NodeId).zip(&self.rows) {
@@ -518,11 +525,12 @@ impl RegroupState {
     }
 }
 
-/// Applies the node-counting survival rules of the research system (FTCS-28 1998).
+/// Decides whether the partition `set` survives, by counting how many of the `previous` members it
+/// contains. These are the rules described in FTCS-28 (1998).
 ///
-/// A partition survives if it has lost no node, holds more than half of the previous members, or
-/// holds exactly half including the tie-breaker. One node out of two survives if it wins the
-/// quorum.
+/// A partition survives if it contains more than half of the previous members. With exactly half,
+/// it survives if it contains the lowest-numbered previous member. If there were only two members,
+/// a lone node must instead win the arbitration for the quorum.
 pub(super) fn majority_of_previous(previous: NodeSet, set: NodeSet) -> SurvivalVerdict {
     let stayed = set.intersection(previous);
     let half = stayed.len() * 2 == previous.len();

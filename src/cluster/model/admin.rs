@@ -25,8 +25,8 @@ impl ClusteredHost for Host {
 /// Actions have no effect on a host that is not a cluster node. Actions on the service require the
 /// node to be powered on.
 pub trait ClusterWorld {
-    /// Creates a cluster of hosts and returns its index, which is also that of its bus. `actor`
-    /// receives the bus's own events.
+    /// Creates a cluster from existing hosts and returns its index. The same index identifies the
+    /// cluster's shared SCSI bus, whose events are delivered to `actor`.
     fn add_cluster(&mut self, spec: ClusterSpec, actor: ActorId, sched: &mut Kernel) -> usize;
     /// Returns the clusters in index order.
     fn clusters(&self) -> &[ClusterSite];
@@ -46,9 +46,11 @@ pub trait ClusterWorld {
     fn stop_cluster_service(&mut self, id: HostId, sched: &mut Kernel);
     /// Kills the cluster service's process. The service control manager may restart it.
     fn kill_cluster_service(&mut self, id: HostId, sched: &mut Kernel);
-    /// Hangs or resumes the cluster service. Only its drivers run during a hang.
+    /// Hangs the cluster service, or resumes it if `hung` is `false`. During a hang, only the
+    /// service's network and disk drivers keep running.
     fn hang_cluster_service(&mut self, id: HostId, hung: bool, sched: &mut Kernel);
-    /// Kills the resource monitor that hosts `resource`, along with all code in it.
+    /// Kills the resource monitor process that hosts `resource`. All other resources in the same
+    /// monitor stop too.
     fn kill_monitor(&mut self, id: HostId, resource: ResourceId, sched: &mut Kernel);
     /// Fails or repairs a node's adapter on `network`.
     fn set_adapter(&mut self, id: HostId, network: NetworkId, works: bool, sched: &mut Kernel);

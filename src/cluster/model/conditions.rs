@@ -28,7 +28,8 @@ use winstorm_scenario::{
 };
 use winstorm_sim::{HostEventKind, HostId, HostState, World};
 
-/// The maximum number of losses that a verdict lists individually.
+/// The maximum number of lost registry changes that are described individually in the result of a
+/// `lost_changes` condition. Further losses are only counted.
 const LOSSES_MAX: usize = 3;
 
 /// The cluster condition keywords, most commonly used first.
@@ -563,8 +564,11 @@ fn no_violation(builder: &PlanBuilder<'_>, cluster: ClusterRef, except: Vec<Stri
     violation_condition(builder, cluster, description, except, false)
 }
 
-/// Builds a condition on invariant violations. If `wanted` is set, one of the documented faults in
-/// `by` must cause a violation; otherwise nothing else may cause one.
+/// Builds a condition on a cluster's invariant violations. `by` lists documented faults by article
+/// number.
+///
+/// If `wanted` is `true`, the condition holds if one of those faults causes a violation. If it is
+/// `false`, the condition holds if no violation has any other cause.
 fn violation_condition(
     builder: &PlanBuilder<'_>,
     of: ClusterRef,

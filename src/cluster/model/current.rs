@@ -102,8 +102,8 @@ pub fn group_online(group: GroupId, site: &ClusterSite, world: &World) -> bool {
     resources.peek().is_some() && resources.all(|id| part.state(id) == ResourceState::Online)
 }
 
-/// Returns `true` if administrators want the whole group online. Assumes that they do while no
-/// member is up.
+/// Returns `true` if the cluster database marks every resource of the group as meant to be online.
+/// Also returns `true` while no member is up, because the database cannot then be read.
 pub fn is_wanted(group: GroupId, site: &ClusterSite, world: &World) -> bool {
     let Some(service) = member(site, world).and_then(|host| service(host, world)) else {
         return true;
@@ -116,8 +116,9 @@ pub fn is_wanted(group: GroupId, site: &ClusterSite, world: &World) -> bool {
         && resources.all(|id| database.persistent_state(id).unwrap_or(goes_with))
 }
 
-/// Returns the first address that a resource depends on, as of its last start on its owner. An
-/// address change takes effect at the next start.
+/// Returns the address of the first IP Address resource that a resource depends on. This is the
+/// address as configured when the resource last started on its owner, because a change takes effect
+/// only at the next start.
 pub fn address_of(id: ResourceId, site: &ClusterSite, world: &World) -> Option<Ipv4Addr> {
     let host = owner_of(id, site, world).and_then(|owner| site.host(owner))?;
     let part = world.host(host).cluster()?;

@@ -11,8 +11,9 @@ use winstorm_base::{Machine, Outbox};
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{HostContext, HostEventKind, LogEntry};
 
-/// The maximum number of consecutive answers without time passing. More indicates a state machine
-/// that issues requests endlessly.
+/// The maximum number of replies that are delivered to the cluster service without simulated time
+/// advancing. Exceeding it means that the service is issuing requests in an endless loop, and
+/// causes a panic.
 const ANSWERS_MAX: u32 = 1_000_000;
 
 impl ClusterHost {
@@ -105,8 +106,9 @@ impl ClusterHost {
         cx.emit_event(ClusterProtocolEvent::Observed(observation));
     }
 
-    /// Delivers the queued answers to the service until none is left. While the service is hung,
-    /// only its disk driver receives any.
+    /// Delivers the queued replies (from the disks, files and registry) to the cluster service
+    /// until the queue is empty. While the service is hung, only the replies for its disk driver
+    /// are delivered.
     pub(super) fn drain(&mut self, cx: &mut HostContext<'_>) {
         let is_for_a_driver = |answer: &ClusterInput<'_>| match answer {
             ClusterInput::Scsi { ticket, .. } => ticket.part == Part::Disks,

@@ -159,7 +159,8 @@ static SLOWER: Spec = spec(
     ],
 );
 
-/// The key under which a fault holds a host's cut adapter.
+/// The key under which active faults that cut a host's adapter are counted. The adapter is repaired
+/// only when the last overlapping fault ends.
 const ADAPTER: &str = "adapter";
 
 fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
@@ -207,7 +208,8 @@ fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
     Some(Fault { hosts: Some(nodes), ..fault })
 }
 
-/// The key under which a fault holds a host's pulled cable to the shared disks.
+/// The key under which active faults that pull a host's cable to the shared disks are counted. The
+/// cable is reconnected only when the last overlapping fault ends.
 const CABLE: &str = "cable";
 
 fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, context: &mut ActionContext<'_>) {
@@ -223,10 +225,10 @@ fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, context: &mut A
     }
 }
 
-/// Builds a fault on shared disks of one cluster.
+/// Builds a fault that affects shared disks of one cluster.
 ///
-/// `what` is the key under which the fault is held while it lasts. `fault` returns the bus fault to
-/// apply to each disk when the fault begins (`true`) or ends (`false`).
+/// `what` is the key under which overlapping faults of this kind are counted. `fault` returns the
+/// change to apply to each disk when the fault begins (`true`) or ends (`false`).
 fn disks(
     builder: &mut PlanBuilder<'_>,
     node: &Item,

@@ -160,6 +160,7 @@ pub(crate) const RESOURCE_PROPERTIES: &[Key] = &[
 pub(super) static RESOURCE: Spec =
     Spec { more: RESOURCE_PROPERTIES, ..spec("a resource", RESOURCE_KEYS) };
 
-/// The key with which a keyword selects its cluster.
+/// The optional `cluster` key, with which a step, fault or condition names the cluster that it
+/// applies to.
 pub(super) const CLUSTER_SELECTOR: Key =
     key("cluster", Ref("cluster"), "Which cluster. Default: the only one.");

@@ -126,5 +126,6 @@ pub const PARAMETERS: Parameters<ClusterProfile> = parameters! {
     }
 };
 
-/// The accepted kinds of a value that selects a cluster: a switch or a cluster name.
+/// The kinds of value that select a cluster in a scenario: either `true`, for the only cluster, or
+/// a cluster's name.
 pub(super) const ANY_CLUSTER: &[Kind] = &[Kind::Switch, Kind::Ref("cluster")];

@@ -33,31 +33,39 @@ rules! {
     ONE_OWNER = "one-owner",
     /// The quorum disk is never held by two live nodes.
     ONE_HOLDER = "one-holder",
-    /// No node writes to a disk that another node has mounted since.
+    /// A node never writes to a disk after another node has taken over and mounted that disk.
     ONE_WRITER = "one-writer",
     /// Every node applies the same global update for a given sequence number, and none is skipped.
     UPDATE_ORDER = "update-order",
-    /// A forming node has every change that was confirmed while a node was down, and no node reuses
-    /// the sequence number of such a change.
+    /// No confirmed database change is lost. A node that forms the cluster has every change that
+    /// was confirmed while any node was down, and the sequence number of such a change is never
+    /// reused.
     NOTHING_COMMITTED_LOST = "nothing-committed-lost",
-    /// A key that was released gracefully is restored as it was last saved.
+    /// If a resource went offline gracefully, its checkpointed registry key is later restored
+    /// exactly as it was last saved.
     SAVED_IS_RESTORED = "saved-is-restored",
     /// A restored key equals one saved version, never a mixture of versions.
     RESTORED_WAS_SAVED = "restored-was-saved",
-    /// A key is restored from the file that was written last or was being written.
+    /// A registry key is restored from its newest checkpoint. This is either the last one that was
+    /// written completely or one whose write was still in progress.
     NEWEST_IS_RESTORED = "newest-is-restored",
-    /// A resource's code starts only after its keys are restored, so earlier local edits are gone.
+    /// A resource's code starts only after its checkpointed registry keys have been restored. The
+    /// code therefore never sees edits that were made on the node while the resource was offline.
     RESTORED_BEFORE_START = "restored-before-start",
     /// A failed restore leaves the key unchanged.
     FAILED_RESTORE_CHANGES_NOTHING = "failed-restore-changes-nothing",
-    /// A deletion leaves neither a checkpoint entry nor a checkpoint file behind.
+    /// Deleting a resource or one of its checkpoints removes both the checkpoint's database entry
+    /// and its file.
     NOTHING_LEFT_BEHIND = "nothing-left-behind",
     /// At most one node watches a checkpointed key.
     ONE_WATCHER = "one-watcher",
     /// If a key's checkpoint file is lost, the key keeps the node's local contents.
     NOTHING_COMES_FROM_NOTHING = "nothing-comes-from-nothing",
-    /// A change to a watched key is saved after the delay, regardless of other saves in the
-    /// meantime. A deleted key is not saved: its checkpoint remains and restores it.
+    /// Every change to a watched registry key is saved once the save delay has passed, even if
+    /// other saves happen in the meantime.
+    ///
+    /// Deleting the key itself is an exception. Its old checkpoint remains and later restores the
+    /// key.
     CHANGES_ARE_SAVED = "changes-are-saved",
 }
 
@@ -112,7 +120,7 @@ metrics! {
         "How many of the breaches this documented fault explains.";
 }
 
-/// A finding of the oracle about a node's cluster.
+/// A fact that the cluster oracle derives from a node's events and passes to the metrics collector.
 #[derive(Copy, Clone, Debug)]
 pub(super) enum ClusterFinding {
     /// The node has taken a group. `awaited` is set if the group should be online but is not.
@@ -121,9 +129,12 @@ pub(super) enum ClusterFinding {
     Owner(GroupId, Option<NodeId>),
     /// The group has come online (`true`) or is no longer online (`false`).
     Online(GroupId, bool),
-    /// A node continues without some changes to a key, which were made over `span`.
+    /// Changes to a checkpointed registry key were lost, because a node continues with an older
+    /// version of the key. `changes` is their number, and `span` is the period over which they were
+    /// made.
     Lost { changes: u64, span: SimDuration },
-    /// The named invariant was violated, with the article that may explain the violation.
+    /// An invariant was violated. The fields are the invariant's name and, if a documented defect
+    /// may explain the violation, the number of its Knowledge Base article.
     Violation(&'static str, Option<&'static str>),
     /// The run has ended while the group should be online.
     StillWanted(GroupId),
@@ -156,8 +167,8 @@ struct ClusterMetrics {
     members: BTreeMap<NodeId, NodeSet>,
     arbitrating: BTreeMap<NodeId, SimTime>,
     counts: Counts,
-    /// The number of violations of each invariant that was violated. `quirks` counts them by
-    /// documented fault.
+    /// The number of violations of each invariant, keyed by the invariant's name. Invariants that
+    /// were never violated have no entry.
     rules: BTreeMap<&'static str, u64>,
     quirks: BTreeMap<&'static str, u64>,
 }

@@ -38,11 +38,14 @@ pub struct ClusterPlan {
     pub starts_after: DurationRange,
     /// The switches with which the service starts at every boot.
     pub switches: StartSwitches,
-    /// The index of its WINS server among the plan's `ClusteredWins` parts, if it has a WINS resource.
+    /// The index of the cluster's WINS server among the plan's `ClusteredWins` parts, or `None` if
+    /// the cluster has no WINS resource.
     pub wins: Option<usize>,
-    /// The WINS server as installed on each node, where the local registry may override settings.
-    /// The settings of the group's preferred node, or else of the first node, are checkpointed and
-    /// follow the server.
+    /// The WINS server's settings on each node. They can differ, because each node's registry may
+    /// override them.
+    ///
+    /// One node's settings are checkpointed and move with the server on failover. That node is the
+    /// group's preferred node or, if there is none, the first node.
     pub wins_at_nodes: Vec<WinsPlan>,
     /// The profile parameters that the scenario overrides, in file order.
     pub changed: Vec<ParameterOverride>,

@@ -9,7 +9,8 @@ use winstorm_registry::services::dhcp;
 use winstorm_scenario::{FailoverSet, VirtualServer, VirtualServerState, WorldPlan};
 use winstorm_sim::World;
 
-/// Adds the nodes, network names and WINS server of `cluster`, which is about to be appended to `plan`.
+/// Records a cluster's nodes, network names and WINS server in `plan`, where other plugins can find
+/// them. Must be called just before `cluster` itself is added to `plan`.
 pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Option<WinsPlan>) {
     let (mut addresses, mut services) = (Vec::new(), Vec::new());
     for resource in &cluster.config.resources {
@@ -41,8 +42,8 @@ pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Opt
     }
 }
 
-/// Returns the state of a Network Name resource. `id` holds the cluster's index above the 16 bits of the
-/// resource ID.
+/// Returns the current state of a Network Name resource. The low 16 bits of `id` are the resource
+/// ID, and the high bits are the cluster's index.
 fn state_now(id: u32, world: &World) -> VirtualServerState {
     let (site, resource) = (&world.clusters()[(id >> 16) as usize], ResourceId(id as u16));
     VirtualServerState {

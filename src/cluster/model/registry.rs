@@ -100,7 +100,7 @@ impl ClusterHost {
         }
     }
 
-    /// Forwards the signals of registry watches to the service.
+    /// Notifies the cluster service of each of its registry watches that has fired.
     pub(super) fn take_signals(&mut self, cx: &mut HostContext<'_>) {
         let Some(registry) = cx.registry_mut().filter(|registry| registry.has_signals()) else {
             return;

@@ -258,11 +258,12 @@ fn start_service(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Step> {
     }))
 }
 
-/// A transformation of a file's bytes. Returning `None` leaves no content at all.
+/// A function that receives a file's contents and returns the new contents. Returning `None`
+/// removes the contents entirely.
 type FileEdit = fn(Vec<u8>) -> Option<Vec<u8>>;
 
-/// A function that locates files of a cluster, returning their disk's index on the bus and their
-/// paths.
+/// A function that finds the files that a step modifies. It returns the index of the shared disk
+/// that holds the files, and their paths on that disk.
 type FileLocator = Box<dyn Fn(&ClusterSite, &World) -> Option<(usize, Vec<String>)> + Send + Sync>;
 
 fn change_file(
@@ -370,7 +371,8 @@ fn quorum_disk_index(site: &ClusterSite) -> Option<usize> {
     site.spec().config.quorum_disk().map(|disk| usize::from(disk.0))
 }
 
-/// Returns the paths of a resource's registry checkpoint files, or only of the one for `key`.
+/// Returns the paths of a resource's registry checkpoint files. If `key` is given, only the file
+/// for that registry key is returned.
 fn checkpoints(
     resource: ResourceId,
     key: Option<&str>,

@@ -28,11 +28,11 @@ use winstorm_wire::name_notices::{VirtualNameChange, VirtualNameStatus};
 
 /// The name of the registry hive that holds the cluster database.
 pub(crate) const CLUSTER_KEY: &str = "Cluster";
-/// The request number used for cluster-aware programs. Administrators' requests are numbered by the
-/// scenario driver.
+/// The request ID used for cluster database changes made by cluster-aware programs on the node. The
+/// value keeps them apart from administrators' requests, which the scenario driver numbers.
 pub(super) const OWN_REQUEST: u32 = u32::MAX;
-/// How long a shutdown waits for the cluster service beyond its budget before continuing without
-/// it.
+/// The extra time that a host shutdown allows the cluster service beyond the profile's
+/// `shutdown_budget`. After that, the shutdown continues even if the service has not stopped.
 const STOP_GRACE: SimDuration = SimDuration::from_secs(10);
 
 /// A node's adapter on a network and its configured address, or `None` if the node has no adapter
@@ -42,11 +42,12 @@ pub(super) type Card = Option<(InterfaceId, Ipv4Addr)>;
 /// Work scheduled for a later time.
 #[derive(Debug)]
 pub(super) enum ScheduledWork {
-    /// A disk has completed a request.
+    /// A disk has completed a request, and this reply is to be delivered to the cluster service.
     Answer(ClusterInput<'static>),
     /// A volume mount is ready to be completed.
     Mounted(Ticket, DiskId),
-    /// A resource DLL finishes a call, unless a later call has superseded it.
+    /// A resource DLL finishes an Online call (if `online` is set) or an Offline call. `call` is
+    /// the call's number; the work is ignored if a later call has superseded it.
     Step { resource: ResourceId, call: u32, online: bool },
 }
 
@@ -79,7 +80,8 @@ pub struct ClusterHost {
     next_due_id: u32,
     pub(super) watches: BTreeMap<Ticket, (WatchId, KeyPath)>,
     pub(super) dlls: Vec<Dll>,
-    /// The NetBIOS names on the cluster addresses, keyed by the address's resource and the name.
+    /// The status of each NetBIOS name on the cluster's virtual addresses, keyed by the ID of the
+    /// IP Address resource and the name.
     pub(super) names: BTreeMap<(u16, NetbiosName), VirtualNameStatus>,
     /// The state of each resource, as last reported by the service.
     pub(super) states: Vec<ResourceState>,
@@ -310,8 +312,9 @@ impl ClusterHost {
         }
     }
 
-    /// Handles the service stopping, or halting for the reason `why`. Lets a pending host shutdown
-    /// continue.
+    /// Cleans up after the cluster service has ended. `why` is the reason for a halt, or `None` for
+    /// a graceful stop. If the host is shutting down, the shutdown continues; otherwise a halted
+    /// service may be restarted later.
     pub(super) fn on_stopped(&mut self, why: Option<HaltReason>, cx: &mut HostContext<'_>) {
         self.on_process_exit(why, cx);
         if self.stop_by.take().is_some() {

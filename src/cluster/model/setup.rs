@@ -12,8 +12,8 @@ use winstorm_base::{ActorId, SimTime};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{BusSpec, World};
 
-/// Creates a cluster from powered-off hosts and returns its index. `actor` receives the bus's own
-/// events.
+/// Creates a cluster from powered-off hosts and returns its index. Events of the cluster's shared
+/// SCSI bus are delivered to `actor`.
 pub(super) fn set_up(
     world: &mut World,
     spec: ClusterSpec,
@@ -59,8 +59,9 @@ pub(super) fn set_up(
     site
 }
 
-/// Returns the adapters of the node at index `place` that are both configured and present, indexed
-/// by network.
+/// Returns the adapter on each cluster network of the node at index `place`. An entry is `None`
+/// unless the cluster's configuration gives the node an address on that network and the host really
+/// has that address.
 fn cards(world: &World, spec: &ClusterSpec, place: usize) -> Vec<Card> {
     let addresses = spec.config.nodes.get(place).map_or(&[][..], |node| &node.addresses);
     let all = addresses.iter().zip(&spec.subnets);
@@ -72,10 +73,12 @@ fn cards(world: &World, spec: &ClusterSpec, place: usize) -> Vec<Card> {
     .collect()
 }
 
-/// Writes the checkpoint files of the keys that are listed before the run starts.
+/// Writes the checkpoint files for the registry keys that are already configured as checkpoints
+/// when the run starts.
 ///
-/// A key is checkpointed as soon as it is added (Q174070), from the node on which the administrator
-/// added it. That node is taken to be the group's first preferred owner, or else the first node.
+/// In a real cluster, a key is saved as soon as it is added, from the registry of the node on which
+/// the administrator added it (Q174070). The model assumes that this node is the group's first
+/// preferred owner, or else the first node.
 fn first_checkpoints(world: &mut World, spec: &ClusterSpec, bus: usize, sched: &mut Kernel) {
     let config = &spec.config;
     // Without a quorum disk each node has its own quorum, so there is no shared place for the

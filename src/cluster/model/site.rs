@@ -40,10 +40,11 @@ pub struct ClusterSpec {
 pub struct ClusterSite {
     pub(super) spec: Arc<ClusterSpec>,
     pub(super) bus: usize,
-    /// The exclusively opened files on the nodes' hosts. Maps the hosting node and path to the node
-    /// that holds the lock.
+    /// The file locks held on the nodes' shared folders. The key is the node that stores the file
+    /// and the file's path, and the value is the node that holds the lock.
     pub(super) locks: BTreeMap<(NodeId, String), NodeId>,
-    /// The password generation of the service account. A service keeps the token it started with.
+    /// A counter that increases whenever the service account's password changes. Each cluster
+    /// service uses the value from the time it started as its security token.
     pub(super) account: u32,
     /// The last node to take each group, indexed by group.
     pub(super) owners: Vec<Option<NodeId>>,

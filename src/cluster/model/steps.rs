@@ -245,7 +245,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
 ];
 
-/// The fact that a step adds this key to some resource's checkpoints.
+/// Records in the plan that some step adds this registry key as a checkpoint, so that other steps
+/// and conditions may refer to the key.
 struct AddedKey(KeyPath);
 
 static MOVE_GROUP: Spec = spec(
@@ -287,9 +288,11 @@ impl RequestView<'_> {
     }
 }
 
-/// Builds a step that sends a control request through the given node, or else the first member that
-/// is up. `idle` returns the reason why the request will have no effect, if that is known in
-/// advance.
+/// Builds a step that sends an administrator's request to the node `through`, or to the first
+/// running member if `through` is `None`.
+///
+/// When the step runs, `idle` is called first. If it returns a reason why the request will have no
+/// effect, the reason is noted in the run's output.
 pub(super) fn control_step(
     builder: &PlanBuilder<'_>,
     cluster: ClusterRef,
@@ -348,7 +351,8 @@ fn stopped(state: ResourceState) -> bool {
     matches!(state, ResourceState::Offline | ResourceState::Failed)
 }
 
-/// Marks `step` as one that stops the resource `id`.
+/// Attaches a check to `step` that reports when the step has taken effect: once the resource `id`
+/// is offline, failed or without an owner.
 fn stops(step: Step, cluster: ClusterRef, id: ResourceId) -> Step {
     step.with_removal_check(move |world| {
         state_of(id, &world.clusters()[cluster.index()], world).is_none_or(stopped)
@@ -417,8 +421,10 @@ fn checkpoint(
     Some((cluster, resource, key, through(builder, cluster, table)))
 }
 
-/// Reads a key that `resource` checkpoints. Returns `Some(None)`, meaning all keys, if none is
-/// given, and `None` after reporting an error.
+/// Reads the name of a registry key and checks that the key is a checkpoint of `resource`.
+///
+/// Returns `Some(None)` if `node` is `None`, which selects all of the resource's checkpoints.
+/// Returns `None` after reporting an error.
 pub(crate) fn checkpointed_key(
     builder: &mut PlanBuilder<'_>,
     cluster: ClusterRef,

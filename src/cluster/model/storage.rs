@@ -20,8 +20,9 @@ use winstorm_sim::shared::{
 
 /// The extra latency of a file operation over the network.
 const SHARE_TRIP: SimDuration = SimDuration::from_millis(2);
-/// The time after which the redirector gives up on an unresponsive server. `SESSTIMEOUT` is 45 s,
-/// but a dead connection is detected sooner, after five transmissions.
+/// The time after which a file operation on another node's share fails if that node does not
+/// respond. The redirector's `SESSTIMEOUT` is 45 s, but a dead connection is detected sooner, after
+/// five unanswered transmissions.
 const SHARE_TIMEOUT: SimDuration = SimDuration::from_secs(5);
 
 /// Returns the path on a node's local disk of a file under `%SystemRoot%\Cluster`.

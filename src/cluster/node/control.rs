@@ -79,8 +79,8 @@ impl NodeService {
         self.updates.propose(Proposer::Control(request), update, step);
     }
 
-    /// Proposes the deletion of a local resource that the failover manager has found offline and
-    /// released.
+    /// Proposes a global update that deletes a resource owned by this node. The failover manager
+    /// has already confirmed that the resource is offline and released.
     pub(super) fn delete_resource(
         &mut self,
         asker: Proposer,

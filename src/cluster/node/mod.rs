@@ -80,9 +80,11 @@ struct NodeService {
     flush: Option<SimTime>,
     /// The sponsor's snapshot, kept until this node is a member.
     snapshot: Option<Snapshot>,
-    /// The joiners for which this node has proposed `NodeUp`, by request number.
+    /// The joining nodes that this node is sponsoring, keyed by the request number of the `NodeUp`
+    /// update that it proposed for each.
     sponsored: BTreeMap<u32, NodeId>,
-    /// Changes waiting for the quorum log, which this node owns but has not opened yet.
+    /// The database changes that wait to be logged, each with its sequence number. Changes wait
+    /// while this node owns the quorum but has not yet opened the quorum log.
     held_logs: VecDeque<(u64, Vec<DbChange>)>,
     /// Whether the quorum files are closed and the disk is being released, which is the last step
     /// of a graceful stop.
@@ -90,8 +92,8 @@ struct NodeService {
     /// Whether this node is still the quorum owner but has released the disk. The update that names
     /// the next owner is in flight.
     quorum_released: bool,
-    /// Set if the quorum disk must be released once no regroup is running. The value is `true` for
-    /// a graceful release.
+    /// A pending release of the quorum disk, which waits until no regroup is running. `Some(true)`
+    /// is a graceful release, and `Some(false)` an abrupt one.
     deferred_quorum_release: Option<bool>,
 }
 

@@ -19,8 +19,8 @@ impl NodeService {
         self.updates.set_quorum_owner(owner, step);
     }
 
-    /// Transfers the quorum when the group of the quorum resource moves, because the group's owner
-    /// holds the quorum.
+    /// Makes `to` the quorum owner if the group that has moved to that node contains the quorum
+    /// resource.
     pub(super) fn group_moved(
         &mut self,
         group: GroupId,
@@ -44,8 +44,10 @@ impl NodeService {
         }
     }
 
-    /// Reconciles the quorum with its group after a regroup that `holder` won. If an earlier update
-    /// gave the group to another node, the quorum moves there too.
+    /// Transfers the quorum to the owner of the quorum resource's group after a regroup.
+    ///
+    /// `holder` is the node that won the quorum in the regroup. The quorum moves only if an earlier
+    /// update gave the group to a different node.
     pub(super) fn quorum_follows_its_group(
         &mut self,
         holder: Option<NodeId>,
@@ -62,8 +64,8 @@ impl NodeService {
 
     /// Releases a disk.
     ///
-    /// Releasing the quorum disk is deferred during a regroup: the regroup may rely on this node
-    /// having won the disk, and the next challenger would win it as well.
+    /// The quorum disk is not released until a running regroup has ended. The regroup may rely on
+    /// this node having won the disk, and a release would let the next challenger win it too.
     pub(super) fn release_disk(
         &mut self,
         disk: DiskId,
@@ -103,11 +105,13 @@ impl NodeService {
         }
     }
 
-    /// Writes the held changes to the quorum log.
+    /// Writes the pending database changes to the quorum log.
     ///
     /// If this node owns the quorum, the changes wait until the log is open, because a change
-    /// applied before it is logged could be lost. An owner that has released the disk but not yet
-    /// informed the others rejects them, because the next update must name its successor.
+    /// applied before it is logged could be lost.
+    ///
+    /// If this node has released the quorum disk but has not yet told the other nodes, the changes
+    /// are rejected. The next update must be the one that names the new quorum owner.
     pub(super) fn write_held_logs(&mut self, step: &mut ClusterContext<'_>) {
         let mounted = step.config.quorum_disk().is_none_or(|disk| self.disks.is_mounted(disk));
         let is_owner = self.quorum.owner() == Some(step.me);

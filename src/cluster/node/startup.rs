@@ -71,8 +71,10 @@ impl NodeService {
         self.failover.formed(step);
     }
 
-    /// Loads the sponsor's snapshot. The database takes effect immediately, the rest once this node
-    /// is a member.
+    /// Loads the snapshot of the cluster's state that the sponsor sent to this joining node.
+    ///
+    /// The database takes effect immediately. The quorum owner and the failover state take effect
+    /// once this node is a member.
     pub(super) fn load_snapshot(
         &mut self,
         members: NodeSet,

@@ -32,7 +32,8 @@ pub(super) struct Arbitration {
 /// The role that this node takes in an arbitration.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum ArbitrationStrategy {
-    /// The node holds the disk, and reports no earlier than the minimum arbitration time.
+    /// The node holds the disk and defends it against challengers. The result is not reported
+    /// before the minimum arbitration time has passed.
     Defend,
     /// The node holds the disk and expects no challenger.
     Keep,
@@ -49,10 +50,13 @@ pub(super) enum ArbitrationStrategy {
 enum ArbitrationPhase {
     #[default]
     Idle,
-    /// The owner is checking that it still holds the disk. It then decides, or defends until
-    /// `until` if that is set.
+    /// The owner is checking that it still holds the disk.
+    ///
+    /// If the check succeeds and `until` is `None`, the owner wins immediately. Otherwise the owner
+    /// goes on to defend the disk until that time.
     Checking { until: Option<SimTime> },
-    /// The owner has held the disk so far, and decides at `until`.
+    /// The owner has kept the disk so far. At `until`, it checks its reservation once more to
+    /// decide the arbitration.
     Defending { until: SimTime },
     /// The owner has let the disk go, and takes it back at `until` if no challenger has claimed it.
     Yielding { until: SimTime },
@@ -72,8 +76,10 @@ impl Arbitration {
         self.phase != ArbitrationPhase::Idle
     }
 
-    /// Starts an arbitration, whose outcome is an `Arbitrated` notice. Does nothing if one is in
-    /// progress, since its result answers both requests.
+    /// Starts an arbitration, whose outcome is reported in an `Arbitrated` notice.
+    ///
+    /// Does nothing if an arbitration is already in progress, because that arbitration's result
+    /// also answers this request.
     pub(super) fn begin(
         &mut self,
         manner: ArbitrationStrategy,

@@ -11,12 +11,15 @@ use crate::{FileOperation, FileResult, NodeId, Ticket};
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 
-/// The maximum number of outstanding local requests, and likewise of queued remote ones. A node has
-/// only a few checkpoints per resource; excess requests fail as if the quorum were unreachable.
+/// The maximum number of pending file requests. The limit applies separately to this node's
+/// requests and to those received from other nodes.
+///
+/// A node has only a few checkpoints per resource. Requests beyond the limit fail as if the quorum
+/// were unreachable.
 const REQUESTS_MAX: usize = 4096;
 
-/// How long a request waits for some node to own the quorum. By then, arbitration, mount and disk
-/// check have finished or the cluster has stopped.
+/// The time after which a request for a quorum file fails. This is long enough for an arbitration,
+/// a mount and a disk check to finish, or for the cluster to stop.
 const REQUEST_TIMEOUT: SimDuration = SimDuration::from_mins(10);
 
 /// The delay before retrying a request that reached a node that no longer owns the quorum.
@@ -25,10 +28,11 @@ const RETRY_DELAY: SimDuration = SimDuration::from_secs(1);
 /// The pending requests for quorum files.
 #[derive(Debug, Default)]
 pub(super) struct Files {
-    /// This node's requests, keyed by the number that is sent to other nodes.
+    /// This node's pending requests, keyed by the request number that identifies them in messages
+    /// to other nodes.
     local: BTreeMap<u32, FileRequest>,
-    /// Other nodes' requests that wait until the files are reachable: sender, its request number,
-    /// path and operation.
+    /// Requests from other nodes that wait until this node can reach the quorum's files. Each entry
+    /// is `(sender, sender's request number, path, operation)`.
     remote: Vec<(NodeId, u32, String, QuorumFileOperation)>,
     count: u32,
 }
@@ -81,8 +85,10 @@ impl Files {
         self.local.insert(self.count, request);
     }
 
-    /// Sends the pending requests to the owner, or returns them as tasks if the files are on this
-    /// node (`is_here`).
+    /// Sends the pending requests to the quorum owner.
+    ///
+    /// If `is_here` is `true`, the quorum's files are on this node. The requests are then returned
+    /// as tasks for the caller to perform.
     pub(super) fn send(
         &mut self,
         is_here: bool,
@@ -167,8 +173,10 @@ impl Files {
         }
     }
 
-    /// Handles the completion of a local file operation. If `again` is set because the volume is
-    /// going away, a failed request of this node is retried with the next owner.
+    /// Handles the completion of a file operation that was performed on this node.
+    ///
+    /// `again` is `true` if this node is giving up the quorum. In that case, a failed request that
+    /// originated on this node is retried with the next quorum owner.
     pub(super) fn ended(
         &mut self,
         purpose: FileRequester,
@@ -196,7 +204,8 @@ impl Files {
         }
     }
 
-    /// Fails the requests that have timed out, and releases those whose retry delay has passed.
+    /// Fails the requests that have timed out. Requests whose retry delay has passed become ready
+    /// to be sent again.
     pub(super) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let now = step.now.time;
         while let Some((number, request)) = self.local.first_key_value() {

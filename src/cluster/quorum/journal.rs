@@ -44,13 +44,16 @@ pub(super) struct QuorumJournal {
     is_torn: bool,
     /// The numbers of obsolete checkpoint files.
     old_checkpoints: Vec<u32>,
-    /// The number of the last change since the checkpoint.
+    /// The number of the last change record in the log. Changes are numbered from 1 after each
+    /// checkpoint.
     pub count: u64,
     jobs: VecDeque<JournalJob>,
     activity: Option<JournalActivity>,
-    /// Changes that were logged or needed no logging but may not be applied yet, by sequence
-    /// number. A checkpoint made in the meantime lacks them. The list stays short because only one
-    /// global update is in flight at a time.
+    /// Recent changes that may not have been applied to the database yet, as
+    /// `(sequence number, encoded change)`. Each has been logged or needed no logging.
+    ///
+    /// The changes are kept because a checkpoint made before they are applied does not contain
+    /// them. The list stays short, because only one global update is in flight at a time.
     recent: Vec<(u64, Vec<u8>)>,
     /// The maximum log size in bytes, if the cluster has been configured with one.
     max: Option<u32>,
@@ -59,12 +62,13 @@ pub(super) struct QuorumJournal {
     is_closing: bool,
     /// The epoch of this node's current membership.
     pub epoch: u64,
-    /// Whether the registry is failing (a fault to inject; Q238173).
+    /// Whether this node's registry is failing, so that the hive cannot be saved for a checkpoint.
+    /// This is an injected fault (Q238173).
     pub registry_fails: bool,
 }
 
-/// The volume and database that the journal works with. If the volume goes away, `forget` ends the
-/// journal.
+/// The quorum volume and cluster database that a journal operation works on. If the volume becomes
+/// unavailable, `QuorumJournal::forget` must be called to reset the journal.
 pub(super) struct JournalContext<'a, 's> {
     pub volume: &'a mut QuorumVolume<FilePurpose>,
     pub database: &'a Database,
@@ -180,15 +184,18 @@ impl QuorumJournal {
         self.jobs.push_back(JournalJob::Change { sequence, body });
     }
 
-    /// Records a change that need not be logged here. It is remembered until it is applied, because
-    /// a checkpoint made in the meantime lacks it.
+    /// Remembers a change that this node does not need to write to the log.
+    ///
+    /// The change is kept until it has been applied, because a checkpoint made before then does not
+    /// contain it.
     pub(crate) fn skip_change(&mut self, sequence: u64, body: Vec<u8>, database: &Database) {
         self.forget_saved(database);
         self.recent.retain(|(other, _)| *other < sequence);
         self.recent.push((sequence, body));
     }
 
-    /// Drops the remembered changes that are applied and that no checkpoint in progress lacks.
+    /// Drops the remembered changes that have been applied to the database. If a checkpoint is
+    /// being written, changes newer than that checkpoint are kept.
     fn forget_saved(&mut self, database: &Database) {
         let saved = match &self.activity {
             Some(JournalActivity::Save(saving) | JournalActivity::Reset { saving, .. }) => {
@@ -544,8 +551,10 @@ impl QuorumJournal {
         }
     }
 
-    /// Closes the log. First writes a final checkpoint if this Windows version does so and no other
-    /// node will.
+    /// Closes the log.
+    ///
+    /// A final checkpoint is written first if this Windows version writes one at shutdown and no
+    /// other node will write it.
     fn do_close(
         &mut self,
         job: JournalJob,

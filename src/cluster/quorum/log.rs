@@ -45,8 +45,8 @@ const MARK: u16 = 0xA55C;
 pub(super) enum LogRecord {
     /// Changes to the database.
     Change {
-        /// The change's number since the checkpoint. If a change was logged but never applied, the
-        /// next one reuses its number.
+        /// The position of this change among the changes since the last checkpoint. If a change was
+        /// logged but never applied, the next change reuses its number.
         number: u64,
         /// The changes in their wire encoding.
         body: Vec<u8>,
@@ -55,8 +55,10 @@ pub(super) enum LogRecord {
     Checkpoint(LogCheckpoint),
     /// Changes are not logged from here on, because every node is up.
     Off,
-    /// A new node owns the quorum from here on, and had applied everything up to this record's
-    /// sequence number. Earlier records with higher numbers were never applied.
+    /// The given node owns the quorum from here on.
+    ///
+    /// The node had applied every update up to this record's sequence number. Changes that appear
+    /// earlier in the log with a higher sequence number were never applied.
     Owner(NodeId),
     /// The quorum resource is new, and its first checkpoint is still being written.
     New,
@@ -113,7 +115,7 @@ pub(super) struct Replay {
     pub checkpoint: Option<(u64, LogCheckpoint)>,
     /// The changes after the checkpoint, in order, with their sequence numbers.
     pub changes: Vec<(u64, Vec<u8>)>,
-    /// The number since the checkpoint of each entry in `changes`.
+    /// The change number of each entry in `changes`. Change numbers restart after each checkpoint.
     numbers: Vec<u64>,
     /// Whether logging was still on at the end of the log.
     pub logging: bool,
@@ -240,15 +242,16 @@ pub(super) fn replay(log: Log, keeps_earlier: bool) -> Replay {
 }
 
 impl Replay {
-    /// Returns the number since the checkpoint of the last change up to `sequence`, or 0 if there
-    /// is none.
+    /// Returns the change number of the last change whose sequence number is at most `sequence`, or
+    /// 0 if there is none. Change numbers restart after each checkpoint.
     pub(super) fn applied(&self, sequence: u64) -> u64 {
         let both = self.changes.iter().zip(&self.numbers);
         both.filter(|((s, _), _)| *s <= sequence).map(|(_, number)| *number).max().unwrap_or(0)
     }
 
-    /// Drops trailing changes that were logged but never applied, for as long as `is_so` holds for
-    /// their sequence number and change number.
+    /// Removes changes from the end of the replay for as long as
+    /// `is_so(sequence number, change number)` returns `true`. Used to discard changes that were
+    /// logged but never applied.
     fn undo(&mut self, is_so: impl Fn(u64, u64) -> bool) {
         while let (Some((sequence, _)), Some(number)) = (self.changes.last(), self.numbers.last())
             && is_so(*sequence, *number)

@@ -51,11 +51,11 @@ pub(super) struct Quorum {
     /// Whether this node has formed or joined a cluster.
     in_cluster: bool,
     owner: Option<NodeId>,
-    /// The epoch in which this node acquired or released the quorum: the last one for which it
-    /// knows everything written to the quorum.
+    /// The membership epoch in which this node acquired or released the quorum. This is the latest
+    /// epoch for which the node knows everything that was written to the quorum.
     held_in_epoch: u64,
-    /// The epoch that was installed at this node's last arbitration. Kept separately because this
-    /// component learns of new epochs only later.
+    /// The membership epoch that was current when this node last arbitrated. It is recorded at
+    /// arbitration because the quorum component is otherwise told of a new epoch only later.
     arbitrated_in_epoch: u64,
     /// Whether this node has closed the log while still holding the disk.
     is_closed: bool,
@@ -170,8 +170,10 @@ impl Quorum {
         self.announced.insert(node);
     }
 
-    /// Mounts the quorum and replays its log over `database`, after this node has won arbitration
-    /// while forming. The outcome is a `DatabaseReady` or `CannotForm` notice.
+    /// Mounts the quorum and replays its log over `database`. Called when a node that is forming a
+    /// cluster has won arbitration.
+    ///
+    /// The outcome is reported in a `DatabaseReady` or `CannotForm` notice.
     pub(crate) fn form(
         &mut self,
         database: &Database,
@@ -292,8 +294,10 @@ impl Quorum {
         false
     }
 
-    /// Records the members as of the regroup or start with the given epoch. The set of running
-    /// nodes determines whether changes are logged (Q217147).
+    /// Records a new set of members, and the epoch of the regroup or start that produced it.
+    ///
+    /// Also turns quorum logging on or off, because changes are logged only while a node is down
+    /// (Q217147).
     pub(crate) fn members_changed(
         &mut self,
         (members, epoch): (NodeSet, u64),
@@ -318,8 +322,10 @@ impl Quorum {
         self.run_journal(database, step);
     }
 
-    /// Starts coordinating a majority node set as soon as a regroup has chosen this node, and
-    /// requests all votes again whenever the members change.
+    /// Opens the majority node set if a regroup has just made this node the quorum owner. If the
+    /// set is already open, requests the votes of all its nodes again.
+    ///
+    /// Called whenever the membership changes.
     fn coordinate_node_set(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
         if step.config.quorum != QuorumKind::MajorityNodeSet
             || self.owner != Some(step.me)
@@ -372,8 +378,8 @@ impl Quorum {
         step.notice(Notice::Logged { sequence, result: Ok(()) });
     }
 
-    /// Performs an operation on a file of the quorum resource, through the owner if that is another
-    /// node.
+    /// Performs an operation on a file of the quorum resource. If another node owns the quorum, the
+    /// request is forwarded to that node.
     pub(crate) fn file_request(
         &mut self,
         ticket: Ticket,

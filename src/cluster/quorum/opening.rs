@@ -391,16 +391,20 @@ impl Quorum {
         step.notice(Notice::DatabaseReady { epoch: self.journal.epoch, sequence, hive });
     }
 
-    /// Fails the form because the quorum disk is full. No node then holds the disk, so no space can
-    /// be freed on it (Q251284).
+    /// Reports that no cluster can be formed because the quorum disk is full.
+    ///
+    /// An administrator cannot free space in this state, because no node holds the disk (Q251284).
     fn cannot_form_full(&mut self, step: &mut ClusterContext<'_>) {
         step.log(ClusterEvent::Fatal { error: errors::DISK_FULL });
         step.log(ClusterEvent::QuorumFull);
         step.notice(Notice::CannotForm { error: errors::DISK_FULL });
     }
 
-    /// Takes over the log in a running cluster, where this node's database equals that of all
-    /// members. Continues the log if it is complete, and starts a new one otherwise.
+    /// Takes over the quorum log in a running cluster. The existing log is continued if it is
+    /// complete, and a new log is started otherwise.
+    ///
+    /// The log is not replayed, because this node already has the same database as every other
+    /// member.
     fn take_over(
         &mut self,
         opening: &QuorumOpening,
@@ -452,9 +456,11 @@ impl Quorum {
         self.run_journal(database, step);
     }
 
-    /// Deletes registry checkpoint files that the database does not list, left by a quorum owner
-    /// that died before deleting them. This is safe because a new file is written only after every
-    /// member has its entry.
+    /// Deletes the registry checkpoint files that the database does not list. Such files are left
+    /// by a quorum owner that died before deleting them.
+    ///
+    /// A new checkpoint cannot be deleted by accident, because its file is written only after every
+    /// member has its database entry.
     fn delete_unlisted(
         &mut self,
         opening: &QuorumOpening,

@@ -21,7 +21,8 @@ use winstorm_base::LittleEndian;
 /// The path of the file that holds the epoch of a majority node set.
 const EPOCH: &str = r"MSCS\epoch";
 
-/// The highest ticket number that the volume uses. Higher numbers belong to [`super::votes`].
+/// The highest ticket number that the volume uses for its file requests. Higher numbers identify
+/// the lock requests of [`super::votes`].
 pub(super) const TICKETS_MAX: u32 = 0x7FFF_FFFF;
 
 const MAGIC: [u8; 4] = *b"WSQR";
@@ -62,11 +63,13 @@ struct VolumeOperation<P> {
     answer: Consensus,
 }
 
-/// The combined result of the successful answers.
+/// The combined result of a file operation, built from the successful answers of the locations that
+/// hold the quorum's files.
 #[derive(Debug)]
 enum Consensus {
     Done,
-    /// The newest content with its epoch and version.
+    /// The newest copy of the file read so far, as `(epoch, version, content)`, or `None` if no
+    /// copy has been found.
     Content(Option<(u64, u64, Vec<u8>)>),
     Names(BTreeSet<String>),
 }
@@ -171,8 +174,10 @@ impl<P> QuorumVolume<P> {
         }
     }
 
-    /// Handles the completion of a request. Returns the purpose and result of each operation that
-    /// it finishes.
+    /// Handles the answer from one location to a file request.
+    ///
+    /// Returns the purpose and result of each operation that has finished as a result. An operation
+    /// finishes once a majority of the locations has succeeded or can no longer succeed.
     pub(super) fn ended(
         &mut self,
         ticket: Ticket,
@@ -211,8 +216,11 @@ impl<P> QuorumVolume<P> {
         }
     }
 
-    /// Advances the epoch protocol, which reads the epoch and writes it back incremented. The
-    /// waiting operations then start, or are returned as failed.
+    /// Handles a completed step in establishing the coordinator's epoch. The stored epoch is first
+    /// read, and then written back incremented.
+    ///
+    /// Once the write has succeeded, the waiting operations are started. If either step fails, they
+    /// are returned with that failure.
     fn epoch_ended(
         &mut self,
         purpose: &VolumePurpose<P>,
@@ -244,7 +252,8 @@ impl<P> QuorumVolume<P> {
 }
 
 impl<P> Replicas<P> {
-    /// Returns the replica bytes that `work` produces, or `None` if it is not a write.
+    /// Returns the bytes to store in each replica of a file for the operation `work`, or `None` if
+    /// the operation is not a write.
     fn write(&mut self, is_log: bool, work: &FileOperation) -> Option<Vec<u8>> {
         let content = match work {
             FileOperation::Replace(bytes) | FileOperation::Overwrite(bytes) => bytes.clone(),

@@ -25,8 +25,8 @@ const FILE: &str = r"MSCS\owner";
 /// failure may have broken.
 const ROUND: SimDuration = SimDuration::from_secs(30);
 
-/// The retry interval while the coordinator lacks a majority, because its predecessor still holds
-/// the locks.
+/// The interval at which the coordinator retries its locks while it lacks a majority. This happens
+/// while the previous coordinator still holds the locks.
 const SHORT_ROUND: SimDuration = SimDuration::from_secs(5);
 
 /// The votes that this node has collected.
@@ -46,14 +46,16 @@ pub(super) struct Votes {
 enum VotePhase {
     #[default]
     Idle,
-    /// The node is collecting votes in order to form.
+    /// The node is collecting votes in order to form a cluster. It wins no sooner than `earliest`,
+    /// and loses if it has no majority by `latest`.
     Voting { earliest: SimTime, latest: SimTime },
     /// The node holds the quorum, and renews all locks at `next`.
     Holding { next: SimTime },
 }
 
 impl Votes {
-    /// Starts collecting votes in order to form. The outcome is an `Arbitrated` notice.
+    /// Starts collecting votes so that this node can form a cluster. The outcome is reported in an
+    /// `Arbitrated` notice.
     pub(super) fn begin(&mut self, voters: NodeSet, step: &mut ClusterContext<'_>) {
         let (now, profile) = (step.now.time, &step.config.profile);
         self.phase = VotePhase::Voting {
@@ -115,8 +117,8 @@ impl Votes {
         }
     }
 
-    /// Handles a file operation that failed to reach a majority of the folders, by halting unless
-    /// the members alone are a majority.
+    /// Handles a file operation that failed to reach a majority of the shared folders. The
+    /// coordinator halts unless the current cluster members make up a majority of the voters.
     ///
     /// There is no time to verify the locks first, because another node can win the quorum within
     /// the minimum arbitration time.

@@ -71,13 +71,14 @@ layout!(struct OwnerTable { members, paused, stopping, groups });
 /// updates.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OwnerRow {
-    /// The group's owner, unless the group is vacant or that node is gone.
+    /// The group's owner, or `None` if the owner has left the cluster or the `vacant` flag is set.
     pub owner: Option<NodeId>,
     /// The number of times that the group has changed owner.
     pub generation: u32,
     /// Whether the owner failed and came back before any node claimed the group.
     pub vacant: bool,
-    /// The times within the failover period at which resource failures made the group fail over.
+    /// The times at which the group failed over because of a resource failure. Only times within
+    /// the group's failover period are kept.
     pub failovers: Vec<SimTime>,
 }
 layout!(struct OwnerRow { owner, generation, vacant, failovers });

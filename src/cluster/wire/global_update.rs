@@ -10,13 +10,13 @@ use super::{ClusterError, NodeId, Update};
 pub enum UpdateMessage {
     /// Asks the quorum owner to send a database change on the requester's behalf.
     Ask { origin: UpdateOrigin, update: Update },
-    /// Reports to the requester the result of the update whose origin has this `start` and
-    /// `number`.
+    /// Reports the result of an update to the node that requested it. `start` and `number` identify
+    /// the request, as in `UpdateOrigin`.
     Answer { start: u32, number: u32, result: Result<(), ClusterError> },
     /// Asks the locker for the update lock. The sender assigns the request number.
     Request { number: u32 },
-    /// Sent by the locker: grants the lock to request `number`, with this position in the update
-    /// order.
+    /// Sent by the locker, the node that manages the update lock, to grant the lock to request
+    /// `number`. `sequence` is the position of that update in the global order.
     Grant { number: u32, sequence: u64 },
     /// Instructs every member to apply an update.
     Apply(SequencedUpdate),
@@ -24,10 +24,12 @@ pub enum UpdateMessage {
     Applied { sequence: u64 },
     /// Returns the lock held by request `number` to the locker.
     Unlock { number: u32 },
-    /// Reports a survivor's state to the locker after a regroup.
+    /// Reports the update state of a node that survived a regroup. The report is sent to the
+    /// locker, the node that manages the update lock.
     Report(RepairReport),
-    /// Sent by the locker: every member now has all updates that any survivor of the regroup with
-    /// this epoch had.
+    /// Announces that the repair after the regroup `epoch` is complete: every member now has every
+    /// update that any surviving node had. Sent by the locker, the node that manages the update
+    /// lock.
     Repaired { epoch: u64 },
 }
 layout!(enum UpdateMessage {
@@ -48,9 +50,10 @@ layout!(enum UpdateMessage {
 pub struct UpdateOrigin {
     /// The node that requested the update.
     pub node: NodeId,
-    /// The start count of the cluster service on that node.
+    /// A number that distinguishes the current start of the node's cluster service from earlier
+    /// starts.
     pub start: u32,
-    /// The node's update counter since that start.
+    /// The number of the request. A node counts its requests from the start of its cluster service.
     pub number: u32,
 }
 layout!(struct UpdateOrigin { node, start, number });
@@ -73,7 +76,8 @@ pub struct RepairReport {
     pub epoch: u64,
     /// The sequence number of the last update that the survivor applied.
     pub sequence: u64,
-    /// The last applied update and the update currently being sent.
+    /// The updates that the reporting node can pass on to other members: the last one it applied,
+    /// and the one it is currently sending.
     pub known: Vec<SequencedUpdate>,
 }
 layout!(struct RepairReport { epoch, sequence, known as ShortList });

@@ -9,11 +9,12 @@ use super::{ClusterError, NodeId};
 pub enum JoinMessage<'a> {
     /// Sponsor to joiner: the database and the state of the service's components.
     Snapshot {
-        /// The sponsor's epoch.
+        /// The epoch of the sponsor's current membership.
         epoch: u64,
         /// The sequence number of the last update in the snapshot.
         sequence: u64,
-        /// The members and their incarnations.
+        /// The current members, each with its incarnation, a number that changes whenever the
+        /// node's cluster service starts.
         members: Vec<(NodeId, u64)>,
         /// An encoded [`Snapshot`].
         bytes: &'a [u8],
@@ -26,13 +27,15 @@ pub enum JoinMessage<'a> {
     /// Sponsor to members: a node is about to join.
     Announcement {
         joiner: NodeId,
-        /// The joiner's incarnation.
+        /// The joining node's incarnation, a number that changes whenever its cluster service
+        /// starts.
         incarnation: u64,
     },
     /// Member to sponsor: the reply to an announcement.
     Answer {
         joiner: NodeId,
-        /// The joiner's incarnation.
+        /// The joining node's incarnation, a number that changes whenever its cluster service
+        /// starts.
         incarnation: u64,
         /// `Ok` if the member accepts the joiner; error 5041 if another join is in progress.
         result: Result<(), ClusterError>,
@@ -40,7 +43,8 @@ pub enum JoinMessage<'a> {
     /// Sponsor to members: the announced join has failed.
     End {
         joiner: NodeId,
-        /// The joiner's incarnation.
+        /// The joining node's incarnation, a number that changes whenever its cluster service
+        /// starts.
         incarnation: u64,
     },
     /// A message with an unrecognised code.
@@ -65,9 +69,9 @@ layout!(enum JoinMessage<'a> {
 pub struct Snapshot {
     /// The serialised cluster database.
     pub hive: Vec<u8>,
-    /// An encoded [`UpdateOrder`](super::UpdateOrder).
+    /// The state of the global update protocol, as an encoded [`UpdateOrder`](super::UpdateOrder).
     pub updates: Vec<u8>,
-    /// An encoded [`OwnerTable`](super::OwnerTable).
+    /// The owner of each group, as an encoded [`OwnerTable`](super::OwnerTable).
     pub failover: Vec<u8>,
     /// The node that owns the quorum resource, if any.
     pub quorum_owner: Option<NodeId>,

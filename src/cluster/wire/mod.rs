@@ -143,8 +143,8 @@ pub enum ClusterBody<'a> {
         /// The epoch of the sender's last regroup.
         epoch: u64,
     },
-    /// The sender's operating system is shutting down, so it will send no more heartbeats and
-    /// defend nothing.
+    /// The sender's operating system is shutting down. The sender will send no more heartbeats and
+    /// will not defend the quorum.
     ShutsDown {
         /// The epoch of the sender's last regroup.
         epoch: u64,
@@ -169,7 +169,7 @@ pub enum ClusterBody<'a> {
     Segment(Segment<'a>),
     /// A datagram of unrecognised type.
     Unknown {
-        /// The type code from the header.
+        /// The datagram's type code, which matches none of the known types.
         code: u8,
         /// The undecoded body.
         bytes: &'a [u8],

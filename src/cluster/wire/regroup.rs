@@ -37,12 +37,13 @@ pub enum RegroupStage {
     Unknown(u8),
 }
 
-/// The new membership that the tie-breaker proposes.
+/// A new membership, as proposed during a regroup by the node that acts as tie-breaker.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Proposal {
     /// The proposing node, or zero if there is no proposal yet.
     pub by: u8,
-    /// The node that must first win arbitration, or zero if none is needed.
+    /// The node that must win arbitration for the quorum before the proposal takes effect, or zero
+    /// if no arbitration is needed.
     pub arbiter: u8,
     /// The quorum owner in the new membership, or zero if there is none.
     pub owner: u8,
@@ -63,13 +64,14 @@ pub struct Regroup {
     pub left: u64,
     /// The nodes that own the quorum resource.
     pub owners: u64,
-    /// The nodes whose connectivity rows are final.
+    /// A mask of the nodes whose connectivity rows are final. A node's row is the set of nodes from
+    /// which it receives messages.
     pub frozen: u64,
     /// Nodes that have won the arbitration.
     pub won: u64,
-    /// The proposal known to the sender.
+    /// The new membership that has been proposed in this regroup, as far as the sender knows.
     pub proposal: Proposal,
-    /// The nodes whose connectivity rows are included in `rows`.
+    /// A mask of the nodes for which `rows` has an entry.
     pub row_nodes: u64,
     /// The connectivity rows, one per bit of `row_nodes`. Each row is the set of nodes from which
     /// that node receives messages.

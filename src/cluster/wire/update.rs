@@ -28,10 +28,10 @@ pub enum Update {
         group: GroupId,
         /// The new owner.
         node: NodeId,
-        /// The group's number of owner changes when the update was proposed.
+        /// The number of times that the group had changed owner when this update was proposed.
         ///
-        /// If the owner has changed again since, every member ignores the update, so the first of
-        /// two competing claims wins.
+        /// If the owner has changed again since then, every member ignores the update. As a result,
+        /// the first of two competing claims wins.
         generation: u32,
         reason: OwnerChange,
     },
@@ -43,8 +43,8 @@ pub enum OwnerChange {
     /// The owner handed the group over because of an administrator's request, a failback or a
     /// graceful stop.
     Moved,
-    /// The owner handed the group over because a resource failed too often. Such changes are
-    /// counted (Q197047).
+    /// The owner handed the group over because a resource failed too often. Each such change counts
+    /// towards the group's failover threshold (Q197047).
     FailedOver,
     /// The owner is gone, and the new owner claims the group.
     Claimed,

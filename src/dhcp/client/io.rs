@@ -19,8 +19,9 @@ pub enum ClientInput<'a> {
         /// The UDP payload.
         bytes: &'a [u8],
     },
-    /// Another host answered a [`ClientOutput::ProbeAddress`]. If none does, the deadline expires
-    /// instead.
+    /// Another host answered the ARP probe that [`ClientOutput::ProbeAddress`] requested, so the
+    /// address is taken. There is no input for a free address; the client concludes that when its
+    /// wait times out.
     AddressInUse {
         /// The address that was probed.
         address: Ipv4Addr,
@@ -29,7 +30,8 @@ pub enum ClientInput<'a> {
     RouterAnswered,
     /// The cable was plugged in, perhaps into another subnet.
     LinkUp,
-    /// `ipconfig /renew`.
+    /// The user ran `ipconfig /renew`. The client renews its lease, or looks for a server if it has
+    /// none.
     Renew,
     /// `ipconfig /release`. The host has no address until [`ClientInput::Renew`] or the next start.
     Release,
@@ -58,7 +60,8 @@ pub enum LossReason {
     InUse,
     /// The client released the address.
     Released,
-    /// The host has moved: neither a server nor its router responds.
+    /// The host seems to have moved to another subnet, because neither a DHCP server nor the router
+    /// of its previous lease responds.
     Moved,
 }
 

@@ -49,7 +49,8 @@ pub struct LeaseOptions {
     pub netbios_off: bool,
 }
 
-/// An interner for the lease options that clients share.
+/// A set of distinct `LeaseOptions` values. Clients with equal options get the same allocation from
+/// the set, which saves memory.
 #[derive(Clone, Default, Debug)]
 pub struct SharedOptions(BTreeSet<Arc<LeaseOptions>>);
 
@@ -120,8 +121,8 @@ impl Lease {
         })
     }
 
-    /// Returns the time remaining until `seconds` after the lease was obtained, or zero if that has
-    /// passed.
+    /// Returns the time from `now` until the lease is `seconds` old, or zero if it is already
+    /// older. Returns `SimDuration::MAX` if `seconds` is `Lease::INFINITE`.
     pub(super) fn left(&self, seconds: u32, now: Now) -> SimDuration {
         if seconds == Lease::INFINITE {
             return SimDuration::MAX;

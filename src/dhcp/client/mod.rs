@@ -104,8 +104,9 @@ impl DhcpClient {
         self.lease().map(|lease| lease.address).or(private)
     }
 
-    /// Replaces the lease's options with the shared copy. Call this after
-    /// [`ClientOutput::Configured`]; it affects only memory use.
+    /// Replaces the lease's options with an equal copy from `shared`, so that many clients use one
+    /// allocation. Call this after [`ClientOutput::Configured`]. The call saves memory and does not
+    /// change the client's behavior.
     pub fn share(&mut self, shared: &mut SharedOptions) {
         if let Some(lease) = &mut self.lease {
             lease.options = shared.share(&lease.options);

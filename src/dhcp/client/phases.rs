@@ -298,9 +298,10 @@ impl DhcpClient {
         (self.phase, self.deadline) = (phase, after(now, wait));
     }
 
-    /// Renews, rebinds or expires the lease according to its age.
+    /// Takes the action that the lease's age calls for: renewing with the original server, asking
+    /// any server (rebinding), or giving up the expired address.
     ///
-    /// The age is measured by the host's clock, so a clock step can end a lease.
+    /// The age is measured by the host's clock, so setting that clock forward can end a lease.
     fn age(&mut self, now: Now, out: &mut ClientOut) {
         let Some(lease) = &self.lease else { return };
         let left = |seconds| lease.left(seconds, now);
@@ -390,7 +391,8 @@ impl DhcpClient {
     }
 }
 
-/// Returns the renewed options `now` with the node type and scope of `before`.
+/// Returns a copy of the renewed options `now` in which the NetBIOS node type and scope are taken
+/// from the earlier options `before`.
 fn with_node_type_of(now: &LeaseOptions, before: &LeaseOptions) -> Arc<LeaseOptions> {
     let (node_type, scope) = (before.node_type, before.scope.clone());
     Arc::new(LeaseOptions { node_type, scope, ..now.clone() })

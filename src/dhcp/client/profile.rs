@@ -13,8 +13,9 @@ pub struct ClientProfile {
     pub label: &'static str,
     /// The bugs that a scenario has injected.
     pub planted: Vec<DhcpClientInjectedBug>,
-    /// The timeout after each transmission of a DHCPDISCOVER or DHCPREQUEST. The attempt fails when
-    /// the last one expires.
+    /// How long the client waits for a reply after each transmission of a DHCPDISCOVER or
+    /// DHCPREQUEST. There is one entry per transmission, and the attempt fails when the last wait
+    /// ends.
     pub waits: &'static [SimDuration],
     /// The maximum random amount by which each timeout is shortened or lengthened (Q190552).
     pub jitter: SimDuration,
@@ -25,8 +26,9 @@ pub struct ClientProfile {
     pub pause: SimDuration,
     /// Whether the client takes an address in 169.254/16 if no server responds (RFC 3927).
     pub private_address: bool,
-    /// Whether, if no server responds at start-up, the previous lease is used only if its router
-    /// answers a ping. Otherwise it is used until it expires.
+    /// Whether the client pings the router of its previous lease when no server responds at
+    /// start-up. If `true`, the client keeps that lease only if the router answers. If `false`, the
+    /// client keeps the lease until it expires.
     pub asks_gateway: bool,
     /// Whether the client probes an address before using it, and declines it if it is in use
     /// (Q159822).
@@ -69,14 +71,15 @@ const fn secs<const N: usize>(waits: [u64; N]) -> [SimDuration; N] {
     out
 }
 
-/// The timeouts for a first try and three retries (Q190552). The last one continues the doubling,
-/// for one minute in total.
+/// Reply timeouts that double with each retry, for a first try and three retries (Q190552). The
+/// last timeout continues the doubling, which makes one minute in total.
 static DOUBLING: [SimDuration; 4] = secs([4, 8, 16, 32]);
 
 /// The timeouts for a first try and four retries (Q147872).
 static EVERY_TWO: [SimDuration; 5] = secs([2, 2, 2, 2, 2]);
 
-/// Timeouts of four seconds per try (Q147872). The number of tries is taken from Windows 95.
+/// Reply timeouts of four seconds per try, as used by Windows for Workgroups (Q147872). The number
+/// of tries is assumed to be the same as in Windows 95.
 static EVERY_FOUR: [SimDuration; 5] = secs([4, 4, 4, 4, 4]);
 
 impl ClientProfile {

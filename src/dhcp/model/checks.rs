@@ -13,16 +13,19 @@ use winstorm_scenario::{
 };
 use winstorm_sim::net::SubnetId;
 
-/// The fact that a host obtains its address by DHCP, with the location of that setting.
+/// A marker in the plan that records that a host obtains its address by DHCP. The span is the
+/// location of that setting in the scenario file.
 pub(super) struct ClientFact(pub Span);
 
-/// The fact that a host is a relay agent, with the servers that it forwards to.
+/// A marker in the plan that records that a host is a DHCP relay agent, and which servers it
+/// forwards requests to.
 pub(super) struct RelayFact {
     pub span: Span,
     pub servers: Vec<Ipv4Addr>,
 }
 
-/// The fact that a host is a DHCP server, with its scopes and the location of each range.
+/// A marker in the plan that records that a host is a DHCP server. Each of the server's scopes is
+/// stored with the location of its address range in the scenario file.
 pub(super) struct ServerFact {
     pub span: Span,
     /// The location of the `clustered` setting, if the server is a cluster resource.
@@ -112,8 +115,9 @@ fn static_address_conflicts(builder: &PlanBuilder<'_>) -> Vec<Diagnostic> {
     found
 }
 
-/// Reports servers whose `clustered` setting does not match whether their cluster has a DHCP
-/// resource.
+/// Reports DHCP servers whose `clustered` setting contradicts their cluster. Either the setting is
+/// present but the cluster has no DHCP resource, or the cluster has such a resource but the setting
+/// is missing.
 fn cluster_mismatches(plan: &Plan) -> Vec<Diagnostic> {
     let has_resource =
         |host| plan.failover_set_of(host).is_some_and(|set| set.services.contains(&dhcp::SERVICE));
@@ -153,8 +157,8 @@ fn ineffective_settings(plan: &Plan) -> Vec<Diagnostic> {
     found
 }
 
-/// Reports relay agents on DHCP servers. The agent takes the port, so the server receives nothing
-/// (Q180557).
+/// Reports relay agents that run on the same host as a DHCP server. The agent takes UDP port 67, so
+/// the server receives nothing (Q180557).
 fn relay_port_conflicts(plan: &Plan) -> Vec<Diagnostic> {
     let agents = facts::<RelayFact>(plan)
         .filter(|(agents, _)| ServerFact::of(plan).any(|(servers, _)| servers[0] == agents[0]));
@@ -197,7 +201,8 @@ fn host_at(plan: &Plan, address: Ipv4Addr) -> Option<HostRef> {
         .map(|host| HostRef(host as u32))
 }
 
-/// Reports pairs of servers that lease the same addresses, since neither knows the other's leases.
+/// Reports pairs of DHCP servers whose address ranges overlap. Neither server knows the other's
+/// leases, so both can give out the same address.
 fn overlapping_ranges(plan: &Plan) -> Vec<Diagnostic> {
     // Two hosts from each entry suffice to detect an overlap within the entry.
     let each = ServerFact::of(plan).flat_map(|(all, it)| all.iter().take(2).map(move |&h| (h, it)));

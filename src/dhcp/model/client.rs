@@ -29,14 +29,15 @@ pub(super) enum ClientProtocolEvent {
     Private(Ipv4Addr),
     /// The client has lost this address, for the given reason.
     Lost(Ipv4Addr, LossReason),
-    /// The host was moved to another subnet; `true` if its lease is valid there.
+    /// The host was moved to another subnet. The flag is `true` if the host's leased address is
+    /// valid on that subnet.
     Carried(bool),
     /// No server responded.
     NoServer,
 }
 
-/// Returns the installation of a DHCP client ("obtain an IP address automatically"), with the
-/// injected bugs `injected`.
+/// Returns a service definition that installs a DHCP client on a host ("Obtain an IP address
+/// automatically"). `planted` lists the bugs to inject into the client.
 pub(super) fn install_client(
     releases_at_shutdown: bool,
     planted: Vec<DhcpClientInjectedBug>,

@@ -14,22 +14,25 @@ use winstorm_scenario::{
 };
 use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId};
 
-/// Source: RFC 2131 section 3.1.
+/// A DHCP server must still know every lease that it has granted after it restarts (RFC 2131
+/// section 3.1).
 const LEASE_KEPT: Invariant = Invariant {
     name: "lease-kept",
     description: "a DHCP server starts with every lease that it has given",
 };
-/// Source: RFC 2131 sections 1.6 and 4.3.2.
+/// A DHCP server must not lease an address to two clients at once (RFC 2131 sections 1.6 and
+/// 4.3.2).
 const ONE_LEASE: Invariant = Invariant {
     name: "one-lease",
     description: "a DHCP server leases an address to one client at a time",
 };
-/// Source: RFC 2131 section 4.3.3.
+/// A DHCP server must not offer an address that it recently found to be in use by another host (RFC
+/// 2131 section 4.3.3).
 const BAD_ADDRESS_RESTS: Invariant = Invariant {
     name: "bad-address-rests",
     description: "a DHCP server offers no address that it has just found in use",
 };
-/// Source: RFC 2131 section 4.4.5.
+/// A host must stop using an address when its lease expires (RFC 2131 section 4.4.5).
 const LEASED_ONLY: Invariant = Invariant {
     name: "leased-only",
     description: "no host uses an address beyond the end of its lease",
@@ -51,8 +54,8 @@ pub(super) static INVARIANT_SETS: &[InvariantSet] = &[
     },
 ];
 
-/// A checker of the server invariants. It keeps a ledger per server host, or per first node for a
-/// clustered server.
+/// Checks the invariants of DHCP servers by recording the leases that each server reports. The map
+/// is keyed by the server's host. A clustered server is keyed by the first node of its cluster.
 #[derive(Default)]
 struct LeaseChecker(BTreeMap<HostRef, LeaseLedger>);
 
@@ -63,8 +66,9 @@ struct LeaseLedger {
     leased: BTreeMap<Ipv4Addr, (HardwareAddress, SimTime)>,
     /// The latest address of each client.
     latest: BTreeMap<HardwareAddress, Ipv4Addr>,
-    /// For each bad address, when it was found in use and until when it is withheld, by the
-    /// server's clock.
+    /// The addresses that the server found to be in use by an unknown host. Each entry holds the
+    /// time of the discovery, and the time by the server's clock until which the address must not
+    /// be offered.
     bad: BTreeMap<Ipv4Addr, (SimTime, WallTime)>,
 }
 
@@ -167,8 +171,8 @@ fn client_name(client: HardwareAddress, run: &InvariantContext<'_>) -> String {
 
 #[derive(Default)]
 struct ExpiryChecker {
-    /// For each running host with a lease: the address, and its expiry in simulated time and by the
-    /// host's clock.
+    /// The lease of each running host. An entry holds the leased address, the lease's expiry in
+    /// simulated time, and the same expiry by the host's own clock.
     leases: BTreeMap<HostId, (Ipv4Addr, SimTime, WallTime)>,
     /// The hosts in `leases`, ordered by expiry.
     ends: BTreeSet<(SimTime, HostId)>,

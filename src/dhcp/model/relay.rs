@@ -14,7 +14,8 @@ use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{HostContext, HostId, Received, Service, StopKind, Subscription, World};
 
-/// Returns the installation of a relay agent that forwards to `servers`.
+/// Returns a service definition that installs a DHCP relay agent, which forwards client requests to
+/// `servers`.
 pub(super) fn relay(description: String, servers: Vec<Ipv4Addr>) -> InstalledService {
     InstalledService::new(
         description,

@@ -30,8 +30,9 @@ use winstorm_sim::{
 /// The path of the lease file on the host's local disk.
 const FILE: &str = "dhcp/dhcp.mdb";
 
-/// Returns the registry key in which a clustered server stores changed options, one value per
-/// option code. This layout is specific to winstorm.
+/// Returns the registry key in which a clustered DHCP server stores the options that an
+/// administrator has changed. The key has one value per option code. This layout is specific to
+/// winstorm.
 fn options_key() -> KeyPath {
     KeyPath::parse(&format!(r"{CONFIGURATION_W2K}\GlobalOptions")).expect("it is a path")
 }
@@ -48,9 +49,11 @@ pub(super) fn change_server_options(config: &mut DhcpConfig, options: &Options) 
     }
 }
 
-/// Sets `options` for the scope of `subnet` only.
+/// Sets `options` for the scope of `subnet` only. An empty value removes the option from that
+/// scope.
 ///
-/// A scope cannot unset a server-level option, so such an option is moved into the other scopes.
+/// A scope cannot switch off an option that is set for the whole server. Any server-level value of
+/// a changed option is therefore removed, and copied into the other scopes that relied on it.
 fn change_scope(config: &mut DhcpConfig, options: &Options, subnet: ScopeSubnet) {
     for (code, value) in options.iter() {
         for scope in &mut config.scopes {
@@ -65,7 +68,8 @@ fn change_scope(config: &mut DhcpConfig, options: &Options, subnet: ScopeSubnet)
     }
 }
 
-/// Returns the installation of a DHCP server with the given configuration.
+/// Returns a service definition that installs a DHCP server with the configuration `config` on a
+/// host.
 pub(super) fn install_server(
     description: String,
     config: DhcpConfig,
@@ -92,11 +96,11 @@ pub(super) fn install_server(
     InstalledService { is_server: true, ..InstalledService::new(description, install) }
 }
 
-/// The event that a server cannot start, because its lease file is unreadable.
+/// An event that reports that a DHCP server cannot start, because its lease file is unreadable.
 #[derive(Clone, Debug)]
 pub(super) struct ServerStartFailed;
 
-/// The event that a server has read its lease file and is running.
+/// An event that reports that a DHCP server has read its lease file and is running.
 #[derive(Clone, Debug)]
 pub(super) struct LeasesRead;
 
@@ -108,7 +112,8 @@ pub(super) struct ServerService {
     pub(super) is_clustered: bool,
     place: Option<ServicePlacement>,
     server: Option<DhcpServer>,
-    /// The writes in progress, each with its completion time and ticket.
+    /// The disk writes in progress. Each entry holds the time at which the write completes and the
+    /// ticket by which the server identifies the write.
     writes: VecDeque<(SimTime, u64)>,
     /// Whether a write has failed. Nothing may then be appended until the file has been rewritten.
     broken: bool,

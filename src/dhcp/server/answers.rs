@@ -10,14 +10,16 @@ use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 use winstorm_base::{Now, Outbox};
 
-/// The bytes of IP and UDP headers and fixed fields that precede the options. Every client accepts
-/// datagrams of `DATAGRAM_MIN` bytes (RFC 2132 9.10).
+/// The number of bytes that precede the options in a DHCP datagram: the IP and UDP headers and the
+/// fixed DHCP fields. Subtracting this from a client's maximum message size gives the room for
+/// options (RFC 2132 9.10).
 const HEADERS: u16 = 28 + 240;
 const DATAGRAM_MIN: u16 = 576;
 
 pub(super) type ServerOut = Outbox<ServerOutput>;
 
-/// The reservation options of a client that has no reservation.
+/// An empty option list, used in place of a reservation's options for a client that has no
+/// reservation.
 static NO_OPTIONS: Options = Options::NONE;
 
 impl DhcpServer {
@@ -142,8 +144,9 @@ impl DhcpServer {
         [nearest, &scope.options, &self.config.options]
     }
 
-    /// Adds the configured options that the client lists in option 55, in its order, or all of them
-    /// if it sent no list.
+    /// Adds configured options to the reply's `options`. If the client sent a parameter request
+    /// list (option 55), adds the options in that list, in the client's order. Otherwise, adds
+    /// every configured option.
     fn add_configured(&self, asked: RequestContext<'_>, options: &mut Options) {
         let layers = self.layers(asked);
         let mut add = |code: OptionCode, value: &[u8]| {

@@ -18,7 +18,8 @@ pub enum ServerInput<'a> {
         /// The UDP payload.
         bytes: &'a [u8],
     },
-    /// A host answered a [`ServerOutput::Probe`]. If none does, the deadline expires instead.
+    /// A host answered the ping that [`ServerOutput::Probe`] requested, so the address is taken.
+    /// There is no input for a free address; the server concludes that when its wait times out.
     ProbeAnswered {
         /// The address that was pinged.
         address: Ipv4Addr,
@@ -28,10 +29,10 @@ pub enum ServerInput<'a> {
         /// The ticket of the write.
         ticket: u64,
     },
-    /// A write failed.
+    /// A write to the lease file failed.
     ///
-    /// All later writes must fail too until the next [`ServerOutput::Replace`], because nothing may
-    /// follow a damaged record.
+    /// The host must report every later append as failed too, until the server requests a
+    /// [`ServerOutput::Replace`]. A record appended after a damaged one could never be read back.
     WriteFailed {
         /// The ticket of the write.
         ticket: u64,
@@ -83,8 +84,8 @@ pub enum ServerOutput {
 pub enum Refusal {
     /// The address is not on the client's subnet, so the host has moved.
     WrongSubnet,
-    /// Another client holds or has reserved the address, or the client has a reservation for a
-    /// different one.
+    /// The address is leased to or reserved for another client. This reason is also used if the
+    /// requesting client has a reservation for a different address.
     Taken,
     /// This server does not lease the address.
     NotGivenOut,
@@ -148,7 +149,7 @@ pub enum ServerEvent {
     },
     /// A datagram was not a valid DHCP message.
     Damaged(MessageError),
-    /// The lease file ended in a torn record, as a power cut can cause.
+    /// The lease file ended with an incomplete record, which a power cut during a write can cause.
     TornFile {
         /// The number of trailing bytes that do not form a complete record.
         bytes: u32,

@@ -52,7 +52,8 @@ pub struct LeaseFile {
 }
 
 impl LeaseFile {
-    /// Parses a lease file. An empty file belongs to a new server.
+    /// Parses a lease file. Parsing stops at the first incomplete or damaged record. An empty file,
+    /// such as that of a new server, yields no leases.
     pub fn open(bytes: &[u8]) -> LeaseFile {
         let mut file = LeaseFile::default();
         let Some(mut rest) = bytes.strip_prefix(HEADER) else {

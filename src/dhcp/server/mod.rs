@@ -32,12 +32,14 @@ use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime};
 /// clients have to retry.
 const HELD_MAX: usize = 10_000;
 
-/// The maximum number of addresses being pinged at once. Chosen: clients retry before a thousand
-/// other probes finish.
+/// The maximum number of addresses that the server pings at once to check that they are unused. The
+/// value is this implementation's choice: a client would retry before a thousand other pings had
+/// finished.
 const PROBING_MAX: usize = 1_000;
 
-/// The number of records per lease at which the lease file is rewritten, provided that it has at
-/// least [`RECORDS_MIN`].
+/// The threshold for compacting the lease file, which gains a record with every change. The file is
+/// rewritten when it holds this many records per lease, provided that it holds at least
+/// [`RECORDS_MIN`] records.
 const RECORDS_PER_LEASE: usize = 4;
 
 /// The number of records below which the lease file is not worth rewriting.
@@ -56,8 +58,8 @@ pub struct DhcpServer {
     records: Option<usize>,
     last_ticket: u64,
     cleanup_at: SimTime,
-    /// The number of torn bytes found at the end of the lease file at start-up, until they are
-    /// reported.
+    /// The length of an incomplete record that was found at the end of the lease file at start-up,
+    /// in bytes. Reset to zero once the server has reported it.
     torn: u32,
 }
 
@@ -72,7 +74,7 @@ struct PendingProbe {
     request: DhcpMessage,
 }
 
-/// A reply that is waiting for its write to become durable.
+/// A reply that the server holds back until the lease that it grants has been written to disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct HeldReply {
     ticket: u64,
@@ -169,7 +171,8 @@ impl DhcpServer {
         self.config.scopes.iter().position(|scope| scope.subnet.contains(address))
     }
 
-    /// Returns `scope`, followed by the other active scopes of its superscope.
+    /// Returns the index `scope`, followed by the indexes of the other active scopes in the same
+    /// superscope. A superscope groups the scopes that share one physical network segment.
     fn scopes_on_segment(&self, scope: usize) -> impl Iterator<Item = usize> + use<> {
         let scopes = &self.config.scopes;
         let superscope = scopes[scope].superscope;

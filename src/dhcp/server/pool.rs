@@ -32,9 +32,10 @@ pub(super) struct Pool {
     by_client: BTreeMap<ClientId, Ipv4Addr>,
     reserved: BTreeMap<Ipv4Addr, ClientId>,
     reserved_for: BTreeMap<ClientId, Ipv4Addr>,
-    /// The free addresses below `fresh`.
+    /// The addresses below `fresh` that were once in use and are free again.
     freed: BTreeSet<Ipv4Addr>,
-    /// The address from which on every unbound address is free.
+    /// The lowest address that the search for a free address has not passed yet, as a number. From
+    /// this address upwards, every leasable address without a binding or reservation is free.
     fresh: u32,
     /// Leases and bad addresses, ordered by the time at which they become available again.
     ends: BTreeSet<(WallTime, Ipv4Addr)>,
@@ -78,8 +79,9 @@ impl Pool {
         self.reservation(client).or_else(|| self.by_client.get(client).copied())
     }
 
-    /// Returns the address reserved for `client`, unless it is still bound to another. Until it is
-    /// free, the client is treated like any other.
+    /// Returns the address reserved for `client`. Returns `None` if the client has no reservation,
+    /// or if the reserved address is still occupied by someone else. In the latter case, the client
+    /// is treated as having no reservation until the address is free.
     fn reservation(&self, client: &ClientId) -> Option<Ipv4Addr> {
         let reserved = *self.reserved_for.get(client)?;
         let binding = self.bindings.get(&reserved);

@@ -15,8 +15,9 @@ pub struct DhcpProfile {
     pub planted: Vec<DhcpServerInjectedBug>,
     /// The default lease duration: 3 days in NT 4.0 and 8 days in Windows 2000 (Q236339, Q158016).
     pub lease: SimDuration,
-    /// The time for which an unaccepted offer holds its address: 15 minutes in 3.5 and 3.51
-    /// (Q138222, Q148939). For later versions, chosen as 2 minutes, as in ISC's server.
+    /// How long the server keeps an offered address for a client that has not accepted it. This is
+    /// 15 minutes in 3.5 and 3.51 (Q138222, Q148939). For later versions, winstorm assumes 2
+    /// minutes, as in ISC's server.
     pub offer_hold: SimDuration,
     /// Whether an offered address stays held for all of `offer_hold` even after the client accepts
     /// another server's offer (Q138222, Q148939).
@@ -31,12 +32,13 @@ pub struct DhcpProfile {
     pub probes: u8,
     /// The timeout for each ping (Q161430).
     pub probe_wait: SimDuration,
-    /// Whether the server sends a NAK for any address that is invalid for the client here.
-    /// Otherwise it does so only if another client holds the address.
+    /// Whether the server sends a DHCPNAK when a client requests an address that is on the wrong
+    /// subnet or that this server does not lease. If `false`, the server ignores such requests and
+    /// sends a DHCPNAK only if another client holds the address.
     pub authoritative: bool,
-    /// Whether the server grants a free address that a client claims although there is no record of
-    /// it, so that renewals rebuild a lost database. Not established for Windows; chosen to match
-    /// the ISC and Kea servers.
+    /// Whether the server grants a free address to a client that claims to hold it, even though the
+    /// server has no record of such a lease. This lets renewals rebuild a lost database. Windows'
+    /// behavior is not known, so the default matches the ISC and Kea servers.
     pub adopts: bool,
     /// Whether the server answers DHCPINFORM (RFC 2131, supported since Windows 2000).
     pub answers_inform: bool,

@@ -58,7 +58,9 @@ impl DhcpServer {
         out.push(ServerOutput::Probe { address, attempts: probes });
     }
 
-    /// Returns the client's existing or reserved address in `scope`, unless another host uses it.
+    /// Returns the address in `scope` that is already leased to, offered to or reserved for the
+    /// requesting client. Returns `None` if there is no such address, or if it is no longer
+    /// available to that client.
     fn own_address(&self, scope: usize, asked: &RequestContext<'_>) -> Option<Ipv4Addr> {
         let address = self.pools[scope].address_of(asked.client)?;
         (self.availability(scope, address, asked) == Availability::Own).then_some(address)
@@ -122,8 +124,9 @@ impl DhcpServer {
         if end == WallTime::NEVER { end } else { WallTime(end.secs() * 1_000_000_000) }
     }
 
-    /// Handles a DHCPREQUEST. The fields that are set show which of the four states the client is
-    /// in (RFC 2131 4.3.2).
+    /// Handles a DHCPREQUEST. A client sends one to accept an offer, to confirm its address after a
+    /// restart, to renew or to rebind. The server tells these cases apart by which fields are set
+    /// (RFC 2131 4.3.2).
     pub(super) fn request(&mut self, asked: RequestContext<'_>, now: Now, out: &mut ServerOut) {
         let (request, chosen) = (asked.request, asked.request.server());
         if let Some(server) = chosen.filter(|&server| server != asked.interface) {
@@ -260,7 +263,9 @@ impl DhcpServer {
         self.config.profile.planted.contains(&bug)
     }
 
-    /// Handles a DHCPDECLINE (RFC 2131 4.3.3). Under RFC 1541 the address was in `ciaddr`.
+    /// Handles a DHCPDECLINE, by which a client reports that its new address is already in use (RFC
+    /// 2131 4.3.3). The address is read from option 50. Clients that follow the older RFC 1541 put
+    /// it in `ciaddr`, which some profiles ignore.
     pub(super) fn decline(&mut self, asked: RequestContext<'_>, now: Now, out: &mut ServerOut) {
         let old = (!self.config.profile.ignores_old_decline).then_some(asked.request.client);
         let Some(address) = asked.request.requested().or(old) else { return };

@@ -28,17 +28,20 @@ pub struct ResolverConfig {
 /// An input to a resolver.
 #[derive(Clone, Debug)]
 pub enum ResolverInput<'a> {
-    /// The host's addresses have changed to these.
+    /// The host's IP addresses have changed. The value is the new list.
     Addresses(Vec<Ipv4Addr>),
-    /// A DHCP lease supplies these DNS servers and this domain.
+    /// The host has obtained a DHCP lease. The fields are the DNS servers and the DNS domain from
+    /// the lease.
     Lease(&'a [Ipv4Addr], Option<DnsName>),
-    /// A program looks up a name. The request number is returned in [`ResolverOutput::Resolved`].
+    /// A program looks up a name. The fields are a request number, the name, and the kind of
+    /// program. The request number is returned in [`ResolverOutput::Resolved`].
     Resolve(u32, NetbiosName, CallerKind),
-    /// The result of the [`ResolverOutput::AskNetbios`] with this request number.
+    /// The NetBIOS lookup requested by [`ResolverOutput::AskNetbios`] has finished. The fields are
+    /// the request number, the addresses found, and the outcome of the lookup.
     Netbios(u32, &'a [Ipv4Addr], LookupOutcome),
     /// A datagram arrived: its source, the local port and the payload.
     Datagram(SocketAddrV4, u16, &'a [u8]),
-    /// `ipconfig /flushdns`.
+    /// The user ran `ipconfig /flushdns`, which empties the resolver's cache.
     Flush,
 }
 
@@ -47,11 +50,12 @@ pub enum ResolverInput<'a> {
 pub enum ResolverOutput {
     /// Send a datagram: the local port, the destination and the payload.
     Send(u16, SocketAddrV4, ByteRange),
-    /// Multicast a datagram from [`CLIENT_PORT`](crate::CLIENT_PORT) to this port on the local
-    /// link.
+    /// Multicast a datagram from [`CLIENT_PORT`](crate::CLIENT_PORT) on the local link. The fields
+    /// are the destination port and the payload.
     Multicast(u16, ByteRange),
-    /// Look up a name through NetBT. A [`ResolverInput::Netbios`] with the same request number must
-    /// follow.
+    /// Look up a name through NetBT. The fields are a request number, the name, and the NetBIOS
+    /// methods to use. The host must respond with a [`ResolverInput::Netbios`] that has the same
+    /// request number.
     AskNetbios(u32, NetbiosName, LookupSources),
     /// A lookup has finished.
     Resolved {

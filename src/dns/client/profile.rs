@@ -23,28 +23,32 @@ pub enum NameSource {
     Wins,
     /// NetBIOS, restricted to broadcast.
     Broadcast,
-    /// A placeholder in the file sharing order that expands to the whole order for socket programs.
+    /// A placeholder for use in `ResolverProfile::smb_order`. It stands for all the sources in
+    /// `ResolverProfile::order`, the lookup order of socket programs.
     Sockets,
 }
 
-/// A sequence of stages. The sources within a stage are queried concurrently, and the first answer
-/// wins.
+/// The order in which a resolver tries name sources, as a list of stages. The stages run one after
+/// another. The sources within a stage are queried concurrently, and the first answer wins.
 pub type SourceOrder = Vec<Vec<NameSource>>;
 
 /// The schedule on which a query is sent to DNS servers until one responds.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum RetrySchedule {
-    /// A list of attempts. Each has a server index (clamped to the last server) or `None` for all
-    /// servers, and a timeout in milliseconds.
+    /// An explicit list of attempts, each given as the server to ask and a timeout in milliseconds.
+    ///
+    /// The server is an index into the host's list of DNS servers, or `None` to ask all servers at
+    /// once. An index past the end of the list selects the last server.
     Tries(&'static [(Option<usize>, u64)]),
-    /// A number of rounds in which each server is tried in turn, and the timeout per attempt in
-    /// milliseconds.
+    /// Each server is tried in turn, and this is repeated for several rounds. The fields are the
+    /// number of rounds and the timeout per attempt in milliseconds.
     Rounds(usize, u64),
 }
 
 impl RetrySchedule {
-    /// Returns which of the `servers` servers to query after `sent` attempts, and the timeout.
-    /// Returns `None` if the schedule is exhausted.
+    /// Returns the next attempt, given that `sent` attempts have been made and that the host has
+    /// `servers` DNS servers. The result is the range of server indexes to query and the timeout.
+    /// Returns `None` if no attempt is left.
     pub(super) fn next(self, sent: usize, servers: usize) -> Option<(Range<usize>, SimDuration)> {
         let last = servers.checked_sub(1)?;
         let (place, wait) = match self {
@@ -72,10 +76,12 @@ pub struct ResolverProfile {
     pub head_start: Option<SimDuration>,
     /// The schedule for querying DNS servers.
     pub retries: RetrySchedule,
-    /// The number of leading labels that devolution may strip from the host's domain, down to two
-    /// labels. Applies only without a search list.
+    /// How many times the resolver may retry with a shorter suffix, by removing the first label of
+    /// the host's domain (devolution). The suffix always keeps at least two labels. This applies
+    /// only if the host has no suffix search list.
     pub devolution: u8,
-    /// Whether a short name is finally also queried without a suffix, even after a timeout.
+    /// Whether the resolver queries DNS for a single-label name without any suffix, after it has
+    /// tried the suffixes. This last query is sent even if the earlier queries timed out.
     pub asks_bare_name: bool,
     /// The maximum time for which a positive answer is cached (MaxCacheTtl).
     pub cache_life: SimDuration,
@@ -105,9 +111,10 @@ fn in_turn(sources: &[NameSource]) -> SourceOrder {
 
 impl ResolverProfile {
     /// Returns the profile of NT 4.0 with the given service pack (Q139270, Q198550, Q214467).
-    /// Service pack 0 also covers older systems.
+    /// Service pack 0 also stands for older systems.
     ///
-    /// File sharing does not use DNS unless EnableDns is set.
+    /// In this profile, file sharing resolves names only through NetBIOS, as it does on NT 4.0
+    /// unless `EnableDns` is set.
     pub fn nt40(service_pack: u8) -> ResolverProfile {
         ResolverProfile {
             order: in_turn(&[HostsFile, Dns, Netbios]),
@@ -138,8 +145,10 @@ impl ResolverProfile {
         }
     }
 
-    /// Returns the profile of Windows 2000 (KB172218, cc977482). File sharing tries ports 445 and
-    /// 139 concurrently (KB204279).
+    /// Returns the profile of Windows 2000 (KB172218, cc977482).
+    ///
+    /// In this profile, file sharing queries DNS and NetBIOS concurrently, because Windows 2000
+    /// tries ports 445 and 139 at the same time (KB204279).
     pub fn w2k() -> ResolverProfile {
         ResolverProfile {
             smb_order: vec![vec![HostsFile], vec![Dns, Netbios]],
@@ -174,8 +183,8 @@ impl ResolverProfile {
         }
     }
 
-    /// Returns the profile of Windows Vista, 7 and Server 2008, which send two LLMNR queries before
-    /// NetBIOS, as captured.
+    /// Returns the profile of Windows Vista, 7 and Server 2008. Packet captures show that these
+    /// systems send two LLMNR queries before they try NetBIOS.
     pub fn vista() -> ResolverProfile {
         let (order, smb_order) = (in_turn(&[HostsFile, Dns, Llmnr, Netbios]), in_turn(&[Sockets]));
         ResolverProfile { order, smb_order, llmnr: true, ..ResolverProfile::xp() }
@@ -190,8 +199,8 @@ impl ResolverProfile {
         }
     }
 
-    /// Returns the profile of the 2016 releases of Windows 10 and Server. As captured, DNS gets a
-    /// head start of 7 seconds.
+    /// Returns the profile of the 2016 releases of Windows 10 and Windows Server. Packet captures
+    /// show that these systems wait up to 7 seconds for DNS before they try the other sources.
     pub fn w2016() -> ResolverProfile {
         ResolverProfile {
             order: vec![vec![HostsFile], vec![Dns], vec![Netbios, Mdns, Llmnr]],
@@ -231,10 +240,11 @@ impl ResolverProfile {
         }
     }
 
-    /// Returns the profile of Samba with systemd-resolved 252 and Debian's `hosts:` line, which
-    /// never reaches WINS.
+    /// Returns the profile of Samba with systemd-resolved 252 and Debian's `hosts:` line in
+    /// `nsswitch.conf`. With that line, lookups by socket programs never reach WINS.
     ///
-    /// For an unresponsive server, only the total timeout of 120 seconds was measured.
+    /// For an unresponsive server, only the total timeout of 120 seconds was measured, not the
+    /// individual retry intervals.
     pub fn resolved() -> ResolverProfile {
         ResolverProfile {
             order: in_turn(&[HostsFile, Dns, Llmnr]),

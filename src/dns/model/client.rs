@@ -22,8 +22,8 @@ use winstorm_wire::name_notices::NetworkSettings;
 pub(crate) struct ResolverService {
     config: Arc<ResolverConfig>,
     computer: Box<str>,
-    /// The resolver state machine. It exists before the host has an address so that it can be
-    /// notified of the DHCP lease.
+    /// The resolver state machine. The resolver is created before the host has an address, so that
+    /// it can receive the DNS settings from the host's DHCP lease.
     pub(super) machine: Resolver,
     /// The subnets on which the resolver answers LLMNR and mDNS queries.
     listens_on: Vec<SubnetId>,

@@ -13,8 +13,8 @@ pub(super) fn dns_name(builder: &mut PlanBuilder<'_>, text: &str, span: Span) ->
     text.parse::<DnsName>().map_err(|why| builder.report_error(span, why.to_string())).ok()
 }
 
-/// Reads a list of DNS server addresses. A host that is not a DNS server is only a warning, because
-/// its silence may be intended.
+/// Reads a list of DNS server addresses. Naming a host that is not a DNS server produces a warning
+/// rather than an error, because a scenario may want a server that never answers.
 pub(super) fn dns_addresses(builder: &mut PlanBuilder<'_>, nodes: &[Item]) -> Vec<Ipv4Addr> {
     for node in nodes {
         let entry =

@@ -25,8 +25,8 @@ impl DnsService {
     }
 }
 
-/// Carries out the server's outputs. A reply to the sender of `asked` is sent from the address that
-/// the request was sent to.
+/// Carries out the DNS server's outputs. `asked` is the request being handled, if any. The reply to
+/// that request is sent from the same address that the request was sent to.
 fn apply_outputs(
     out: &Outbox<DnsServerOutput>,
     asked: Option<&Received<'_>>,

@@ -102,7 +102,9 @@ fn with_replicas(plan: &WorldPlan, host: HostRef, config: &DnsServerConfig) -> D
     config
 }
 
-/// Records the names that DNS provides and NetBIOS does not, for the oracles that evaluate lookups.
+/// Adds to the plan the short names that DNS provides and NetBIOS does not. These come from zone
+/// records, hosts files, and hosts without NetBIOS. The oracles use these names to judge whether a
+/// lookup returned the right address.
 fn declare_dns_names(plan: &mut WorldPlan) {
     let mut given = Vec::new();
     for (first, hosts) in plan.by_group() {

@@ -233,7 +233,8 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     Some(given.into_iter().fold(step, Step::with_fact))
 }
 
-/// Describes a record as the text that follows its name.
+/// Describes a DNS record with a phrase that can follow the record's name, such as `is at 10.1.0.5`
+/// or `is an alias of files.corp`.
 pub(super) fn describe_record(data: &ZoneData) -> String {
     match data {
         ZoneData::Alias(to) => format!("is an alias of {to}"),
@@ -243,9 +244,11 @@ pub(super) fn describe_record(data: &ZoneData) -> String {
     }
 }
 
-/// Returns the short names that `records` define, with their holders.
+/// Returns the NetBIOS forms of the names that `records` define, each with the host or address that
+/// it should resolve to. Aliases are followed to their targets.
 ///
-/// A lookup that returns such a holder counts as correct, as it does for a static mapping.
+/// The oracles count a lookup that returns such a host or address as correct, as they do for a
+/// static WINS mapping.
 pub(super) fn names_defined_by(plan: &WorldPlan, records: &ZoneRecords) -> Vec<NameAssignment> {
     /// The maximum number of records followed in an alias chain.
     const DEPTH: usize = 8;
@@ -280,8 +283,8 @@ pub(super) fn names_defined_by(plan: &WorldPlan, records: &ZoneRecords) -> Vec<N
     given
 }
 
-/// Records the names that DNS assigns to hosts as aliases, because they appear in no NetBT name
-/// table.
+/// Records in the plan each name in `given` that DNS assigns to a host, as an alias of that host.
+/// The plan needs these entries because such names do not appear in any host's NetBT name table.
 pub(super) fn note_aliases(plan: &mut WorldPlan, given: &[NameAssignment]) {
     plan.parts.of_mut().extend(given.iter().filter_map(|given| match given.holder {
         Assignee::Host(host) => Some(NetbiosAlias(given.name, host)),

@@ -21,8 +21,9 @@ use zone::{AnswerLocation, ttl_seconds};
 const FORWARDER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
 /// The maximum length of an alias chain. A longer chain is treated as a loop.
 const ALIASES_MAX: usize = 8;
-/// The maximum number of concurrent upstream requests, and of client requests waiting on each.
-/// Excess requests are dropped.
+/// The maximum number of requests that can be outstanding at forwarders and WINS servers. The same
+/// limit applies to the number of client requests that wait for each of those requests. Excess
+/// requests are dropped.
 const WAITING_MAX: usize = 1024;
 /// The maximum number of names in a zone. A full zone refuses to register new names.
 const RECORDS_MAX: usize = 2_000_000;
@@ -214,7 +215,8 @@ impl DnsServer {
         }
     }
 
-    /// Sends the request to the first remaining server, or fails it if no server is left.
+    /// Sends a request to the next forwarder or WINS server in its list. If no server is left,
+    /// sends a failure or a negative answer to the waiting clients.
     fn send_upstream_request(
         &mut self,
         id: u16,
@@ -375,8 +377,8 @@ impl Machine for DnsServer {
     }
 }
 
-/// Returns `forwarders` without the one that forwarded this request, because two servers may
-/// forward to each other.
+/// Returns `forwarders` without the server that sent the request `asker`. This prevents a loop
+/// between two servers that forward to each other.
 fn eligible_forwarders(forwarders: &[Ipv4Addr], asker: &WaitingRequest) -> Vec<Ipv4Addr> {
     let has_asked =
         |server| asker.aliases.is_empty() && asker.from == SocketAddrV4::new(server, PORT);

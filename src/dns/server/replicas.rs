@@ -7,10 +7,11 @@ use crate::{DnsBody, DnsMessage, DnsName};
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 
-/// The retransmission interval, chosen to match the change notification delay within a site.
+/// How long to wait before resending an unacknowledged update to another server of the zone. The
+/// value matches the delay of Active Directory's change notifications within a site.
 const RETRY: SimDuration = SimDuration::from_secs(15);
 
-/// The updates that one replica has not acknowledged.
+/// The dynamic updates that another server of the same zone has not yet acknowledged.
 #[derive(Default, Debug)]
 pub(super) struct ReplicaBacklog {
     waiting: BTreeMap<DnsName, DnsBody>,

@@ -13,8 +13,8 @@ pub enum ZoneData {
     Addresses(Vec<Ipv4Addr>),
     /// Dynamically registered A records, with their time to live in seconds.
     Registered(Vec<Ipv4Addr>, u32),
-    /// A CNAME record, or an SRV record if the name is the one under which domain controllers are
-    /// listed.
+    /// A record that points to another name. This is normally a CNAME record. For the name under
+    /// which a domain lists its controllers, it is an SRV record.
     Alias(DnsName),
 }
 
@@ -23,9 +23,11 @@ pub enum ZoneData {
 pub struct WinsLookup {
     /// The WINS servers, in query order. Empty if the zone has no WINS record.
     pub servers: Vec<Ipv4Addr>,
-    /// How long to wait for each WINS server (`L`).
+    /// How long to wait for each WINS server. This is the `L` (lookup timeout) value of the WINS
+    /// record.
     pub timeout: SimDuration,
-    /// How long an answer from WINS is cached (`C`).
+    /// How long an answer from WINS is cached. This is the `C` (cache timeout) value of the WINS
+    /// record.
     pub cache: SimDuration,
 }
 
@@ -39,8 +41,8 @@ pub struct Zone {
     pub ttl: SimDuration,
     /// Whether hosts may register by dynamic update.
     pub dynamic_update: bool,
-    /// The other servers that hold this zone. They are sent its updates, in place of Active
-    /// Directory replication.
+    /// The addresses of the other DNS servers that hold this zone. This server forwards each
+    /// dynamic update to them, which stands in for Active Directory replication.
     pub replicas: Vec<Ipv4Addr>,
     /// The servers to forward to. If not empty, the zone is a conditional forwarder and holds no
     /// records.
@@ -79,8 +81,8 @@ pub struct DnsServerConfig {
     pub forwarders: Vec<Ipv4Addr>,
     /// The GlobalNames zone, keyed by single label (cc816610).
     pub global_names: BTreeMap<DnsName, ZoneData>,
-    /// Whether GlobalNames takes precedence over the queried zone. Microsoft's documents state both
-    /// orders.
+    /// Whether a record in the GlobalNames zone takes precedence over a record in the queried zone.
+    /// This is configurable because Microsoft's documents disagree about the order.
     pub global_names_first: bool,
     /// Whether dynamic updates are refused for names that are in GlobalNames (BlockUpdates).
     pub block_updates: bool,
@@ -95,7 +97,11 @@ pub(super) enum AnswerLocation<'a> {
 }
 
 impl DnsServerConfig {
-    /// Returns the index of the zone that contains `name`, or as the error the forwarders to query
+    /// Returns the index of the most specific zone that contains `name`.
+    ///
+    /// # Errors
+    ///
+    /// If this server does not hold the records for `name`, returns the forwarders to query
     /// instead.
     pub(super) fn zone_of(&self, name: &DnsName) -> Result<usize, &[Ipv4Addr]> {
         let around = self.zones.iter().enumerate().filter(|(_, zone)| name.is_in(&zone.name));
@@ -106,10 +112,12 @@ impl DnsServerConfig {
         }
     }
 
-    /// Determines the source of the answer for `name`.
+    /// Determines where the answer for `name` comes from: a local record, an alias, WINS or a
+    /// forwarder.
     ///
-    /// `is_target` is `true` if `name` is the target of an alias. GlobalNames is then skipped,
-    /// because otherwise `erp` could not point to `erp.plant`.
+    /// `is_target` is `true` if `name` is the target of an alias. The GlobalNames zone is then
+    /// skipped. Otherwise, a GlobalNames alias from `erp` to `erp.plant` would match its own target
+    /// again.
     pub(super) fn find(&self, name: &DnsName, is_target: bool) -> AnswerLocation<'_> {
         let zone = match self.zone_of(name) {
             Ok(place) => &self.zones[place],

@@ -10,8 +10,8 @@ use winstorm_scenario::{Plan, StepRef};
 use winstorm_sim::kind;
 use winstorm_sim::net::PacketEvent;
 
-/// The maximum number of actions kept. Beyond it, the older half is discarded, except for faults
-/// and steps.
+/// The maximum number of actions kept in a causal trace. When the limit is exceeded, the older half
+/// of the actions is discarded. Faults and steps are never discarded.
 const ACTIONS_MAX: usize = 1_000_000;
 
 /// A fault occurrence or step that can be disabled to test whether it caused a failure.
@@ -25,7 +25,8 @@ pub(super) enum Suspect {
 /// An entry in a causal trace: an incident, or the sending of a message.
 #[derive(Debug)]
 pub(super) struct TracedAction {
-    /// The incident. For a message, its description is a noun phrase.
+    /// The record of what happened. If the action is the sending of a message, the record's
+    /// description is a noun phrase such as `a query for FILES<20>`.
     pub incident: Incident,
     pub message: Option<MessageDelivery>,
     pub suspect: Option<Suspect>,
@@ -52,7 +53,7 @@ pub(super) struct CausalTrace {
     pub marked: BTreeSet<SimTime>,
     /// The recorded actions, in chronological order.
     pub actions: Vec<TracedAction>,
-    /// The index in `deeds` of each message, by message number.
+    /// Maps each message's number to the index in `actions` of the action that sent the message.
     message_indices: BTreeMap<u64, usize>,
 }
 
@@ -82,14 +83,16 @@ impl CausalTrace {
         }
     }
 
-    /// Returns the sending of the message that triggered `action`, if it was recorded.
+    /// Returns the action that sent the message to which `action` was a reaction. Returns `None` if
+    /// `action` was not triggered by a message, or if the sending was not recorded.
     pub(crate) fn triggered_by(&self, action: &TracedAction) -> Option<&TracedAction> {
         let ActionTrigger::Message(number) = action.trigger else { return None };
         self.message_indices.get(&number).map(|&place| &self.actions[place])
     }
 
-    /// Returns an excerpt covering the times from `before` actions before the index `place` to
-    /// `after` actions after it.
+    /// Returns an excerpt of the trace around the action at index `place`. The excerpt starts at
+    /// the time of the action `before` positions earlier, and ends at the time of the action
+    /// `after` positions later.
     pub(super) fn excerpt(&self, place: usize, before: usize, after: usize) -> Option<Excerpt> {
         let at = |place: usize| {
             self.actions.get(place).or(self.actions.last()).map(|action| action.incident.at)

@@ -15,23 +15,30 @@ use winstorm_scenario::metrics::{
     ComparisonRun, NoPassingRun, Reason, RunDivergence, RunResult, Verdict,
 };
 
-/// The event budget of the search over faults, and of the search over seeds. `SEARCH_RUNS` bounds
-/// the number of runs (min, max) regardless.
+/// The total number of simulation events to spend on searching for a passing run. The budget
+/// applies separately to the runs with one fault removed and to the runs with other seeds.
+///
+/// `SEARCH_RUNS` sets a minimum and a maximum number of runs, which override this budget.
 const SEARCH_EVENTS: u64 = 30_000_000;
 const SEARCH_RUNS: (usize, usize) = (2, 100);
 
-/// The number of passing seeds from which the nearest is chosen.
+/// The number of passing seeds to collect before choosing the one whose faults are most like those
+/// of the failing run.
 const SEEDS_COMPARED: usize = 8;
 
-/// The largest time difference at which two actions count as the same action, shifted.
+/// The largest time difference at which matching actions in two compared runs are treated as the
+/// same action.
 const SHIFT_MAX: SimDuration = SimDuration::from_mins(1);
 
 impl Diagnosis<'_> {
-    /// Returns the nearest passing run, or a summary of the attempts if none passes.
+    /// Searches for a passing run that is as similar as possible to the failing run.
+    ///
+    /// The same seed is tried first, with one fault removed at a time. Other seeds are tried next.
+    /// If no run passes, the inner `Err` gives the number of runs tried.
     ///
     /// # Errors
     ///
-    /// Returns an [`DiagnosisError`] if a replay is interrupted or cannot be built.
+    /// Returns a [`DiagnosisError`] if a replay is interrupted or cannot be built.
     pub fn nearest(&self) -> Result<Result<ComparisonRun, NoPassingRun>, DiagnosisError> {
         let runs = self.runs_within(SEARCH_EVENTS).clamp(SEARCH_RUNS.0, SEARCH_RUNS.1);
         let begun =
@@ -54,7 +61,9 @@ impl Diagnosis<'_> {
         Ok(nearest.ok_or(NoPassingRun { faults: begun.min(runs), seeds: runs }))
     }
 
-    /// Returns the number of faults before the failure that occur in only one of the two runs.
+    /// Measures how much the run `other` differs from the failing run. Returns the number of faults
+    /// that occur in only one of the two runs, counting only faults that begin by the time of the
+    /// failure.
     fn distance(&self, other: &RunResult) -> u32 {
         let mut balance: BTreeMap<String, i32> = BTreeMap::new();
         for (run, sign) in [(self.result, 1), (other, -1)] {
@@ -69,7 +78,7 @@ impl Diagnosis<'_> {
     ///
     /// # Errors
     ///
-    /// Returns an [`DiagnosisError`] if a replay is interrupted or cannot be built.
+    /// Returns a [`DiagnosisError`] if a replay is interrupted or cannot be built.
     pub fn diff(&self, other: ComparisonRun) -> Result<RunDivergence, DiagnosisError> {
         let (at, trace, focus) = self.failure_context()?;
         let verdict = self.rerun(options_of(other))?.verdict();
@@ -92,8 +101,10 @@ fn options_of(other: ComparisonRun) -> RunOptions<'static> {
     }
 }
 
-/// Pairs the actions common to both runs and sorts all rows by time, starting at the last pair
-/// before the first difference.
+/// Aligns the actions of the failing run (`ours`) and of the comparison run (`theirs`) in rows
+/// sorted by time. An action that occurs in both runs takes a single row.
+///
+/// The result starts one row before the first difference between the runs.
 fn side_by_side(
     ours: Vec<Reason>,
     theirs: Vec<Reason>,

@@ -10,19 +10,24 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::Excerpt;
 
-/// The number of rows recorded from the start of the run. The excerpts around faults and steps
-/// share `ROWS_AROUND` more. A row takes about 80 bytes on the page.
+/// The number of message diagram rows recorded at the start of the run. A row takes about 80 bytes
+/// on the report page.
+///
+/// The excerpts around faults and steps share a further `ROWS_AROUND` rows.
 const ROWS_AT_START: usize = 6_000;
 const ROWS_AROUND: usize = 18_000;
-/// The maximum number of moments that get an excerpt; later ones get none.
+/// The maximum number of points in time around which an excerpt is recorded. These points are the
+/// steps and the starts and ends of faults. Points beyond the limit get no excerpt.
 const MOMENTS_MAX: usize = 600;
-/// How long before its moment an excerpt begins.
+/// How long before a step, or before the start or end of a fault, the recording of an excerpt
+/// begins.
 const LEAD: SimDuration = SimDuration::from_secs(2);
 
 /// A tracer that records excerpts of a run.
 pub struct ExcerptRecorder {
     trace: CausalTrace,
-    /// The number of additional rows allowed from each time on.
+    /// The schedule of the row budget. When the run reaches one of these times, the given number of
+    /// additional rows may be recorded.
     allowances: BTreeMap<SimTime, usize>,
     /// The earliest time in `allowances`.
     next: SimTime,

@@ -8,7 +8,8 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Violation};
 use winstorm_scenario::{EntryRef, ExpectPlan, Plan};
 
-/// The approximate number of events before a failure that are traced.
+/// The approximate number of simulation events that are traced in detail, counting back from the
+/// failure.
 const TRACED_EVENTS: u64 = 600_000;
 
 /// A failed run under diagnosis.
@@ -74,7 +75,8 @@ impl<'a> Diagnosis<'a> {
         if (self.stopped)() { Err(DiagnosisError::Stopped) } else { Ok(result) }
     }
 
-    /// Returns the violation of the same expectation or invariant in the run `other`, if any.
+    /// Returns the violation in the run `other` of the expectation or invariant being diagnosed.
+    /// Returns `None` if `other` does not violate it.
     pub(super) fn violation_in<'r>(&self, other: &'r RunResult) -> Option<&'r Violation> {
         self.outcome_in(other)?
             .violation
@@ -82,7 +84,8 @@ impl<'a> Diagnosis<'a> {
             .filter(|it| it.invariant == self.violation.invariant)
     }
 
-    /// Returns the result of the same expectation or invariants in the run `other`.
+    /// Returns the result that the run `other` has for the expectation or invariant being
+    /// diagnosed.
     pub(super) fn outcome_in<'r>(&self, other: &'r RunResult) -> Option<&'r ExpectationResult> {
         match self.violation.invariant {
             None => other.expectations.get(self.failure_index()?),
@@ -90,8 +93,10 @@ impl<'a> Diagnosis<'a> {
         }
     }
 
-    /// Returns how many runs like this one fit in a budget of `events` events. Work is limited by
-    /// count rather than time, so that the results are the same on every computer.
+    /// Returns how many replays of the failing run fit in a budget of `events` simulation events.
+    ///
+    /// The budget is a number of events rather than an amount of real time, so that a diagnosis
+    /// gives the same result on every computer.
     pub(super) fn runs_within(&self, events: u64) -> usize {
         (events / self.result.events.max(1)) as usize
     }

@@ -9,24 +9,30 @@ use std::collections::BTreeSet;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, mentions};
 
-/// The number of most recent actions on the failure's objects whose participants count as involved.
+/// The number of recent actions used to decide which hosts are involved in a failure.
+///
+/// Only actions on the objects that the failure mentions, such as names or groups, are counted. The
+/// hosts that performed or received those actions are considered involved.
 const INVOLVING_ACTIONS: usize = 12;
 
 /// How relevant an action is to a failure, from least to most.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Relevance {
-    /// The action concerns, as a whole, a host that interacted with the failure's objects or hosts.
+    /// The action was performed by a host that the failure does not mention, but that recently
+    /// interacted with the hosts or objects that it does mention.
     Involved,
-    /// The action concerns, as a whole, a host that the failure names.
+    /// The action was performed or received by a host that the failure mentions, but concerns no
+    /// object that the failure mentions.
     Host,
-    /// The action concerns an object that the failure names.
+    /// The action concerns an object, such as a name or a group, that the failure mentions.
     Object,
-    /// The action concerns a named object, and a named host performed or received it.
+    /// The action concerns an object that the failure mentions, and was performed or received by a
+    /// host that the failure also mentions.
     Both,
 }
 
 pub(super) struct Focus {
-    /// The description of the failure, which occurred at `at`.
+    /// The description of the failure. The field `at` holds the time of the failure.
     pub description: String,
     pub at: SimTime,
     /// The word stems of the expectation's description.
@@ -34,9 +40,12 @@ pub(super) struct Focus {
     objects: Vec<String>,
     hosts: BTreeSet<ActorId>,
     involved: BTreeSet<ActorId>,
-    /// The hosts that have failed to reach an involved host since the last action on the objects,
-    /// and the time of that action. These hosts are the ones expected to act, so what they do
-    /// instead explains why nothing happens.
+    /// The hosts that are expected to take over from an unreachable host, and the time of the last
+    /// action on an object that the failure mentions.
+    ///
+    /// A host is included if, since that time, it sent a message to a host in `involved` and the
+    /// message was lost. The later actions of these hosts explain why nothing further happened to
+    /// the objects.
     survivors: (BTreeSet<ActorId>, SimTime),
 }
 
@@ -138,8 +147,9 @@ impl Focus {
         }
     }
 
-    /// Returns whether a fault targets a host that the failure names, or a step names one of its
-    /// objects.
+    /// Returns `true` if the fault or step in `action` directly targets the subject of the failure.
+    /// A fault does so if it targets a host that the failure mentions. A step does so if its
+    /// description names an object that the failure mentions.
     pub(crate) fn is_hit_by(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
         let is_victim =
             |&host: &ActorId| action.incident.about.iter().any(|it| it == trace.name(host));
@@ -147,8 +157,9 @@ impl Focus {
             || self.objects.iter().any(|it| mentions(&action.incident.description, it))
     }
 
-    /// Returns whether a fault or step may affect the hosts or objects of the failure. A fault
-    /// without target hosts affects the network, so it always may.
+    /// Returns `true` if the fault or step in `action` may affect the hosts or objects involved in
+    /// the failure. This is always assumed for a fault without target hosts, because such a fault
+    /// affects the network.
     pub(crate) fn is_touched_by(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
         let incident = &action.incident;
         let hosts = self.hosts.iter().chain(&self.involved).map(|&host| trace.name(host));
@@ -169,8 +180,10 @@ fn parties(action: &TracedAction) -> impl Iterator<Item = ActorId> + '_ {
     others.chain([action.incident.actor])
 }
 
-/// Returns the prefixes of the long words and numbers in `text`. Short ones occur in every
-/// sentence.
+/// Extracts keywords from `text` for matching actions to the topic of an expectation.
+///
+/// Returns the first seven letters of each long lowercase word, and the first four digits of each
+/// long number. Shorter words are skipped because they occur in every sentence.
 fn stems(text: &str) -> impl Iterator<Item = &str> {
     text.split(' ').filter_map(|word| {
         let number = word.get(..4).filter(|stem| stem.bytes().all(|c| c.is_ascii_digit()));

@@ -13,14 +13,16 @@ use winstorm_sim::net::DropCause;
 /// any protocol.
 const LATE: SimDuration = SimDuration::from_millis(250);
 
-/// The number of recent relevant actions among which an identical action counts as a repetition.
+/// The number of recent clues that are checked for a duplicate of an action. A duplicate is
+/// reported as a repetition count instead of as a separate clue.
 const REPEATS_WITHIN: usize = 8;
 
-/// The number of relevant actions searched for the message that an expired deadline was waiting
-/// for.
+/// The number of earlier relevant actions to search when a host's timer has expired. The search
+/// looks for the message that the host was waiting for.
 const AWAITED_WITHIN: usize = 30;
 
-/// The extra weight of an action that mentions the topic of the expectation.
+/// The bonus added to an action's ranking as a cause of a failure if the action mentions the topic
+/// of the failed expectation.
 const ON_TOPIC: usize = 6;
 
 /// A candidate reason for a failure, with the data used to rank it.
@@ -28,9 +30,12 @@ pub(super) struct Clue {
     pub reason: Reason,
     /// The index of the action in the causal trace.
     pub index: usize,
-    /// The actor and description, without numbers.
+    /// The actor's name and the action's description, with times and counts removed. Clues with the
+    /// same text here are treated as repetitions.
     pub shape: String,
-    /// The `shape`, with the host reduced to its role unless the failure names it.
+    /// The same text as `shape`, but with the host's name replaced by its role, such as `desk` for
+    /// `desk-7`. The name is kept if the failure mentions that host. Used to avoid listing the same
+    /// action for many similar hosts.
     pub role_shape: String,
     /// How informative the reason is; higher is better.
     pub weight: i32,
@@ -108,8 +113,9 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
     clues.into_iter().map(counted).collect()
 }
 
-/// Returns whether a host performed the action, and it is more than a routine message that arrived
-/// on time.
+/// Returns `true` if `action` is worth considering as a cause of a failure. Any action of a host
+/// qualifies, except the sending of a routine message that arrived on time. Faults and steps do not
+/// qualify.
 fn is_significant(action: &TracedAction) -> bool {
     match &action.message {
         Some(_) => action.incident.kind != IncidentKind::Routine || is_lost_or_late(action),

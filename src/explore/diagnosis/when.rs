@@ -10,20 +10,24 @@ use crate::run::RunOptions;
 use winstorm_base::{Fork, SimDuration, SimTime};
 use winstorm_scenario::metrics::Likelihood;
 
-/// The maximum number of bisections of the steepest rise. Bisection also stops at a width of
-/// `RESOLUTION`.
+/// The maximum number of times to halve the interval in which the failure's probability rises most
+/// steeply. The search also stops once the interval is no longer than `RESOLUTION`.
 const HALVINGS: usize = 10;
 const RESOLUTION: SimDuration = SimDuration::from_millis(100);
 
 impl Diagnosis<'_> {
-    /// Estimates the probability of the failure from each of `moments` times, with `tries` runs
-    /// each, and from additional times around the steepest rise.
+    /// Estimates how likely the failure had become at various times during the run.
     ///
-    /// `progress` receives the number of times done and the maximum total.
+    /// The run is replayed up to each of `moments` evenly spaced times, and continued from there
+    /// `tries` times with fresh random numbers. More times are then added where the share of
+    /// failing runs rises most steeply.
+    ///
+    /// `progress` receives the number of times evaluated so far and the maximum number to be
+    /// evaluated.
     ///
     /// # Errors
     ///
-    /// Returns an [`DiagnosisError`] if a replay is interrupted, cannot be built, or panics.
+    /// Returns a [`DiagnosisError`] if a replay is interrupted, cannot be built, or panics.
     pub fn when(
         &self,
         (moments, tries): (u32, u32),

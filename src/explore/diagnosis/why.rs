@@ -18,24 +18,29 @@ use winstorm_scenario::metrics::{
 };
 use winstorm_scenario::{ConditionEvaluation, Selection};
 
-/// The number of reasons in the short explanation. `CHAIN` is the number in the standard one.
+/// The number of reasons listed in the short explanation of a failure. The constant `CHAIN` is the
+/// number listed in the standard explanation.
 const BRIEF: usize = 3;
 const CHAIN: usize = 14;
 
-/// The total event budget of the replays that omit a fault or step. `TRIALS_MAX` limits their
-/// number.
+/// The total number of simulation events to spend on replays that test whether a fault or step
+/// caused the failure. Each such replay omits one fault or step. `TRIALS_MAX` limits the number of
+/// replays.
 const TRIAL_EVENTS: u64 = 4_000_000;
 const TRIALS_MAX: usize = 16;
 
-/// The number of message diagram rows before the failure. `ROWS_AROUND` is the number on each side
-/// of a reason.
+/// The number of message diagram rows shown before the failure. The constant `ROWS_AROUND` is the
+/// number of rows shown before and after each reason for the failure.
 const ROWS_BEFORE: usize = 3_000;
 const ROWS_AROUND: usize = 60;
 
-/// The delay beyond which a failure in a replay counts as a different failure.
+/// How much later than the original failure a replay may fail and still count as having the same
+/// failure.
 const SAME_WITHIN: SimDuration = SimDuration::from_secs(30);
 
-/// The weights of faults and steps, on the same scale as those of host actions.
+/// The ranking weight of a fault or step without which the failure does not occur.
+///
+/// This weight, `TOUCHING` and `UNRELATED` use the same scale as the weights of host actions.
 const NEEDED: i32 = 100;
 const TOUCHING: i32 = 9;
 const UNRELATED: i32 = -100;
@@ -45,7 +50,7 @@ impl Diagnosis<'_> {
     ///
     /// # Errors
     ///
-    /// Returns an [`DiagnosisError`] if a replay is interrupted or cannot be built.
+    /// Returns a [`DiagnosisError`] if a replay is interrupted or cannot be built.
     pub fn why(&self) -> Result<Explanation, DiagnosisError> {
         let (at, trace, focus) = self.failure_context()?;
         let mut warnings = Vec::new();
@@ -88,9 +93,13 @@ impl Diagnosis<'_> {
         Ok(Explanation { failure: self.failure.clone(), at, brief, chain, all, warnings, excerpts })
     }
 
-    /// Returns the last message lost while the necessary network fault `root` was active, since
-    /// losing messages is all that such a fault does. Returns `None` for an invariant, which must
-    /// hold whatever is lost.
+    /// Returns the clue for the last message that was lost while the fault `root` was active. A
+    /// network fault acts only by losing messages, so that message is the link between the fault
+    /// and the failure.
+    ///
+    /// Returns `None` unless `root` is a network fault without which the failure does not occur.
+    /// Also returns `None` if an invariant failed, because an invariant must hold no matter which
+    /// messages are lost.
     fn message_lost_to<'c>(
         &self,
         root: &Clue,
@@ -126,8 +135,11 @@ impl Diagnosis<'_> {
         Ok((at, trace, focus))
     }
 
-    /// Returns the time of the failure. A metric is evaluated at the end of the run; if it cannot
-    /// decrease, it failed at the end of the shortest run that violates its limit.
+    /// Returns the time at which the failure occurred.
+    ///
+    /// A limit on a metric is checked only at the end of the run. If the metric cannot decrease,
+    /// this method replays ever shorter runs to find the earliest time at which the limit was
+    /// exceeded.
     fn failure_time(&self) -> Result<SimTime, DiagnosisError> {
         const PRECISION: u64 = SimDuration::from_millis(1).0;
         let (mut sound, mut broken) = (0, self.violation.at.0);
@@ -162,8 +174,9 @@ impl Diagnosis<'_> {
         Some(Reason { at, who: "the goal".into(), description })
     }
 
-    /// Returns a clue for each fault and step before the failure, with the outcome of a replay
-    /// without it.
+    /// Returns a clue for each fault and step that preceded the failure. As far as the budget
+    /// allows, the run is replayed without each of them, and the clue states whether the failure
+    /// still occurred.
     fn suspects(
         &self,
         trace: &CausalTrace,
@@ -276,8 +289,8 @@ impl Diagnosis<'_> {
     }
 }
 
-/// Returns the first `count` clues that do not repeat each other, with at most one per host and
-/// instant.
+/// Returns the first `count` clues, skipping any that repeats an earlier clue. A clue is also
+/// skipped if an earlier one has the same host and time.
 fn top_clues<'a>(clues: &'a [Clue], count: usize) -> impl Iterator<Item = &'a Clue> {
     let (mut shapes, mut moments) = (BTreeSet::new(), BTreeSet::new());
     let is_new = move |clue: &&'a Clue| {

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::{DrawnActions, Plan};
 
-/// The label prefix of a fault that replaces the background loss of a link or subnet.
+/// The prefix of the label given to a `loss` fault that the shrinker adds in place of the random
+/// packet loss of a link or subnet.
 pub(super) const BACKGROUND_LOSS_LABEL: &str = "the usual loss on";
 
 /// A scenario together with a run of it that shows the failure.
@@ -22,23 +23,27 @@ pub(super) struct Counterexample {
     pub violated_at: SimTime,
     /// A description of the state at the time of the violation.
     pub found: String,
-    /// Whether no other failure occurs earlier.
+    /// Whether the failure being shrunk is the earliest failure in the run.
     pub is_first: bool,
     pub demand: PropertyKind,
-    /// The number of panel seeds with which the scenario fails, or 0 if this has not been measured.
+    /// The number of seeds, out of the shrinker's panel of test seeds, with which the scenario
+    /// fails. The value is 0 if this has not been measured.
     pub failing_seeds: u64,
 }
 
-/// The kind of the violated property, which determines the changes that would make it harder to
-/// satisfy.
+/// The kind of property that a failing scenario violates.
+///
+/// The kind restricts how the shrinker may change the scenario. A change must not make the property
+/// harder to satisfy, because the scenario could then fail for a different reason.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum PropertyKind {
     /// An invariant, which must hold under any faults.
     Invariant,
-    /// An expectation written for these particular faults, so no fault may end later.
+    /// An expectation that was written for the scenario's particular faults. The shrinker must not
+    /// make any fault end later.
     Expectation,
-    /// An expectation that something happens at all, or often enough. No fault may end later, and
-    /// the run may not be shorter.
+    /// An expectation that something happens at least once, or often enough. The shrinker must not
+    /// make any fault end later or make the run shorter.
     Liveness,
 }
 

@@ -11,10 +11,12 @@ use std::collections::BTreeSet;
 use winstorm_scenario::expand::expand;
 use winstorm_scenario::grammar::Kind;
 
-/// The maximum number of pieces into which a list is split. If thousands of items are needed,
-/// removing one gains nothing.
+/// The maximum number of pieces into which the shrinker splits a list when it tries to remove one
+/// piece at a time. If a failure needs thousands of items, removing a single one is not worth the
+/// runs.
 const PIECES_MAX: usize = 128;
-/// The maximum number of hosts at which merging one host into another is tried.
+/// The largest number of hosts that a scenario may have for the shrinker to try replacing one host
+/// with another.
 const MERGED_MAX: usize = 16;
 
 /// Returns the whole list, then its halves, its quarters, and so on.
@@ -51,7 +53,7 @@ fn entries_of(scenario: &ScenarioNode, key: &str) -> Vec<NodePath> {
     scenario.index_of(key).into_iter().flat_map(each).collect()
 }
 
-/// Returns candidates that remove the probes and the other expectations.
+/// Returns candidates that remove probes, and expectations other than the one that failed.
 pub(super) fn fewer_observers(best: &Counterexample) -> Vec<Candidate> {
     let mut paths = entries_of(&best.scenario, EXPECT);
     paths.retain(|path| best.plan.expects[path[1]].title() != best.fingerprint.violated);
@@ -70,14 +72,15 @@ pub(super) fn fewer_actions(best: &Counterexample) -> Vec<Candidate> {
     without_pieces(&best.scenario, &action_paths(&best.scenario))
 }
 
-/// Returns candidates that remove only the largest groups of faults and steps. Single entries are
-/// tried later, when runs are cheap.
+/// Returns candidates that remove all faults and steps, half of them, or a quarter of them.
+/// Removing single entries is left until the scenario is smaller and its runs are cheap.
 pub(super) fn far_fewer_actions(best: &Counterexample) -> Vec<Candidate> {
     const WHOLE_HALVES_AND_QUARTERS: usize = 1 + 2 + 4;
     fewer_actions(best).into_iter().take(WHOLE_HALVES_AND_QUARTERS).collect()
 }
 
-/// Returns candidates that remove hosts, last first, so that the others keep their addresses.
+/// Returns candidates that remove hosts. The last hosts are removed first, so that the remaining
+/// hosts keep their automatically assigned addresses.
 pub(super) fn fewer_hosts(best: &Counterexample) -> Vec<Candidate> {
     let names = Vec::from_iter(best.scenario.children_of("host").iter().flat_map(hosts_of).rev());
     let candidate = |piece: Vec<String>| {
@@ -88,8 +91,8 @@ pub(super) fn fewer_hosts(best: &Counterexample) -> Vec<Candidate> {
     pieces(&names).into_iter().skip(1).map(candidate).collect()
 }
 
-/// Returns candidates in which one host replaces another with the same services, such as one server
-/// instead of two.
+/// Returns candidates that each remove one host and redirect all references to it to another host
+/// with the same services. For example, a scenario with two servers may be reduced to one.
 pub(super) fn merged_hosts(best: &Counterexample) -> Vec<Candidate> {
     let entries = best.scenario.children_of("host");
     let hosts = entries.iter().flat_map(|it| hosts_of(it).into_iter().map(move |name| (name, it)));
@@ -117,7 +120,8 @@ fn references_to(scenario: &ScenarioNode, host: &str) -> Vec<NodePath> {
     paths.into_iter().filter(|path| scenario.section(path) != EXPECT).collect()
 }
 
-/// Returns a candidate that renames `desk-{7}` to `desk-7` once nothing uses its number.
+/// Returns a candidate that simplifies name templates with a single host, such as `desk-{7}` to
+/// `desk-7`. A template is left unchanged if its entry refers to the host's number as `{n}`.
 pub(super) fn plainer_names(_: &Counterexample) -> Vec<Candidate> {
     vec![Candidate::new("plain names of hosts", |it| remove_hosts(it, &BTreeSet::new()))]
 }
@@ -165,8 +169,11 @@ fn remove_hosts(scenario: &mut ScenarioNode, gone: &BTreeSet<String>) {
     scenario.cut(&dangling);
 }
 
-/// Returns a template for a subset `names` of the names of `template`. A single name keeps its
-/// braces if its number is used.
+/// Returns a name template that expands to `names`, which must be a subset of the names that
+/// `template` expands to.
+///
+/// A single name is returned without braces, unless `uses_number` says that the entry refers to the
+/// host's number as `{n}`.
 fn template_of(template: &str, names: &[String], uses_number: bool) -> String {
     let braces = template.split_once('{').zip(template.rsplit_once('}'));
     let Some(((before, _), (_, after))) = braces else { return template.to_string() };

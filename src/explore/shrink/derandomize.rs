@@ -15,16 +15,22 @@ use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{Boot, DrawnFault, Selection, WorkloadAction, WorkloadRef};
 
-/// The maximum number of fault occurrences written out. With more, it is their number that matters.
+/// The maximum number of fault occurrences that the shrinker writes out as individual entries. If a
+/// run has more, their total number matters rather than any single occurrence.
 const FAULTS_MAX: usize = 2000;
-/// The maximum number of hosts whose boots are written out.
+/// The maximum number of hosts whose random boot times the shrinker replaces with fixed times.
 const BOOTS_MAX: usize = 12;
-/// For a fault that an expectation names, the number of its last occurrences that are tried as the
-/// one referred to.
+/// The number of occurrences of a repeating fault that the shrinker tries as the target of an
+/// expectation's reference.
+///
+/// When each occurrence becomes its own entry, only one of them can keep the label that the
+/// expectation uses. The last few occurrences before the failure are tried in turn.
 const REFERENTS_MAX: usize = 4;
-/// The lead times to try, in seconds, between the loss of packets and the failure that it causes.
+/// The times, in seconds before the failure, at which the shrinker tries starting a total loss of
+/// packets.
 const LOSS_LEADS_S: [u64; 4] = [10, 60, 600, 3600];
-/// The number of variants tried before any that adds lines or intensifies faults.
+/// The number of scenario variants that the shrinker tries before it allows variants that make the
+/// file longer or the faults more severe.
 const PLAIN_VARIANTS: u64 = 24;
 const CERTAIN: &str = "100%";
 
@@ -124,8 +130,9 @@ fn add_actions(scenario: &mut ScenarioNode, actions: &[WorkloadAction]) {
     }
 }
 
-/// Returns a candidate that fixes the boot times as they were drawn. Hosts that share an entry are
-/// booted by steps.
+/// Returns a candidate that replaces random boot times with the times drawn in the failing run.
+/// Hosts that share an entry cannot have individual `boot` times, so the candidate adds a step to
+/// boot each of them.
 pub(super) fn boots_as_drawn(best: &Counterexample) -> Vec<Candidate> {
     let is_fixed = |boot| matches!(boot, Boot::Between { low, high } if low == high);
     let boots = best.drawn.boots.iter().map(|(host, at)| (&best.plan.hosts[host.index()], *at));
@@ -217,8 +224,9 @@ pub(super) fn fixed_ranges(best: &Counterexample) -> Vec<Candidate> {
     all
 }
 
-/// Returns the variant `number` of a counterexample, which may fail with more seeds. Ranges are
-/// fixed and times are shifted.
+/// Returns a candidate that randomly modifies the counterexample `of`, in the hope that the result
+/// fails with more seeds. The candidate replaces ranges with fixed values and shifts times.
+/// `number` seeds the random choices.
 pub(super) fn variant(of: Arc<Counterexample>, number: u64) -> Candidate {
     Candidate::new(format!("less left to the seed, variant {number}"), move |scenario| {
         let mut stream = RngFactory::new(number).stream("shrink/variant");
@@ -236,8 +244,9 @@ pub(super) fn variant(of: Arc<Counterexample>, number: u64) -> Candidate {
     })
 }
 
-/// Doubles the numeric parameters of faults. A disk that is twice as slow gives a fault twice as
-/// long to interrupt a write.
+/// Doubles the numeric parameters of all faults, such as the factor of `slow_disk`, to make the
+/// failure more likely. For example, a disk that is twice as slow gives another fault twice as long
+/// to interrupt a write.
 fn double_faults(scenario: &mut ScenarioNode) {
     let Some(faults) = scenario.get_mut("fault") else { return };
     faults.change_all(&mut |node| {
@@ -247,8 +256,11 @@ fn double_faults(scenario: &mut ScenarioNode) {
     });
 }
 
-/// Fixes every range at one of its values, and some probabilities at 100%. A race reproduces only
-/// if all of them are fixed.
+/// Replaces every range in the scenario with a single value from that range, and sets some
+/// probabilities to 100%.
+///
+/// All ranges are replaced at once because a race condition is reproducible only if none of its
+/// timings is random.
 fn fix_all(scenario: &mut ScenarioNode, stream: &mut RngStream) {
     for path in random_values(scenario) {
         let mut values = fixed_values(scenario.at(&path));

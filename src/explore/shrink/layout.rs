@@ -9,8 +9,8 @@ use winstorm_scenario::document::{is_literal, quoted, quoted_key};
 /// The maximum line length, unless a single value is longer.
 pub(super) const COLUMNS_MAX: usize = 110;
 const INDENT: &str = "    ";
-/// The top-level keys that are written first. `LAST` lists those written last; the others keep
-/// their order.
+/// The top-level keys that are written at the start of a shrunk scenario file. The keys in `LAST`
+/// are written at the end, and all remaining keys keep their original order.
 const FIRST: [&str; 3] = ["title", "duration", "seed"];
 const LAST: [&str; 5] = ["workload", "step", "fault", "probe", EXPECT];
 

@@ -9,10 +9,11 @@ use winstorm_scenario::{Span, bundle_members};
 
 /// The keys of the lists of timed actions.
 pub(super) const ACTION_LISTS: [&str; 2] = ["fault", "step"];
-/// The key of the expectations, which are never made harder to satisfy.
+/// The scenario key that holds the expectations. The shrinker never makes an expectation harder to
+/// satisfy.
 pub(super) const EXPECT: &str = "expect";
-/// The key of the swarm table. The table is never reduced, and is removed when its faults are
-/// written out.
+/// The scenario key that holds the swarm table. The shrinker never reduces this table. It removes
+/// the table when it replaces the table's random faults with explicit ones.
 pub(super) const SWARM: &str = "swarm";
 
 /// The path to a node: its index among its siblings at each level.
@@ -21,20 +22,23 @@ pub(super) type NodePath = Vec<usize>;
 /// A key with its value, an item of a list, or the whole scenario.
 #[derive(Clone)]
 pub(super) struct ScenarioNode {
-    /// The keys that the plugins define, by which new children get their kinds.
+    /// The scenario keys that the plugins define. Used to look up the kind of a newly added child.
     pub vocabulary: Arc<Vocabulary>,
     /// The key, or an empty string for a list item.
     pub key: String,
     pub form: NodeForm,
     /// The children of a list or table.
     pub children: Vec<ScenarioNode>,
-    /// The kind in the grammar. `Either` is resolved to the alternative that matches.
+    /// The kind of value that the scenario grammar expects here. If the grammar allows alternatives
+    /// (`Kind::Either`), this is the alternative that matches the value.
     pub kind: Kind,
     /// Whether the enclosing table is meaningless without this node.
     pub is_required: bool,
-    /// Whether the control scenario lacks this node.
+    /// Whether this node is a suspected cause of the failure. Suspect nodes are left out of the
+    /// control scenario, the variant that must pass.
     pub is_suspect: bool,
-    /// The keys that only the control scenario has, or that have another value there.
+    /// The children that the control scenario adds to this node, or to which it gives a different
+    /// value.
     pub control_overrides: Vec<ScenarioNode>,
 }
 
@@ -192,8 +196,10 @@ impl ScenarioNode {
             .for_each(|it| it.change_all(change));
     }
 
-    /// Removes the nodes at `paths`, and any node that becomes meaningless as a result. Returns
-    /// whether this node has become meaningless.
+    /// Removes the nodes at `paths`. A parent that loses a required child is removed too, as is a
+    /// parent that becomes empty, unless it is a table of settings.
+    ///
+    /// Returns `true` if this node itself should be removed for one of these reasons.
     pub(super) fn cut(&mut self, paths: &[impl AsRef<[usize]>]) -> bool {
         let (mut place, mut is_void) = (0, false);
         self.children.retain_mut(|part| {

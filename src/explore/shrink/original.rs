@@ -18,7 +18,9 @@ use winstorm_scenario::{
 
 /// The key under which every protocol lists the bugs that can be injected into it.
 const INJECTED_BUGS_KEY: &str = "planted";
-/// The extra time given to a goal that may only be late: (multiple of its deadline, minimum).
+/// The factor and the minimum that determine how much a goal's deadline is extended, to test
+/// whether the goal was merely reached late. The extension is the deadline multiplied by the
+/// factor, but at least the minimum.
 const MORE_TIME: (u64, SimDuration) = (3, SimDuration::from_secs(3600));
 
 impl From<Rejection> for ShrinkError {
@@ -30,7 +32,8 @@ impl From<Rejection> for ShrinkError {
     }
 }
 
-/// Loads `file` with `overrides` applied, and removes the keys that concern other runs.
+/// Loads `file` with `overrides` applied. Removes the keys `seed`, `small`, `kb` and `background`,
+/// which do not concern the run being shrunk.
 fn load_with_overrides(
     plugins: &Plugins,
     file: &Path,
@@ -49,7 +52,8 @@ fn load_with_overrides(
     Ok(scenario)
 }
 
-/// Reproduces the failed run from a rewritten, self-contained text.
+/// Rewrites the scenario of the failed run as a self-contained text, and runs it again to reproduce
+/// the failure. The result is the starting point for shrinking.
 pub(super) fn original(
     trial: &Trial<'_>,
     plan: &Arc<Plan>,
@@ -89,8 +93,10 @@ fn property_kind_of(plan: &Plan, failure: &ExpectationResult) -> PropertyKind {
     }
 }
 
-/// Returns copies of the scenario with one possible cause marked as suspect, each with its
-/// description. The causes are the injected bugs, each override, and all overrides.
+/// Returns a copy of the scenario for each possible cause of the failure, paired with a description
+/// of that cause. In each copy, the nodes of the cause are marked as suspect.
+///
+/// The possible causes are the injected bugs, each single override, and all overrides together.
 fn suspects(
     plugins: &Plugins,
     scenario: &ScenarioNode,
@@ -116,8 +122,8 @@ fn suspects(
     all.filter(|(_, marked)| !marked.control().has_same_content(marked))
 }
 
-/// Returns the control runs that the original passes, and marks the suspect nodes in `it` if a
-/// control needs them.
+/// Returns the control runs: the changes that make the original counterexample `it` pass. If a
+/// control works by removing nodes, those nodes are marked as suspect in `it`.
 pub(super) fn controls_of(
     trial: &Trial<'_>,
     it: &mut Counterexample,

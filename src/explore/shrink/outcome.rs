@@ -16,7 +16,8 @@ const SCREEN_LINES: usize = 25;
 /// The reason why no smaller scenario was found.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ShrinkError {
-    /// The expected event does not occur, and no control run is known in which it would.
+    /// The scenario fails because an expected event never occurs, and no change is known that would
+    /// make the event occur. Even an empty scenario would fail in this way.
     #[error(
         "`{0}` cannot be shrunk: it fails because something does not happen, with other seeds and without \
          faults too, and so it would in an empty scenario"
@@ -27,7 +28,7 @@ pub enum ShrinkError {
         "`{0}` cannot be shrunk any further: no smaller scenario that was tried fails the same way"
     )]
     Smallest(String),
-    /// The budget ran out first.
+    /// The budget ran out before a smaller scenario was found.
     #[error("the budget was spent before anything smaller was found: give a larger --budget")]
     NoTime,
     /// The rewritten scenario does not fail: the file has changed since the run, or winstorm has a
@@ -64,15 +65,15 @@ pub struct TriedChange {
 
 /// A smaller scenario with the same failure.
 pub struct ShrunkScenario {
-    /// The fingerprint of the failure. Its phase is lower than the original's if that phase came
-    /// from an unrelated fault.
+    /// The fingerprint of the shrunk scenario's failure. Its phase can be lower than in the
+    /// original fingerprint, if the original phase was due to a fault unrelated to the failure.
     pub fingerprint: Fingerprint,
     /// The size of the original scenario.
     pub before: ScenarioSize,
     /// The size of the shrunk scenario.
     pub after: ScenarioSize,
-    /// The number of seeds that (failed in the same way, were tried) in the final test. The search
-    /// used none of these seeds.
+    /// The result of a final test with seeds that the search did not use. The first number counts
+    /// the seeds that failed in the same way, and the second counts all seeds tried.
     pub seeds: (u64, u64),
     /// The changes that make both this scenario and the original pass, such as
     /// `without its faults`.

@@ -13,8 +13,8 @@ use winstorm_scenario::{Diagnostics, Plan, Plugins, Span, document, load_text};
 /// The maximum number of repair rounds. Each round may reveal new errors.
 const ROUNDS_MAX: usize = 12;
 
-/// Loads `scenario` as if it were `file`, removing nodes until it has no errors and no notes other
-/// than those in `known`.
+/// Loads `scenario` as if it were the contents of `file`. Nodes for which the loader reports an
+/// error or a new note are removed, and loading is retried. A note is new if it is not in `known`.
 ///
 /// # Errors
 ///

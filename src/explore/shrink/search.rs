@@ -14,8 +14,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use winstorm_base::RngFactory;
 
-/// The size of the panel: the seeds `1..=PANEL`, with which the search measures how much a failure
-/// depends on the seed.
+/// The number of seeds in the panel. The panel is the fixed set of seeds `1..=PANEL`, which the
+/// search runs to measure how much a failure depends on the seed.
 pub(super) const PANEL: u64 = 24;
 
 /// A function that generates one class of candidates.
@@ -27,15 +27,18 @@ pub(super) struct Shrinker<'a> {
     pub best: Counterexample,
     pub threads: usize,
     pub log: &'a mut dyn FnMut(&TriedChange),
-    /// The candidates already rejected for `best`: (description, index, number of tries).
+    /// The candidates already rejected since `best` last changed. Each is identified by its
+    /// description, its index in the candidate list, and the number of tries it was given.
     pub rejected: BTreeSet<(String, u64, u64)>,
     /// Whether the budget has interrupted any part of the search.
     pub is_cut_short: bool,
 }
 
 impl Shrinker<'_> {
-    /// Applies `reductions` until none makes progress. Each candidate gets `tries` tries: the first
-    /// unchanged, the others with other seeds and shifted times.
+    /// Applies `reductions` repeatedly until none makes progress.
+    ///
+    /// Each candidate is run up to `tries` times. The first try runs it unchanged, and later tries
+    /// use other seeds and shifted times.
     pub(super) fn reduce(&mut self, reductions: &[Reduction], tries: u64) {
         let mut goes_on = true;
         while std::mem::take(&mut goes_on) {
@@ -55,14 +58,15 @@ impl Shrinker<'_> {
         self.keep_first(&reduction(&self.best), 0, tries, self.best.failing_seeds).is_some()
     }
 
-    /// Measures `best` on the panel. From now on, candidates that fail with fewer panel seeds are
-    /// rejected.
+    /// Counts the panel seeds (`1..=PANEL`) with which the best counterexample fails. From then on,
+    /// a candidate that fails with fewer of these seeds is rejected.
     pub(crate) fn require_reproducibility(&mut self) {
         self.best.failing_seeds = count_failing_seeds(&self.trial, &self.best, 0).unwrap_or(0);
     }
 
-    /// Reduces with one seed and checks the panel only at the end, which is much cheaper. Reverts
-    /// everything if fewer than `needed` seeds then fail.
+    /// Applies `reductions`, testing each candidate with a single seed. The panel seeds
+    /// (`1..=PANEL`) are run only on the final result, which is much cheaper. If fewer than
+    /// `needed` of them fail, all the changes are reverted.
     pub(crate) fn reduce_speculatively(&mut self, reductions: &[Reduction], needed: u64) {
         let before = self.best.clone();
         self.best.failing_seeds = 0;
@@ -78,8 +82,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Searches `variants` variants for values and times with which more panel seeds fail, until
-    /// all do.
+    /// Tries up to `variants` variations of the scenario's values and times, and keeps those that
+    /// fail with more of the panel seeds (`1..=PANEL`). Stops once every panel seed fails.
     pub(crate) fn improve_reproducibility(&mut self, variants: u64) {
         let first = Arc::new(self.best.clone());
         // Derive half of the variants from the starting point, because `best` has no ranges left to
@@ -99,8 +103,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Lengthens the run again, up to `longest` nanoseconds. More time can make a failure certain
-    /// where no fixed value does.
+    /// Doubles the duration of the run, up to `longest` nanoseconds, for as long as this makes more
+    /// seeds fail. A longer run can make a failure certain when fixing a random value cannot.
     pub(crate) fn make_longer(&mut self, longest: u64) {
         let doubled = |&end: &u64| (end < longest).then(|| (2 * end).min(longest));
         for end in std::iter::successors(Some(self.best.plan.duration.0), doubled).skip(1) {
@@ -111,7 +115,7 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Continues from `other`, and returns the previous best counterexample.
+    /// Makes `other` the best counterexample, and returns the previous one.
     pub(super) fn switch_to(&mut self, other: Counterexample, description: &str) -> Counterexample {
         (self.log)(&TriedChange {
             description: description.to_string(),
@@ -121,8 +125,8 @@ impl Shrinker<'_> {
         std::mem::replace(&mut self.best, other)
     }
 
-    /// Keeps the first candidate at or after the index `from` that fails with `needed` panel seeds,
-    /// and returns its index.
+    /// Finds the first candidate, at or after the index `from`, that fails with at least `needed`
+    /// of the panel seeds (`1..=PANEL`). Makes it the best counterexample and returns its index.
     fn keep_first(&mut self, all: &[Candidate], from: u64, tries: u64, needed: u64) -> Option<u64> {
         let mark = |place: u64| (all[place as usize].description.clone(), place, tries);
         let places =
@@ -156,7 +160,8 @@ impl Shrinker<'_> {
     }
 }
 
-/// Tests one candidate, and returns the counterexample from the first try that succeeds.
+/// Tests one candidate, and returns the counterexample from the first try that reproduces the
+/// failure.
 fn attempt(
     trial: &Trial<'_>,
     best: &Counterexample,
@@ -197,8 +202,8 @@ fn attempt(
     Err(nearest)
 }
 
-/// Returns the number of panel seeds with which `it` fails. Rejects it as soon as `needed` is out
-/// of reach.
+/// Returns the number of panel seeds (`1..=PANEL`) with which the counterexample `it` fails.
+/// Returns a rejection as soon as that number can no longer reach `needed`.
 fn count_failing_seeds(
     trial: &Trial<'_>,
     it: &Counterexample,

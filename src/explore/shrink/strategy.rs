@@ -26,17 +26,19 @@ use std::sync::atomic::Ordering;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
-/// The share of the budget, in percent, at which each phase must end. Cheap reductions that are
-/// sure to help may use nearly all of it.
+/// The share of the budget, in percent, at which the minimizing phase must end. The constants that
+/// follow are the limits of the later phases. Cheap reductions that are sure to help may use nearly
+/// the whole budget.
 const SMALL_UNTIL: u32 = 60;
 const STEADY_UNTIL: u32 = 80;
 const TIDY_UNTIL: u32 = 95;
 const ALL: u32 = 100;
-/// The number of tries of a candidate after a first try did not reproduce the failure.
+/// The number of times a candidate is tried in later passes, when a single try did not reproduce
+/// the failure.
 const SOME_TRIES: u64 = 8;
 const MANY_TRIES: u64 = 64;
-/// The number of faults above which a scenario is hard to understand at a glance, and worth more
-/// effort.
+/// The largest number of faults that is still easy to understand at a glance. The shrinker spends
+/// extra effort on a scenario that has more.
 const FEW_FAULTS: usize = 3;
 /// The number of variants searched for one that fails with every seed.
 const VARIANTS: u64 = 1000;
@@ -58,8 +60,8 @@ pub struct ShrinkOptions<'a> {
     pub log: &'a mut dyn FnMut(&TriedChange),
 }
 
-/// Searches for a smaller scenario with the same failure. `result` names the file that `plan` was
-/// loaded from, and the overrides.
+/// Searches for a smaller scenario with the same failure. The path of the scenario file and its
+/// overrides are taken from `result`.
 ///
 /// # Errors
 ///
@@ -126,8 +128,11 @@ fn make_world_small(search: &mut Shrinker<'_>) {
     search.trial.controls.retain(|control| *control != ControlRun::OtherSeed);
 }
 
-/// Minimizes the scenario. This seed may have taken a long route to a failure that has a short one,
-/// so if many faults remain, other seeds are tried while the faults are still random.
+/// Minimizes the scenario.
+///
+/// If many faults remain afterwards, the original seed may have reached the failure by an
+/// unnecessarily long route. The search then starts again with other seeds, from the scenario whose
+/// faults are still random.
 fn make_small(search: &mut Shrinker<'_>, coarse: &[Reduction]) {
     let (drawn, faults) = (search.best.clone(), |it: &Counterexample| it.drawn.faults.len());
     search.trial.stop_at = TIDY_UNTIL;
@@ -153,7 +158,9 @@ fn make_small(search: &mut Shrinker<'_>, coarse: &[Reduction]) {
     }
 }
 
-/// Writes out the faults immediately, and the workloads once few hosts and little time remain.
+/// Replaces random faults and workloads with the explicit actions that they produced, and applies
+/// the `coarse` reductions. Faults are replaced first. Workloads are replaced only after the
+/// reductions have cut down the hosts and the duration.
 fn write_out(search: &mut Shrinker<'_>, coarse: &[Reduction], tries: u64) {
     search.reduce_once(faults_as_drawn, tries * SOME_TRIES);
     search.reduce(coarse, tries);
@@ -185,7 +192,8 @@ fn make_tidy(search: &mut Shrinker<'_>, all: &[Reduction]) {
     }
 }
 
-/// Tests the best scenario with fresh seeds, and pins its seed only if necessary.
+/// Builds the final result and tests it with seeds that the search did not use. A `seed` key is
+/// written into the scenario only if the default seed does not reproduce the failure.
 fn finish(search: Shrinker<'_>, first: &Counterexample) -> ShrunkScenario {
     let Shrinker { mut trial, best, threads, is_cut_short, .. } = search;
     trial.stop_at = ALL;

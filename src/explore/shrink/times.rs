@@ -37,7 +37,8 @@ pub(super) fn time_form(time: u64) -> NodeForm {
     NodeForm::Text(exactly(time))
 }
 
-/// Returns the ends of a range of times or durations. A single value is both ends.
+/// Returns the lower and upper bound of a time or duration range, in nanoseconds. For a single
+/// value, both bounds are that value.
 pub(super) fn ends_of(node: &ScenarioNode) -> Option<(u64, u64)> {
     values::time_range(node.text()?).ok().map(|(low, high)| (low.0, high.0))
 }
@@ -90,8 +91,9 @@ fn end_at(scenario: &mut ScenarioNode, end: u64) {
     scenario.cut(&late);
 }
 
-/// Returns candidates that move everything after a pause earlier. A pause before a moment of an
-/// expectation is kept, because it is time that the expectation allows.
+/// Returns candidates that shorten a long pause by moving everything after it earlier. A pause that
+/// ends at a time named in an expectation is kept, because the expectation deliberately allows that
+/// much time.
 pub(super) fn shorter_pauses(best: &Counterexample) -> Vec<Candidate> {
     let scenario = &best.scenario;
     let (mut marks, mut granted) = (vec![0], Vec::new());
@@ -144,8 +146,8 @@ fn free_times(scenario: &ScenarioNode) -> Vec<(NodePath, u64)> {
     ends.filter(|((low, high), _)| low == high).map(|((time, _), path)| (path, time)).collect()
 }
 
-/// Returns candidates that round all times at once and then each time alone, coarsest granularity
-/// first.
+/// Returns candidates that round the scenario's times. The first candidates round all times
+/// together, and the rest round one time each. Coarser roundings come first.
 pub(super) fn rounder_times(best: &Counterexample) -> Vec<Candidate> {
     let (times, mut all) = (free_times(&best.scenario), Vec::new());
     let is_finer = |time: u64, grain: u64| time > grain && !time.is_multiple_of(grain);
@@ -174,8 +176,10 @@ pub(super) fn rounder_times(best: &Counterexample) -> Vec<Candidate> {
     all
 }
 
-/// Shifts one time, or all faults and steps from one time on, by milliseconds to minutes. This can
-/// restore a race that disappeared when something before it was removed.
+/// Shifts a randomly chosen time by a random amount, from milliseconds to minutes. If the time is
+/// the start of a fault or step, all later faults and steps may be shifted with it.
+///
+/// A shift can restore a race that disappeared when something before it was removed.
 pub(super) fn shift(scenario: &mut ScenarioNode, demand: PropertyKind, stream: &mut RngStream) {
     let times = free_times(scenario);
     let Some((path, time)) = times.get(stream.below(times.len().max(1) as u64) as usize) else {

@@ -17,23 +17,25 @@ use winstorm_base::SimTime;
 use winstorm_scenario::metrics::{ExpectationResult, Note, RunResult, Verdict};
 use winstorm_scenario::{DrawnActions, Plan, Plugins, Undo};
 
-/// The number of seeds searched for one that passes.
+/// The number of seeds tried when looking for a seed with which the scenario passes.
 pub(super) const OTHER_SEEDS: u64 = 8;
 
 /// A change that makes the original scenario pass.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum ControlRun {
-    /// The suspect nodes, which the string describes, are removed.
+    /// The nodes suspected of causing the failure are removed. The string describes these nodes.
     Without(String),
     /// The faults inherited from the original have no effect.
     NoFaults,
     /// The deadlines of goals are extended by this many nanoseconds.
     MoreTime(u64),
-    /// A different seed is used. This control applies only until the random draws are written out.
+    /// A different seed is used. This control applies only until the scenario's random choices are
+    /// replaced with explicit values.
     OtherSeed,
 }
 
-/// The reason why a candidate is not kept. After several tries, the log shows the greatest reason.
+/// The reason why a candidate is not kept. If several tries of a candidate are rejected, the log
+/// shows the reason that is declared last here.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 pub(super) enum Rejection {
     #[error("the same as before")]
@@ -57,7 +59,8 @@ pub(super) struct Trial<'a> {
     pub plugins: &'a Plugins,
     /// The path of the original scenario file.
     pub file: &'a Path,
-    /// The notes of the original, which a smaller scenario may also have.
+    /// The loader's notes on the original scenario. A smaller scenario is allowed to produce the
+    /// same notes.
     pub notes: &'a [Note],
     pub controls: Vec<ControlRun>,
     /// Returns the share of the budget spent, in percent.
@@ -172,14 +175,14 @@ impl Trial<'_> {
         }
     }
 
-    /// Checks that `it` fails for the same reason as `before`.
+    /// Checks that the counterexample `it` fails for the same reason as `before`.
     ///
-    /// An expectation can fail in several ways, so most words of the finding must match those of
-    /// `before`, or all of them if there is no control.
+    /// An expectation can fail in several ways, so the two failure messages are compared. Most of
+    /// their words must match. If there are no control runs, all of their words must match.
     ///
     /// # Errors
     ///
-    /// Returns a rejection if the finding differs, or if `it` also fails a control run.
+    /// Returns a rejection if the messages differ, or if `it` also fails a control run.
     pub(crate) fn check_controls(
         &self,
         it: &Counterexample,
@@ -198,7 +201,8 @@ impl Trial<'_> {
         })
     }
 
-    /// Returns whether the property that `it` violates holds under `control`.
+    /// Runs the counterexample `it` with the change `control` applied, and returns whether the
+    /// violated property now holds.
     ///
     /// # Errors
     ///
@@ -240,7 +244,7 @@ impl Trial<'_> {
     }
 }
 
-/// Returns the words of a finding, excluding those that contain digits.
+/// Returns the words of a failure message, excluding words that contain digits.
 fn wording(found: &str) -> BTreeSet<&str> {
     found.split(' ').filter(|word| !word.contains(|c: char| c.is_ascii_digit())).collect()
 }

@@ -11,18 +11,22 @@ use winstorm_base::Prefix;
 use winstorm_wire::is_host_address;
 
 const BLOCK_BITS: u8 = 16;
-/// The destinations of private blocks, if they fit: 10.64.0.0 upwards, and 172.16.0.0/12.
+/// The ranges to which private /16 blocks are moved if there is room: 10.64.0.0 upwards, and
+/// 172.16.0.0/12. A block is identified by its first 16 bits.
 const PRIVATE: [Range<u32>; 2] = [0x0A40..0x0B00, 0xAC10..0xAC20];
-/// The destinations of other blocks: first octets 11 to 126. They stay public so that a website in
-/// a zone does not become a host of the network.
+/// The range to which public /16 blocks are moved: first octets 11 to 126.
+///
+/// Public addresses must stay public. Otherwise a website listed in a DNS zone would be mistaken
+/// for a host of the network.
 const PUBLIC: Range<u32> = 0x0B00..0x7F00;
-/// The number of blocks that share a first octet.
+/// The number of /16 address blocks that have the same first octet.
 const BLOCKS_PER_OCTET: u32 = 256;
 
 /// A mapping of address blocks, which are identified by their first 16 bits.
 #[derive(Default)]
 pub(super) struct Renumbering {
-    /// The number of consecutive blocks that must stay together, by first block.
+    /// The runs of consecutive /16 blocks that must be moved together. The key is the first block
+    /// of a run, and the value is the number of blocks in it.
     spans: BTreeMap<u32, u32>,
     moved: BTreeMap<u32, u32>,
 }
@@ -40,7 +44,7 @@ impl Renumbering {
         }
     }
 
-    /// Assigns a destination to every recorded block.
+    /// Chooses a replacement for every /16 address block that `learn` has recorded.
     pub(super) fn settle(&mut self) {
         let real = self.spans.iter().flat_map(|(&first, &span)| first..first + span);
         let mut used: BTreeSet<u32> = real.collect();
@@ -66,8 +70,10 @@ impl Renumbering {
         }
     }
 
-    /// Returns the replacement for `address`. If the network is so large that free space runs out,
-    /// the remaining blocks share one destination rather than being revealed.
+    /// Returns the anonymous replacement for `address`.
+    ///
+    /// If there was no free address space left for the address's /16 block, the block is mapped to
+    /// a shared fallback block, so that the real address is still hidden.
     pub(super) fn of(&self, address: Ipv4Addr) -> Ipv4Addr {
         if !is_host_address(address) || address.is_loopback() || address.is_link_local() {
             return address;

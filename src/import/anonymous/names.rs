@@ -12,15 +12,22 @@ use winstorm_wire::CodePage;
 /// Names that have the same meaning in every network and are kept.
 const WELL_KNOWN: [&str; 5] =
     ["GLOBALNAMES", "WPAD", "ISATAP", "\x01\x02__MSBROWSE__\x02", "__SAMBA__"];
-/// The number of digits kept of a name's last number. More could identify a person.
+/// The number of trailing digits that are kept from the last number in a name. A longer number
+/// could identify a person.
 const DIGITS_KEPT: usize = 4;
 /// The number of characters of a host name that its NetBIOS name contains.
 const NETBIOS_LEN: usize = 15;
-/// The number of draws after which a preference is dropped, because short words run out: first that
-/// the word is pronounceable, then that it is not a real one.
+/// The number of random attempts after which the search for a replacement word relaxes one
+/// requirement. This is necessary because there are only a few short words.
+///
+/// After this many attempts, the word need not be pronounceable. After twice as many, it may also
+/// be a word that occurs in a real name.
 const DRAWS: usize = 50;
-/// The number of draws after which a replacement may be reused. Only letters outside the code page
-/// can outnumber the available ones.
+/// The number of random attempts after which a replacement that is already in use is accepted for a
+/// word of non-ASCII letters.
+///
+/// This is needed only if names contain letters outside the code page, because only then can there
+/// be more words than replacements.
 const FOREIGN_DRAWS_MAX: usize = 10_000;
 
 #[derive(Copy, Clone, PartialEq)]

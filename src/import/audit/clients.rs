@@ -13,7 +13,8 @@ pub struct WinsAudit<'a> {
     pub(super) code_page: CodePage,
     pub(super) seen: &'a SeenTraffic,
     pub(super) clients: Vec<AuditedClient<'a>>,
-    /// The names of persons to redact, each with the number that is printed instead.
+    /// The NetBIOS names that belong to people and must be redacted. Each maps to the number that
+    /// is printed in its place.
     pub(super) persons: BTreeMap<NetbiosName, usize>,
 }
 
@@ -88,7 +89,8 @@ impl<'a> WinsAudit<'a> {
         self.seen.files.iter().any(|file| file.name_packets > 0)
     }
 
-    /// Formats a queried name, redacting persons. All output of queried names must use this.
+    /// Formats a queried name for output, replacing a person's name with a number. Every queried
+    /// name must be printed through this method.
     pub(super) fn display_name(&self, name: NetbiosName) -> String {
         self.persons.get(&name).map_or_else(
             || name.to_string_in(self.code_page),
@@ -182,8 +184,8 @@ impl<'a> AuditedClient<'a> {
         self.host.lease.as_ref().map_or(&[], |lease| &lease.wins_servers)
     }
 
-    /// Returns the node type as a letter such as `H`: the one the host reports, or else the one
-    /// DHCP assigned.
+    /// Returns the host's NetBIOS node type as a letter such as `H`. The type that the host reports
+    /// takes precedence over the type that DHCP assigned.
     pub(super) fn node_type(&self) -> Option<String> {
         self.host
             .node_type
@@ -212,7 +214,8 @@ impl Dependence {
     pub(super) const ALL: [Dependence; 4] =
         [Dependence::Depends, Dependence::Unclear, Dependence::Configured, Dependence::NoWins];
 
-    /// Returns the machine-readable label and the heading for people.
+    /// Returns two labels for this degree of dependence: an identifier for JSON and CSV, and a
+    /// heading for the text report.
     pub(super) fn labels(self) -> (&'static str, &'static str) {
         match self {
             Dependence::Depends => ("depends", "Depend on WINS"),

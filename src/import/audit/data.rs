@@ -57,8 +57,10 @@ impl WinsAudit<'_> {
         out("]}\n");
     }
 
-    /// Writes the audit to `out` as CSV, with one row per client and name, and one for each client
-    /// without queries. Returns the notes, which do not fit the table.
+    /// Writes the audit to `out` as CSV. There is one row for each name that a client queried, and
+    /// a single row for a client without queries.
+    ///
+    /// Returns the audit's notes, because the table has no place for them.
     pub fn csv(&self, out: &mut dyn FnMut(&str)) -> Vec<String> {
         let mut row = |left: &[String], right: &[String]| {
             let mut line = String::new();
@@ -159,8 +161,8 @@ fn outcome(way: &SeenAnswers) -> Option<String> {
     }
 }
 
-/// Serializes a non-empty object without its closing brace, followed by `key` and an opening array
-/// bracket.
+/// Serializes a non-empty JSON object but leaves it open, ending in `,"key":[`. The caller can then
+/// stream the elements of that array.
 fn open_array_in(object: &Value, key: &str) -> String {
     let mut text = object.to_string();
     text.pop();

@@ -6,7 +6,7 @@ use crate::traffic::is_host_name;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::duration;
 
-/// The renewal interval of Windows servers since NT 4.0.
+/// The default name renewal interval of WINS servers since Windows NT 4.0.
 const RENEWAL_INTERVAL: SimDuration = SimDuration::from_days(6);
 const FILTER: &str = "udp port 137 or 138 or 53 or 67 or 5353 or 5355 or tcp port 42";
 

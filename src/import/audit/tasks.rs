@@ -31,8 +31,10 @@ enum NameTask {
     AnsweredNoise,
 }
 
-/// A task and its name (`<00>` represents both `<00>` and `<20>`), with a client that queries the
-/// name and that client's query.
+/// A client's query that gives rise to a task about a name, as
+/// `((task, name), client address, query)`.
+///
+/// A name with the suffix `<00>` stands for both its `<00>` and `<20>` forms.
 type NameAsker<'a> = ((NameTask, NetbiosName), Ipv4Addr, &'a EvaluatedQuestion<'a>);
 
 impl WinsAudit<'_> {

@@ -7,10 +7,11 @@ use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, duration, grouped, pluralize};
 use winstorm_base::text::hanging;
 
-/// The maximum number of tasks per kind, clients per category and names per client that are shown
-/// without `--all`.
+/// The maximum length of a list in the text report, unless `--all` is given. The limit applies to
+/// the tasks of each kind, the clients in each category, and the names of each client.
 const SHOWN_MAX: usize = 20;
-/// The minimum number of columns left for text after a long name or on a narrow terminal.
+/// The minimum width, in columns, to which the text after a line's label is wrapped. This matters
+/// if the label is long or the terminal is narrow.
 const COLUMNS_MIN: usize = 30;
 
 struct AuditText<'a> {

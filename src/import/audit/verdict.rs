@@ -48,7 +48,8 @@ impl NameVerdict {
         self <= NameVerdict::NetbiosOnly
     }
 
-    /// Returns the machine-readable label and the description for people.
+    /// Returns two labels for this verdict: an identifier for JSON and CSV, and a description for
+    /// the text report.
     pub fn labels(self) -> (&'static str, &'static str) {
         match self {
             NameVerdict::ThroughDns => ("wins-through-dns", "DNS has it from WINS"),
@@ -68,7 +69,8 @@ impl NameVerdict {
     }
 }
 
-/// Returns the query with which `host` got the same answer from WINS, if there is one.
+/// Returns the query for `name` that `host` sent to WINS, if WINS's reply agrees with `answer`.
+/// Such a query suggests that `host` passed on an answer from WINS.
 fn forwarded_query<'a>(
     seen: &'a SeenTraffic,
     host: Ipv4Addr,
@@ -78,8 +80,11 @@ fn forwarded_query<'a>(
     seen.questions.get(&(host, name)).map(Box::as_ref).filter(|it| it.wins.agrees_with(answer))
 }
 
-/// Returns `true` if the DNS server that answered, or one of its forwarders, got the answer from
-/// WINS. Such queries always use suffix `<00>` (Q173161).
+/// Returns `true` if a DNS answer came from WINS, through either the answering DNS server or one of
+/// its forwarders.
+///
+/// Only WINS queries for the suffix `<00>` are considered, because a DNS server always uses that
+/// suffix (Q173161).
 pub(crate) fn is_through_dns(seen: &SeenTraffic, name: NetbiosName, dns: &SeenAnswers) -> bool {
     let forwarders = dns
         .from

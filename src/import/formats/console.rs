@@ -44,8 +44,8 @@ pub(super) fn read(text: &str, export: &mut Export) {
     ));
 }
 
-/// Splits a row into the name, the suffix, and the cells that start with the word after the
-/// bracket.
+/// Splits a row at its bracketed suffix, such as `[20h]`. Returns the name, the suffix, and the
+/// remaining cells. The first cell is the word that follows the bracket.
 fn split(line: &str) -> Option<(&str, Suffix, Vec<&str>)> {
     let (before, suffix, rest) = at_bracket(line)?;
     let before = before.trim_end_matches([' ', '"']);
@@ -76,7 +76,8 @@ fn row(line: ExportLine, export: &mut Export) -> LineResult<RecordFact> {
     Ok(record)
 }
 
-/// Infers the record type, for which the list has no column.
+/// Infers a record's type from its name, its addresses and `word`, the text after its suffix. The
+/// console's list has no column for the type.
 fn kind(record: &RecordFact, word: &str) -> NameKind {
     let is_group = contains_any(word, &["group", "grup", "groep"])
         || record.name == NetbiosName::MSBROWSE
@@ -105,7 +106,8 @@ fn join(record: &mut RecordFact, row: RecordFact) -> LineResult {
     Ok(())
 }
 
-/// Marks the `<00>` name of each domain as a group, whatever the console's language calls it.
+/// Marks the `<00>` record of each domain or workgroup as a group name. Domains are recognized by
+/// their other suffixes, so this works in any console language.
 fn mark_workgroups(records: &mut [RecordFact]) {
     let of_domains = records.iter().filter(|record| record.name.suffix().is_domain_suffix());
     let groups: BTreeSet<_> = of_domains.map(|r| r.name.with_suffix(Suffix::WORKSTATION)).collect();

@@ -54,7 +54,7 @@ pub enum FormatError {
     Unknown,
 }
 
-/// The kind of writer that produces a format.
+/// The kind of author that writes a file format: a person, a console command or a GUI program.
 #[derive(Copy, Clone, PartialEq)]
 enum WriterKind {
     /// A person, who may omit the final newline.
@@ -65,12 +65,14 @@ enum WriterKind {
     Window,
 }
 
-/// A text format: its name, its writer, a test for whether a trimmed lower-case line is typical of
-/// it, and its parser.
+/// The description of a text format, as `(name, writer, detector, parser)`.
+///
+/// The detector receives a trimmed, lower-case line, and returns `true` if the line is typical of
+/// the format.
 type TextFormat = (&'static str, WriterKind, fn(&str) -> bool, fn(&str, &mut Export));
 
-/// The known text formats. The one with the most typical lines is chosen, and the last one wins a
-/// tie.
+/// The known text formats. A file is parsed in the format whose detector accepts the most lines. In
+/// a tie, the format listed later wins.
 const FORMATS: [TextFormat; 13] = [
     ("LMHOSTS file", WriterKind::Hand, lmhosts::is_typical, lmhosts::read),
     ("zone file", WriterKind::Hand, zone::is_typical, zone::read),
@@ -151,8 +153,11 @@ fn format_of(text: &str) -> Result<TextFormat, FormatError> {
     best.ok_or(if sample.is_empty() { FormatError::Empty } else { FormatError::Unknown })
 }
 
-/// Returns `true` if more of the non-ASCII bytes are letters in Windows-1252 than in a Western OEM
-/// code page.
+/// Returns `true` if the text is more likely to be in Windows-1252 than in the OEM code page
+/// `page`.
+///
+/// The encoding in which more of the non-ASCII bytes are letters is chosen. The result is always
+/// `false` unless `page` is a Western code page.
 fn is_ansi(bytes: &[u8], writer: WriterKind, page: CodePage) -> bool {
     let high = || bytes.iter().filter(|byte| !byte.is_ascii());
     let oem = high().filter(|&&byte| page.decode(byte).is_some_and(char::is_alphabetic)).count();

@@ -25,7 +25,8 @@ pub(super) const SEARCH_LIST: u16 = 119;
 /// (KB313314).
 const NETBIOS: u16 = 1;
 const NETBIOS_OFF: u32 = 2;
-/// The maximum number of scopes per server, which bounds the linear search made for each line.
+/// The maximum number of scopes per DHCP server. The limit keeps parsing fast, because the scopes
+/// are searched linearly for each line.
 const SCOPES_MAX: usize = 10_000;
 
 /// The warning for a relevant option that applies only to a class of clients.
@@ -36,7 +37,8 @@ pub(super) const SHARED_NETWORK_SPLIT: LineIssue =
     LineIssue::warning("subnets that share a wire are simulated apart");
 
 impl OptionFacts {
-    /// Sets an option of the class `vendor`, or a standard option if `vendor` is empty.
+    /// Sets the DHCP option `code` from its textual `values`. `vendor` is the option's vendor
+    /// class, or empty for a standard option.
     pub(super) fn set(&mut self, vendor: &str, code: u16, values: &[&str]) -> LineResult {
         let first = || values.first().copied().ok_or("its value is missing");
         let hosts = || -> LineResult<Vec<Ipv4Addr>> {
@@ -79,8 +81,8 @@ impl OptionFacts {
         Ok(())
     }
 
-    /// Returns the reason why an option for a class of clients is left out. The result is always an
-    /// error.
+    /// Returns the issue to report for an option that applies only to a class of clients. Such
+    /// options are never imported, so the result is always an error.
     pub(super) fn of_class(vendor: &str, code: u16, values: &[&str]) -> LineResult {
         OptionFacts::default().set(vendor, code, values).and(Err(CLASS_OPTION_IGNORED))
     }

@@ -54,8 +54,10 @@ pub(super) fn read(text: &str, export: &mut Export) {
     }
 }
 
-/// Truncates the text after its last end tag and appends any missing end tags. The flag is `true`
-/// if any were missing.
+/// Repairs truncated XML by cutting the text after its last end tag and closing the elements that
+/// are still open.
+///
+/// Returns the repaired text, and `true` if any end tags had to be added.
 fn close_open_tags(text: &str) -> LineResult<(String, bool)> {
     let (mut open, mut kept, mut at) = (Vec::new(), (0, Vec::new()), 0);
     while let Some(start) = text[at..].find('<') {

@@ -22,12 +22,13 @@ const OPTIONS: [(&str, u16); 8] = [
     ("netbios-scope", code::NETBIOS_SCOPE),
     ("domain-search", code::SEARCH_LIST),
 ];
-/// The known but irrelevant statements, by the part of their first word before any hyphen.
+/// The keywords of `dhcpd.conf` statements that are recognized but do not affect name resolution. A
+/// statement is matched by its first word, up to the first hyphen.
 const OTHERS: &str = "authoritative not allow deny ignore ddns max min log hardware filename next server \
     update use get ping one always boot lease local omapi failover subclass spawn set do db dynamic pid \
     site stash adaptive dhcp infinite interface match vendor";
 
-/// The words up to a `;`, a brace or the end of the file.
+/// A statement in `dhcpd.conf`: the words up to the next semicolon, brace or the end of the file.
 struct DhcpdStatement<'a> {
     line: ExportLine<'a>,
     words: Vec<String>,
@@ -46,7 +47,8 @@ struct DhcpdBlock {
 
 struct DhcpdConf<'a> {
     ahead: std::vec::IntoIter<DhcpdStatement<'a>>,
-    /// The vendor option spaces that are sent to some clients.
+    /// The names of the option spaces that a `vendor-option-space` statement selects. Only options
+    /// in these spaces are sent to clients.
     sent: BTreeSet<String>,
     codes: BTreeMap<String, u16>,
     /// The address ranges, resolved at the end because a pool may precede its subnet.
@@ -187,7 +189,8 @@ impl<'a> DhcpdConf<'a> {
         Err(LineIssue::guessed("its options are taken to hold for all clients around it"))
     }
 
-    /// Passes a block's options down to the scopes and reservations from the given indices on.
+    /// Applies a block's options to the scopes and reservations declared inside the block. `scopes`
+    /// and `reservations` are the indices of the first such scope and reservation.
     fn inherit_options(
         &mut self,
         head: &[&str],

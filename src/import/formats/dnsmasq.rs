@@ -26,7 +26,7 @@ const THIS_MACHINE: &str = "0.0.0.0";
 #[derive(Default)]
 struct DnsmasqConf<'a> {
     server: DhcpServerFact,
-    /// The indices of the scopes that set each tag. `reservations` is the same for reservations.
+    /// For each dnsmasq tag, the indices of the scopes that set the tag.
     scopes: BTreeMap<&'a str, BTreeSet<usize>>,
     reservations: BTreeMap<&'a str, BTreeSet<usize>>,
     /// The tags that match all Windows hosts.
@@ -57,7 +57,8 @@ pub(super) fn read(text: &str, export: &mut Export) {
     export.dhcp.push(conf.server);
 }
 
-/// Strips the prefix from a tag such as `set:hall`, including the forms used by old versions.
+/// Returns the name of a dnsmasq tag without its `set:` or `tag:` prefix, or the `net:` prefix of
+/// old versions. For example, `set:hall` gives `hall`.
 fn tag(part: &str) -> &str {
     ["set:", "tag:", "net:"].iter().find_map(|prefix| part.strip_prefix(prefix)).unwrap_or(part)
 }
@@ -191,8 +192,9 @@ impl<'a> DnsmasqConf<'a> {
         scopes.or(reservations).map(drop).ok_or(code::CLASS_OPTION_IGNORED)
     }
 
-    /// Returns the address of the host running dnsmasq, and the warning to report wherever it is
-    /// used.
+    /// Returns the address of the host that runs dnsmasq, and the result to report for each line
+    /// that uses the address. The result is a warning if the address had to be guessed or is
+    /// unknown.
     fn own_address(&self) -> (String, LineResult) {
         match (&self.server.server, self.server.scopes.first()) {
             (Some(MachineRef::Address(own)), _) => (own.to_string(), Ok(())),

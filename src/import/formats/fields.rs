@@ -116,12 +116,13 @@ pub(super) fn subnet(within: Ipv4Addr, mask: &str) -> LineResult<Prefix> {
     subnet.ok_or("a mask of 8 to 30 bits was expected".into())
 }
 
-/// Builds a name from exactly these characters. Names that look malformed are valid (Q194338).
+/// Builds a NetBIOS name from `text` without changing its case or checking its characters. Names
+/// that look malformed are still valid (Q194338).
 pub(super) fn name(page: CodePage, text: &str, suffix: Suffix) -> LineResult<NetbiosName> {
     raw_name(&oem(page, text.trim_end_matches(' '))?, suffix)
 }
 
-/// Builds a name in upper case, as its server would store it.
+/// Builds a NetBIOS name from `text` converted to upper case, as a WINS server would store it.
 pub(super) fn name_in_capitals(
     page: CodePage,
     text: &str,
@@ -149,7 +150,7 @@ fn oem(page: CodePage, text: &str) -> LineResult<Vec<u8>> {
     bytes.ok_or("a letter is not in the OEM code page: name the right one with --code-page".into())
 }
 
-/// Builds a NetBIOS scope from exactly these characters.
+/// Builds a NetBIOS scope from `text` without changing its case.
 pub(super) fn scope(page: CodePage, text: &str) -> LineResult<ScopeId> {
     ScopeId::new(&oem(page, text)?).map_err(|_| "this is no NetBIOS scope".into())
 }

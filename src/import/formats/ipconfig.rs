@@ -29,7 +29,8 @@ enum IpconfigLabel {
     Other,
 }
 
-/// The fragments that identify each label. The first match wins.
+/// The word fragments by which each label in `ipconfig` output is recognized. The first entry with
+/// a matching fragment is used.
 const LABELS: [(IpconfigLabel, &[&str]); 15] = [
     (IpconfigLabel::Other, &["v6", "uses dns", "auto", "rout", "enruta", "phys", "sica", "class"]),
     (IpconfigLabel::HostName, &["host", "nom de l'h"]),
@@ -54,7 +55,8 @@ const TITLES: [(&str, &str); 3] =
 /// The parser state carried over from previous lines.
 #[derive(Default)]
 struct IpconfigPage {
-    /// The host's profile, if its version is old enough to name itself in the title.
+    /// The scenario profile for the host's Windows version, if the title of the output names the
+    /// version. Only old versions do so.
     profile: Option<&'static str>,
     /// The last label, which applies to values on continuation lines.
     label: Option<IpconfigLabel>,

@@ -11,7 +11,7 @@ use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{Suffix, is_host_address};
 
-/// The bits of a partner's `type` attribute.
+/// The bit in a replication partner's `type` attribute that marks a pull partner.
 const PULL: u8 = 1;
 const PUSH: u8 = 2;
 
@@ -29,8 +29,10 @@ impl LdbEntry {
         values.map(|value| std::str::from_utf8(value).unwrap_or("\u{FFFD}").trim())
     }
 
-    /// Returns the first value of `attribute`. Falls back to the `dn`, since entries added by hand
-    /// may have it only there.
+    /// Returns the first value of `attribute`.
+    ///
+    /// If the entry has no such attribute, the value is taken from its distinguished name (`dn`).
+    /// Entries added by hand may have the value only there.
     fn bytes(&self, attribute: &str) -> Option<&[u8]> {
         let in_dn = || {
             let mut parts = self.texts("dn").next()?.split(',').filter_map(|p| p.split_once('='));

@@ -59,7 +59,8 @@ pub(super) fn find_or_insert<T>(
 }
 
 impl LineIssue {
-    /// The issue for a setting that does not affect name resolution, as is true of most.
+    /// The issue reported for a setting that does not affect name resolution. Most settings in a
+    /// configuration file are of this kind.
     pub(crate) const IRRELEVANT: LineIssue =
         LineIssue::left_out("no bearing on how names are found");
     /// The issue for a line that includes another file.
@@ -126,7 +127,8 @@ impl Export {
         self.file.rsplit(['/', '\\']).next().unwrap_or_default().to_lowercase()
     }
 
-    /// Adds a record, dropping its placeholder addresses.
+    /// Adds a WINS record to the export, after removing any addresses that cannot belong to a host,
+    /// such as 0.0.0.0.
     pub(super) fn add_record(&mut self, mut record: RecordFact) -> LineResult {
         record.addresses.retain(|&address| is_host_address(address));
         let is_held = record.kind.has_single_holder() && record.state == RecordState::Active;

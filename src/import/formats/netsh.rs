@@ -114,8 +114,10 @@ impl NetshContext {
         option.unwrap_or_else(|| self.shown.line(line, server, export))
     }
 
-    /// Updates the context from the leading words, and returns the remaining ones. Returns `None`
-    /// if the line is not a command.
+    /// Consumes the leading words that select a netsh context, such as `dhcp server \\NAME`, and
+    /// switches to that context.
+    ///
+    /// Returns the remaining words, or `None` if the line is not a command.
     fn enter<'a>(&mut self, mut words: &'a [&'a str]) -> Option<&'a [&'a str]> {
         let mut take = |fits: &dyn Fn(&str) -> bool| {
             let (&first, rest) = words.split_first().filter(|(first, _)| fits(first))?;

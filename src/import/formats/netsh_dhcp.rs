@@ -6,12 +6,14 @@ use super::lines::{ExportLine, LineIssue, LineResult};
 use crate::facts::{DhcpServerFact, Export, MachineRef, OptionFacts};
 use std::net::Ipv4Addr;
 
-/// The other objects that dumps add or set, none of which affects name resolution.
+/// The objects of `add` and `set` commands in a `netsh dhcp` dump that are ignored because they do
+/// not affect name resolution.
 const OTHER_OBJECTS: &str = "class optiondef databasename databasepath databasebackuppath \
     databasebackupinterval databaseloggingflag databaserestoreflag databasecleanupinterval dnsconfig \
     dnscredentials auditlog detectconflictretry napstate napdeffail nappolicy delayoffer filter mscope \
     comment bindings server";
-/// The maximum number of values of one option, which holds at most 255 bytes.
+/// The maximum number of values read for one DHCP option. An option holds at most 255 bytes, so it
+/// cannot have more values.
 const VALUES_MAX: usize = 255;
 
 pub(super) fn command(

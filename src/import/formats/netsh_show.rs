@@ -34,9 +34,11 @@ const COUNTS_AND_TITLES: [&str; 14] = [
 /// The parser state for `netsh wins server show` output.
 #[derive(Default)]
 pub(super) struct WinsOutputParser {
-    /// The record that following lines may extend, with the text of its first line.
+    /// The record currently being parsed, to which the following lines may add fields or addresses.
+    /// The string is the text of the record's first line.
     open: Option<(RecordFact, String)>,
-    /// Whether the open record is shown with one line per field.
+    /// Whether the record being parsed is laid out with one line per field, rather than as a table
+    /// row.
     is_block: bool,
 }
 
@@ -95,7 +97,7 @@ impl WinsOutputParser {
         }
     }
 
-    /// Adds the open record, if any, to `export`.
+    /// Finishes the record currently being parsed, if any, and adds it to `export`.
     pub(super) fn close(&mut self, export: &mut Export) {
         if let Some((record, text)) = self.open.take() {
             let line = ExportLine { number: record.at.line, text: &text, is_indented: false };

@@ -9,7 +9,8 @@ use winstorm_base::SimDuration;
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::Suffix;
 
-/// The commands with their tags, in the order of their positional arguments.
+/// The known `netsh wins` commands, each with the names (tags) of its arguments. The tags are
+/// separated by spaces and listed in positional order.
 const TAGS: [(&str, &str); 18] = [
     ("set namerecord", "renew extinction extimeout verification"),
     ("set backuppath", "dir shutdown"),
@@ -31,8 +32,10 @@ const TAGS: [(&str, &str); 18] = [
     ("add name", "name endchar scope rectype group ip"),
 ];
 
-/// A command, one of its tags, the matching scenario key, and the parser of its value. A parser
-/// returns `None` to keep the default.
+/// Maps one argument of a `netsh wins` command to a scenario setting, as `(command, argument name,
+/// scenario key, value parser)`.
+///
+/// The parser returns `None` if the setting should keep its default.
 type TagMeaning =
     (&'static str, &'static str, &'static str, fn(&str) -> LineResult<Option<SettingValue>>);
 
@@ -70,8 +73,10 @@ const OF_PARTNER: [TagMeaning; 7] = [
 type ByTag<'a> = BTreeMap<&'static str, &'a str>;
 type ByKey = BTreeMap<&'static str, SettingValue>;
 
-/// The pull and push settings that apply to all partners of a server, including those added by
-/// later lines, by server index.
+/// The server-wide pull and push settings collected from a `netsh wins` script, keyed by the
+/// server's index in the export.
+///
+/// The settings apply to all of a server's partners, including partners that later lines add.
 #[derive(Default)]
 pub(super) struct WinsScript {
     pull: BTreeMap<usize, ByKey>,

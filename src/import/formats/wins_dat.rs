@@ -13,10 +13,10 @@ use winstorm_netbios::wins::NameKind;
 use winstorm_wire::Suffix;
 use winstorm_wire::name_service::NbFlags;
 
-/// Flag that marks the server's own names.
+/// The bit in an nmbd record's flags that marks a name as belonging to the server itself.
 const PERMANENT: u8 = 0x02;
-/// Default value of `max wins ttl`. The file was written at most this long before a record's expiry
-/// time.
+/// The default value of Samba's `max wins ttl` setting, the longest lifetime of a record.
+/// Subtracting it from an expiry time gives an estimate of when `wins.dat` was written.
 const LIFETIME_MAX: SimDuration = SimDuration::from_days(6);
 
 pub(super) fn is_typical(line: &str) -> bool {
@@ -72,8 +72,10 @@ fn read_record(line: ExportLine, written: i64, export: &mut Export) -> LineResul
     )
 }
 
-/// Adds `read_record` to `export`, given its nmbd `flags` and its expiry time `stop_kind` (0 for a static
-/// record). The server's own names are used to identify the server.
+/// Completes `record` from its nmbd `flags` and its expiry time, and adds it to `export`.
+///
+/// `stop_kind` is the expiry time in seconds since 1970, or 0 for a static record. If the record is
+/// one of the server's own names, its address is also recorded as the server's address.
 pub(super) fn add(
     mut record: RecordFact,
     flags: u8,

@@ -12,7 +12,7 @@ use crate::facts::{Export, RecordFact};
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::Suffix;
 
-/// The length field of a name without a scope.
+/// The value that a WINSDMP line has in its length field if the name has no NetBIOS scope.
 const UNSCOPED_LENGTH: u32 = 17;
 
 pub(super) fn is_typical(line: &str) -> bool {

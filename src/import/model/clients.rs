@@ -10,8 +10,9 @@ use std::net::Ipv4Addr;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Maximum number of WINS servers per client (Q870623). The limit also applies to DNS servers,
-/// where it exceeds what any client queries.
+/// The maximum number of WINS servers per client (Q870623).
+///
+/// A client's list of DNS servers is cut to the same length, which is more than any client queries.
 const SERVERS_MAX: usize = 12;
 /// Server profiles that support every service and zone a scenario can configure. The first is used
 /// when the version is guessed.
@@ -44,8 +45,10 @@ const RESERVED_IDS: [&str; 10] = [
 ];
 
 impl ImportedNetwork {
-    /// Adds placeholder hosts: a client for each DHCP scope without a known client, a client if the
-    /// network has none at all, and a server if WINS has no name to resolve.
+    /// Adds placeholder hosts where the sources leave a gap.
+    ///
+    /// A client is added to each DHCP scope that has no known client, and to the network if it has
+    /// no clients at all. A server is added if WINS would otherwise have no name to resolve.
     pub(super) fn add_placeholders(&mut self, exports: &[Export]) {
         let servers = self.infrastructure();
         let scopes = self.scopes().map(|(.., scope)| scope);
@@ -261,8 +264,8 @@ impl ImportedNetwork {
 
     /// Assigns the identifiers that hosts and subnets have in the scenario file.
     ///
-    /// Hosts whose computer name is usable as an identifier without change are served first. A host
-    /// without a computer name must not receive the name of a record.
+    /// Hosts whose computer name is already a valid identifier get their identifiers first. A host
+    /// without a computer name is never given an identifier that equals the name of a WINS record.
     pub(super) fn assign_ids(&mut self) {
         let mut ids =
             IdAllocator { taken: RESERVED_IDS.map(String::from).into(), counts: BTreeMap::new() };
@@ -301,7 +304,10 @@ impl ImportedNetwork {
     }
 }
 
-/// Returns the servers to configure manually, or `None` if the lease already supplies all of `own`.
+/// Returns the servers that must be configured manually on a host.
+///
+/// `own` lists the servers that the host is known to use. It is returned unless the host's DHCP
+/// lease already supplies all of them, in which case the result is `None`.
 fn manual_servers(
     own: Option<Vec<Ipv4Addr>>,
     lease: &Option<Vec<Ipv4Addr>>,

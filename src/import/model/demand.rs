@@ -8,12 +8,16 @@ use winstorm_base::SimDuration;
 use winstorm_dns::CONTROLLERS;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Permitted intervals between two lookups of a name, in minutes. More frequent lookups would only
-/// hit the cache; less frequent ones would not show up in a run.
+/// The intervals, in minutes, to which the observed interval between two lookups of a name is
+/// rounded.
+///
+/// Lookups more frequent than the shortest interval would only hit the cache. Lookups less frequent
+/// than the longest would not show up in a run.
 const LOOKUP_INTERVALS_MINS: [u64; 5] = [1, 2, 5, 10, 30];
 const LONGEST_INTERVAL: SimDuration =
     SimDuration::from_mins(LOOKUP_INTERVALS_MINS[LOOKUP_INTERVALS_MINS.len() - 1]);
-/// Maximum number of names of each kind in a guessed workload.
+/// The maximum number of names that a guessed workload takes from each category: static mappings,
+/// likely servers and domains.
 const GUESSED_MAX: usize = 4;
 
 impl ImportedNetwork {

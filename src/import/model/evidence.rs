@@ -14,8 +14,10 @@ use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 impl ImportedNetwork {
-    /// Marks every host that was seen querying WINS as a WINS client. A name for which no response
-    /// was captured is assumed to exist.
+    /// Marks every host that was seen querying WINS as a WINS client.
+    ///
+    /// If a query's response was not captured and no WINS database was imported, the queried name
+    /// is assumed to exist, and a host is added to hold it.
     pub(super) fn apply_observed_queries(&mut self, exports: &[Export]) {
         let mut made_up = BTreeSet::new();
         for lookup in exports.iter().flat_map(|it| &it.lookups).filter(|it| it.asks_wins) {
@@ -76,8 +78,10 @@ impl ImportedNetwork {
         zones.find_map(|it| it.records.get(&label)).or(self.global_names.get(&label))
     }
 
-    /// Returns `true` if `lookup` must bypass DNS to reproduce the observed result. Records a
-    /// contradiction if DNS was seen to deny a name that the imported zones contain.
+    /// Returns `true` if `lookup` must bypass DNS in the scenario in order to reproduce the
+    /// observed result.
+    ///
+    /// Also records a contradiction if DNS was seen to deny a name that the imported zones contain.
     pub(super) fn must_bypass_dns(&mut self, lookup: &LookupFact) -> bool {
         let LookupFact { at, client, name, .. } = lookup;
         if let Some((by, data)) = self.dns_answer(lookup).filter(|_| lookup.dns_denied).cloned() {
@@ -92,8 +96,8 @@ impl ImportedNetwork {
         lookup.skips_dns && !lookup.is_for_dns
     }
 
-    /// Returns the NetBIOS address of each computer name and static mapping, with its source. Keys
-    /// are in lowercase.
+    /// Returns the address to which NetBIOS resolves each computer name and static mapping,
+    /// together with the source of that fact. The keys are the names in lowercase.
     fn host_names(&self) -> BTreeMap<String, (Ipv4Addr, &Citation)> {
         let records = self.records.values().filter(|it| it.is_active() && !it.is_group());
         let records = records.filter_map(|it| Some((it.name, (*it.addresses.first()?, &it.at))));
@@ -108,8 +112,8 @@ impl ImportedNetwork {
         zones.filter_map(move |records| records.get(label))
     }
 
-    /// Reports DNS records that disagree with NetBIOS. An unmaintained DNS record causes harm once
-    /// DNS is the only name service.
+    /// Records a contradiction for each name that has a different address in DNS than in NetBIOS.
+    /// Such a DNS record may be out of date, which causes harm once DNS is the only name service.
     pub(super) fn find_stale_records(&mut self) {
         let mut stale = Vec::new();
         for (label, (address, at)) in self.host_names() {
@@ -128,8 +132,10 @@ impl ImportedNetwork {
         self.uncertainties.contradictions.extend(stale);
     }
 
-    /// Returns the names that only WINS knows and that no workload looks up. Static mappings come
-    /// first, because each shows that the name was needed at some point.
+    /// Returns the names that only WINS knows and that no workload looks up.
+    ///
+    /// Static mappings are listed first, because an administrator who entered one must have needed
+    /// the name at some point.
     fn unevaluated_names(&self) -> Vec<String> {
         let asked = self.demands.iter().flat_map(|it| &it.names);
         let asked = BTreeSet::from_iter(asked.map(|it| it.text_in(self.code_page).to_lowercase()));
@@ -146,8 +152,8 @@ impl ImportedNetwork {
         all.into_iter().map(|(label, _)| label.to_uppercase()).collect()
     }
 
-    /// Returns the reason why the simulation may hide that `lookup` depends on WINS, although only
-    /// WINS was seen to answer it.
+    /// Explains why the simulation may fail to show that `lookup` depends on WINS, even though only
+    /// WINS answered it in the capture. Returns `None` if there is no such reason.
     fn hidden_dependency_reason(&self, lookup: &LookupFact) -> Option<&'static str> {
         let client = self.primary_address(lookup.client);
         let subnet = |address| self.subnet_of(address).map(|it| it.prefix);

@@ -10,8 +10,8 @@ use winstorm_browser::wire::browse::ServerType;
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
 
-/// Maximum number of names per host. Names are registered sequentially, and all must be registered
-/// within minutes.
+/// The maximum number of NetBIOS names per imported host. A host registers its names one after
+/// another, and the limit lets it finish within minutes.
 const HOST_NAMES_MAX: usize = 64;
 /// Maximum number of additional adapters per host.
 const ADAPTERS_MAX: usize = 8;
@@ -65,8 +65,10 @@ impl ImportedNetwork {
         }
     }
 
-    /// Assigns a member to each normal group that has no known one. WINS does not list the members
-    /// of a normal group, but some host must refresh the record.
+    /// Chooses a host as the member of each normal group that has no known member.
+    ///
+    /// WINS does not list the members of a normal group. Without a member, no simulated host would
+    /// refresh the group's record.
     pub(super) fn add_group_members(&mut self) {
         let clients =
             self.machines.iter().filter(|(address, _)| self.server_of(**address).is_some());
@@ -95,8 +97,10 @@ impl ImportedNetwork {
         }
     }
 
-    /// Combines the unassigned `addresses` into one multihomed host and returns its primary
-    /// address, or `None` if `addresses` is empty.
+    /// Treats `addresses` as the adapters of one multihomed host, skipping any address that belongs
+    /// to another host.
+    ///
+    /// Returns the host's primary address, or `None` if `addresses` is empty.
     fn merge_adapters(&mut self, addresses: &[Ipv4Addr]) -> Option<Ipv4Addr> {
         let known = addresses.iter().find(|&&it| self.is_taken(it));
         let first = self.primary_address(*known.or(addresses.first())?);
@@ -175,8 +179,10 @@ impl ImportedNetwork {
         }
     }
 
-    /// Reports addresses that two different computers appear to share. One host may have several
-    /// names, but names from different sources or owner servers indicate two hosts.
+    /// Records a contradiction for each address that two different computers appear to share.
+    ///
+    /// A single host may have several computer names. Two names are taken to mean two computers
+    /// only if they come from different files or are owned by different WINS servers.
     pub(super) fn find_shared_addresses(&mut self) {
         for (address, machine) in &self.machines {
             let Some(computer) = machine.computer else { continue };
@@ -349,8 +355,10 @@ impl ImportedNetwork {
         }
     }
 
-    /// Adds the host revealed by a captured response, unless a database already has the name.
-    /// Records a contradiction if the two disagree.
+    /// Adds the host that a captured name query response points to.
+    ///
+    /// If an imported WINS database already has the name, no host is added. A contradiction is then
+    /// recorded if the response disagrees with the database.
     pub(super) fn add_answer(&mut self, answer: &RecordFact) {
         match self.records.get(&answer.key()).filter(|it| it.is_active()) {
             None => self.add_holders(answer),

@@ -57,13 +57,15 @@ pub(crate) struct ImportedHost {
     pub extra_addresses: Vec<Ipv4Addr>,
     /// The WINS server that owns the host's records.
     pub owner: Option<Ipv4Addr>,
-    /// Initially, all known settings of the host. Once the model is complete, only the manually
-    /// configured settings, without those supplied by DHCP.
+    /// The host's name resolution settings.
+    ///
+    /// While the model is being built, this holds all known settings. In the finished model, it
+    /// holds only the manually configured settings and omits those that DHCP supplies.
     pub options: OptionFacts,
     /// The source that lists the host's WINS servers.
     pub settings_at: Option<Citation>,
-    /// The host's other settings as stated in files: each value as text, with the first source that
-    /// states it.
+    /// The settings that files state for this host, such as its node type and DNS servers, keyed by
+    /// the setting's name. Each entry holds the value as text and the first source that states it.
     pub stated_settings: BTreeMap<&'static str, (String, Citation)>,
     pub search: Vec<String>,
     pub by_dhcp: Option<bool>,
@@ -76,7 +78,8 @@ pub(crate) struct ImportedHost {
     /// The host's role, used to build its identifier if it has no computer name.
     pub purpose: Option<&'static str>,
     pub lmhosts: Vec<LmhostsMapping>,
-    /// The guessed keys of the host's scenario entry, each with the reason for the guess.
+    /// The keys of the host's scenario entry whose values were guessed. Each key maps to the reason
+    /// for the guess.
     pub guessed: BTreeMap<&'static str, &'static str>,
 }
 
@@ -87,7 +90,8 @@ pub(crate) struct ImportedServer {
     pub push_to: BTreeMap<Ipv4Addr, PartnerSettings>,
     pub persona_non_grata: BTreeSet<Ipv4Addr>,
     pub statics: Vec<RecordFact>,
-    /// The record owners in this server's database, or `None` if the database was not imported.
+    /// The WINS servers that own records in this server's database, or `None` if the database was
+    /// not imported.
     pub owners: Option<BTreeSet<Ipv4Addr>>,
     /// The source that lists this server's replication partners.
     pub partners_at: Option<Citation>,
@@ -100,8 +104,10 @@ pub(crate) struct ImportedSubnet {
     /// The source that defines the subnet, or `None` if the subnet is guessed.
     pub at: Option<Citation>,
     pub router: Option<Ipv4Addr>,
-    /// The subnet's DHCP server and scope. The scope contains all effective options, and exclusions
-    /// have been removed from its ranges.
+    /// The address of the subnet's DHCP server, and the server's scope for the subnet.
+    ///
+    /// The scope's options include those inherited from the server. Excluded addresses have already
+    /// been removed from its ranges.
     pub dhcp: Option<(Ipv4Addr, ScopeFact)>,
 }
 
@@ -119,7 +125,8 @@ pub(crate) struct ImportedDemand {
     pub hosts: Vec<Ipv4Addr>,
     pub names: Vec<NetbiosName>,
     pub interval: SimDuration,
-    /// The kind of application that performs the lookup, or `None` for the suffix's default.
+    /// The kind of application that performs the lookups, or `None` to use the default application
+    /// for each name's suffix.
     pub application: Option<&'static str>,
     /// The shortest and longest captured interval between two lookups, or `None` if the workload is
     /// guessed.
@@ -133,7 +140,8 @@ pub(crate) struct ImportUncertainties {
     pub guesses: Vec<String>,
     /// Caveats printed with the result.
     pub caveats: Vec<String>,
-    /// Records that differ on the simulated servers, grouped by reason.
+    /// The names of the imported records that will be different or missing on the simulated WINS
+    /// servers, grouped by the reason for the difference.
     pub differences: BTreeMap<&'static str, Vec<String>>,
 }
 
@@ -181,7 +189,8 @@ impl ImportedNetwork {
         self.machines.entry(self.primary_address(address)).or_default()
     }
 
-    /// Creates a required host whose address no source gives, and returns its placeholder address.
+    /// Creates a host that the scenario needs but whose address is not in any source. Returns the
+    /// placeholder address given to the host.
     pub(crate) fn add_placeholder_host(&mut self, purpose: &'static str) -> Ipv4Addr {
         loop {
             let address =

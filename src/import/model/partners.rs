@@ -9,7 +9,8 @@ use std::ops::RangeInclusive;
 use winstorm_base::SimDuration;
 use winstorm_netbios::wins::{PULL_INTERVAL, UPDATE_COUNT};
 
-/// Valid range of `after_changes`.
+/// The valid range of a push partner's `after_changes` setting, the number of changes after which
+/// the partner is notified.
 const UPDATE_COUNTS: RangeInclusive<u64> = UPDATE_COUNT as u64..=1_000_000;
 const DAY: SimDuration = SimDuration::from_days(1);
 /// Time by which all hosts have booted and registered their names.
@@ -45,7 +46,8 @@ impl ImportedNetwork {
         }
     }
 
-    /// Gives each server without a known partner list the servers that name it as their partner.
+    /// Infers the replication partners of each server whose own configuration was not imported. If
+    /// another server lists this server as a partner, the matching entry is added on this side.
     fn mirror_partners(&mut self) {
         for own in Vec::from_iter(self.live_servers()) {
             let server = &self.servers[&own];
@@ -128,8 +130,10 @@ impl ImportedNetwork {
         }
     }
 
-    /// Adds a guessed link by which `own` pulls from `from`. Also adds the reverse link, unless the
-    /// database of `from` shows that replication is one-way.
+    /// Adds a guessed replication link over which the server `own` pulls from the server `from`.
+    ///
+    /// The reverse link is added too, unless the database of `from` shows that replication is
+    /// one-way.
     fn guess_pull(&mut self, own: Ipv4Addr, from: Ipv4Addr, why: &'static str) {
         let has = |at, owner| self.servers[&at].owners.as_ref().map(|all| all.contains(&owner));
         let is_one_way = has(from, own) == Some(false) && has(own, own) == Some(true);
@@ -142,7 +146,8 @@ impl ImportedNetwork {
         [own, from].into_iter().for_each(|it| _ = self.machine(it).guessed.insert("partners", why));
     }
 
-    /// Returns the servers whose records reach `own`, each with the worst-case replication delay.
+    /// Returns the servers whose records replicate, directly or indirectly, to the server `own`.
+    /// Each maps to its worst-case replication delay.
     fn replication_sources(&self, own: Ipv4Addr) -> BTreeMap<Ipv4Addr, SimDuration> {
         let (mut found, mut open) = (BTreeMap::new(), BTreeSet::from([(SimDuration::ZERO, own)]));
         while let Some((time, server)) = open.pop_first() {

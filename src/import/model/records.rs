@@ -33,8 +33,11 @@ impl RecordFact {
 }
 
 impl ImportedNetwork {
-    /// Merges `record` into the database. Between records of the same owner, the higher version
-    /// wins. Otherwise an active record wins, and then the earlier source.
+    /// Merges `record` into the combined WINS database.
+    ///
+    /// If the name already has a record with the same owner, the record with the higher version is
+    /// kept. Otherwise an active record is preferred to an inactive one. In a tie, the record from
+    /// the earlier source is kept.
     pub(super) fn merge_record(&mut self, mut record: RecordFact) {
         let Some(known) = self.records.get_mut(&record.key()) else {
             self.records.insert(record.key(), record);
@@ -57,8 +60,10 @@ impl ImportedNetwork {
         }
     }
 
-    /// Adds an LMHOSTS file, which does not identify its host. If a database was imported, the file
-    /// is given to a placeholder client; otherwise its lines become static mappings in WINS.
+    /// Adds the mappings of an LMHOSTS file to the network.
+    ///
+    /// The file does not say which host it belongs to. If a WINS database was imported, the file is
+    /// given to a placeholder client. Otherwise its lines become static mappings in WINS.
     pub(super) fn add_lmhosts(&mut self, export: &Export) {
         let mut own: BTreeMap<_, RecordFact> = BTreeMap::new();
         for (at, line) in &export.lmhosts {
@@ -147,8 +152,8 @@ impl ImportedNetwork {
         self.records = records;
     }
 
-    /// Returns, for each name, the servers at which it will be registered and the addresses it will
-    /// have.
+    /// Predicts the registrations that the simulated hosts will make. Each name maps to two sets:
+    /// the WINS servers at which it will be registered, and the addresses that it will have.
     fn expected_registrations(
         &self,
     ) -> BTreeMap<ScopedName, (BTreeSet<Ipv4Addr>, BTreeSet<Ipv4Addr>)> {

@@ -48,8 +48,10 @@ impl ImportedNetwork {
         self.drop_impossible_settings();
     }
 
-    /// Removes pull-only partners about which nothing else is known. Such a partner is a tool,
-    /// usually winstorm itself, and not a WINS server.
+    /// Removes from the list of WINS servers each replication partner that only pulls records and
+    /// about which nothing else is known.
+    ///
+    /// Such a partner is a tool that reads the database, usually winstorm itself.
     fn drop_readers(&mut self, named: &[Ipv4Addr]) {
         let sources = self.servers.values().flat_map(|it| it.pull_from.keys());
         let needed = BTreeSet::from_iter(sources.chain(named).map(|&it| self.primary_address(it)));
@@ -150,8 +152,10 @@ impl ImportedNetwork {
         home
     }
 
-    /// Returns the address of the server that a configuration describes. A configuration without an
-    /// address is assigned to the first plausible candidate.
+    /// Returns the address of the WINS server that the configuration `fact` describes.
+    ///
+    /// If the configuration does not reveal the address, the first plausible address in
+    /// `candidates` is chosen.
     fn identify_server(
         &mut self,
         fact: &WinsServerFact,
@@ -200,7 +204,8 @@ impl ImportedNetwork {
         fact.partners.iter().for_each(|partner| self.add_partner(address, partner));
     }
 
-    /// Removes settings that Samba or the registry accept but the simulated server rejects.
+    /// Removes imported WINS server settings whose values the simulated server would reject. Such
+    /// values occur because Samba and the Windows registry accept them.
     fn drop_impossible_settings(&mut self) {
         for (address, server) in &mut self.servers {
             let (version, sp) = match self.machines[address].profile {

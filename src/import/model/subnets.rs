@@ -53,11 +53,13 @@ impl ImportedNetwork {
         self.add_masks(exports);
     }
 
-    /// Adds the subnets implied by client masks.
+    /// Adds the subnets implied by the clients' subnet masks.
     ///
-    /// A broadcast address shows where a subnet ends but not where it begins, so the widest of the
-    /// subnets with the same end wins. Among other overlapping subnets the narrowest wins, so that
-    /// broadcasts never appear to reach further than they do.
+    /// A captured broadcast address shows where a subnet ends but not where it begins. Therefore,
+    /// if several subnets end at the same address, the widest is kept.
+    ///
+    /// If subnets overlap in any other way, the narrowest is kept, so that simulated broadcasts
+    /// never reach further than real ones.
     fn add_masks(&mut self, exports: &[Export]) {
         let clients = exports.iter().flat_map(|it| &it.clients);
         let mut all =
@@ -73,8 +75,8 @@ impl ImportedNetwork {
         }
     }
 
-    /// Adds a subnet unless it is unusable or overlaps a different one. Returns `true` if the
-    /// network now contains exactly this subnet.
+    /// Adds the subnet `prefix`, unless its addresses are unusable or it overlaps a different
+    /// subnet. Returns `true` if the subnet was added or was already present.
     fn add_subnet(&mut self, prefix: Prefix, at: &Citation) -> bool {
         let known = self
             .overlapping(prefix)
@@ -108,8 +110,11 @@ impl ImportedNetwork {
         before.take_while(move |it| it.prefix.overlaps(prefix))
     }
 
-    /// Merges `scope` into an earlier scope of the same subnet, because servers often split a range
-    /// between them. Returns `false` if there is no earlier scope.
+    /// Merges `scope` into an existing DHCP scope for the same subnet. Returns `false` if the
+    /// subnet has no scope yet.
+    ///
+    /// A subnet can have two scopes because DHCP servers often split its address range between
+    /// them.
     fn merge_scope(&mut self, scope: &ScopeFact) -> bool {
         let subnet = scope.subnet;
         let Some((_, known)) =
@@ -193,7 +198,8 @@ impl ImportedNetwork {
         }
     }
 
-    /// Adds a guessed subnet for `address`, replacing the subnets that it contains.
+    /// Adds `prefix` as a guessed subnet for the host at `address`. Existing subnets that lie
+    /// within `prefix` are removed.
     fn widen(&mut self, prefix: Prefix, address: Ipv4Addr) {
         for (old, at) in
             Vec::from_iter(self.overlapping(prefix).map(|it| (it.prefix, it.at.clone())))

@@ -83,8 +83,10 @@ impl ImportedNetwork {
         }
     }
 
-    /// Returns the unnamed hosts for which a zone has a single-label name with exactly one address.
-    /// If an address has several names, the first is used.
+    /// Returns the hosts that the DNS zones can supply a name for.
+    ///
+    /// A host qualifies if it has no computer name yet and is the only address of a single-label
+    /// name in a zone. If several names point to the same address, the first is used.
     pub(super) fn hosts_of_zones(&self) -> Vec<ClientFact> {
         let mut hosts = BTreeMap::new();
         for (label, (at, data)) in self.zones.values().flat_map(|it| &it.records) {
@@ -163,7 +165,9 @@ impl ImportedNetwork {
         }));
     }
 
-    /// Guesses the zone for which a DNS server was seen to query WINS; a capture does not show it.
+    /// Adds a guessed WINS lookup record for a DNS server that was seen querying WINS.
+    ///
+    /// A capture does not show which zone has the record, so the first zone is chosen.
     fn guess_wins_record(&mut self, server: Ipv4Addr) {
         let Some(servers) = self.machine(server).options.wins.clone() else { return };
         if self.zones.values().all(|it| it.wins.is_none())

@@ -13,7 +13,8 @@ pub(crate) struct FindingList {
     pub items: Vec<String>,
     /// The number of lines, records or names that the items cover.
     pub count: usize,
-    /// Whether the first items also appear in the terminal summary.
+    /// Whether the list is important enough for its first items to be repeated in the terminal
+    /// summary.
     pub is_urgent: bool,
 }
 

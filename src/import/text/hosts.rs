@@ -13,7 +13,8 @@ use winstorm_scenario::document::quoted_key;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
-/// Number of WINS servers that every Windows version accepts (Q870623).
+/// The number of WINS servers that a client of any Windows version can be configured with
+/// (Q870623).
 const USUAL_SERVERS_MAX: usize = 2;
 
 /// The sections of the scenario file that contain hosts, in file order.

@@ -27,7 +27,8 @@ const SUMMARY_ITEMS_MAX: usize = 5;
 pub struct ImportedScenario {
     /// The text of the scenario file.
     pub toml: String,
-    /// A summary for the terminal: the file's overview and the first of its findings.
+    /// A summary for the terminal. It contains the scenario file's overview and the first few items
+    /// of each important list of findings.
     pub summary: String,
 }
 

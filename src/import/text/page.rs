@@ -24,8 +24,8 @@ impl TomlWriter {
         self.text.push('\n');
     }
 
-    /// Writes a comment that starts with `lead`. Continuation lines are indented to align with the
-    /// start of `toml_string`.
+    /// Writes `text` as a wrapped comment whose first line starts with `lead`. Continuation lines
+    /// are indented to align with the start of `text`.
     pub(crate) fn hanging_comment(&mut self, lead: &str, text: &str) {
         let mut text = text.replace(['\n', '\r', '\t'], " ");
         self.code_page.decode_escapes(&mut text);
@@ -48,7 +48,8 @@ impl TomlWriter {
         self.line(format_args!("{key} = {value}"));
     }
 
-    /// Marks the last line as guessed if `why` is `Some`. The reason may be empty.
+    /// Appends a `# guessed` comment with the reason `why` to the last line written. The reason may
+    /// be empty. Does nothing if `why` is `None`.
     pub(crate) fn mark_guessed(&mut self, why: Option<&str>) {
         if let Some(why) = why {
             self.text.pop();

@@ -15,10 +15,12 @@ use winstorm_base::SimDuration;
 const HOUR: SimDuration = SimDuration::from_hours(1);
 /// Time needed to replace one server with another.
 const REPLACEMENT_TIME: SimDuration = SimDuration::from_mins(5);
-/// Time from the last step to the end of the run. A DNS response stays cached for an hour, and the
-/// least frequent lookup must recur after that.
+/// The time from a plan's last step to the end of the run.
+///
+/// This allows one hour for cached DNS responses to expire, and then enough time for the least
+/// frequent lookup to happen again.
 const TIME_AFTER_LAST_STEP: SimDuration = SimDuration::from_mins(100);
-/// Maximum number of servers that get a plan in which they alone are stopped.
+/// The maximum number of generated plans that each stop a single WINS server.
 const SINGLE_SERVER_PLANS_MAX: usize = 4;
 
 /// The milestones of a plan, measured from the start of the run.
@@ -273,8 +275,10 @@ impl ImportedNetwork {
         ))
     }
 
-    /// Returns steps that add a DNS record for each looked-up name that some zone lacks, in
-    /// GlobalNames if possible.
+    /// Returns plan steps that add DNS records for the names that clients look up.
+    ///
+    /// A name that is missing from a zone is added to the GlobalNames zone if the DNS server
+    /// supports it. Otherwise it is added to each zone that lacks it.
     fn dns_steps(&self, at: SimDuration) -> Vec<String> {
         let mut wanted = BTreeMap::new();
         for name in self

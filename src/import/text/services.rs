@@ -180,8 +180,10 @@ fn write_records(key: &str, records: &BTreeMap<String, ImportedName>, page: &mut
     }
 }
 
-/// Formats static mappings. A host's three records are combined into one mapping, as they were
-/// originally entered.
+/// Formats WINS records as the static mappings of a scenario.
+///
+/// An administrator who enters one mapping for a host creates three records with different
+/// suffixes. Such records are combined into one mapping again.
 fn statics(records: &[RecordFact], page: CodePage) -> Vec<String> {
     let alike = |it: &RecordFact| {
         (it.name.with_suffix(Suffix::SERVER), it.scope.clone(), it.kind, it.addresses.clone())

@@ -4,10 +4,11 @@ use crate::model::ImportedNetwork;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// Maximum number of characters between the braces. A template must also fit into a cell of the
-/// result table.
+/// The maximum number of characters between the braces of a host name template such as
+/// `desk-{01..20,23}`. The limit lets a template fit into a cell of the result table.
 const BRACED_MAX: usize = 48;
-/// Hosts with unrelated names are listed individually if there are at most this many.
+/// The maximum number of hosts with unrelated names that are listed individually. A larger number
+/// is combined into a template such as `{anna,bert,carl}`.
 const SINGLES_MAX: usize = 3;
 
 pub(super) struct HostTemplate {

@@ -24,8 +24,10 @@ use winstorm_wire::SniffedPacket;
 const PCAPNG_MAGIC: &[u8] = b"\n\r\r\n";
 /// The pcap magic numbers for microsecond and nanosecond timestamps. Either byte order may occur.
 const PCAP_MAGICS: [u32; 2] = [0xA1B2_C3D4, 0xA1B2_3C4D];
-/// The limit on a section's interface descriptions in bytes, all of which the library keeps in
-/// memory. Real ones take a few hundred bytes.
+/// The maximum total size, in bytes, of the interface descriptions in one pcapng section.
+///
+/// The limit bounds memory use, because the pcapng library keeps every description. Real
+/// descriptions take a few hundred bytes.
 const INTERFACE_BYTES_MAX: usize = 1 << 20;
 const SECOND: u64 = 1_000_000_000;
 

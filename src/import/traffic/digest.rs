@@ -18,12 +18,17 @@ use winstorm_dhcp::SERVER_PORT as DHCP_PORT;
 use winstorm_netbios::wire::replication;
 use winstorm_wire::{NetbiosName, SniffedPacket, Suffix, name_service};
 
-/// The UDP ports of interest. Port 137 comes first because DNS servers query WINS from port 53
+/// The UDP ports that are analyzed. A packet is classified by the first port in the list that it
+/// uses.
+///
+/// Port 137 must precede port 53, because DNS servers send their WINS queries from port 53
 /// (Q160828).
 const UDP_PORTS: [u16; 6] =
     [name_service::PORT, datagram::PORT, DHCP_PORT, DNS_PORT, LLMNR_PORT, MDNS_PORT];
-/// The gap above which time is considered to have jumped. No network is silent for this long, so a
-/// clock was set or files were merged.
+/// The longest gap between two packets that counts as elapsed time.
+///
+/// No network is silent for longer, so a larger gap means that a clock was set or that capture
+/// files were merged.
 const JUMP_MIN: SimDuration = SimDuration::from_days(7);
 const STRETCHES: TableBound = TableBound("stretches of time", 100_000);
 
@@ -61,7 +66,8 @@ impl TrafficDigest {
         Ok(())
     }
 
-    /// Processes one packet of the current file, which [`TrafficDigest::end_file`] names later.
+    /// Processes one packet of the current file. Call [`TrafficDigest::end_file`] after the file's
+    /// last packet.
     pub fn packet(&mut self, packet: &SniffedPacket<'_>) {
         self.advance_time(packet.time);
         let (tables, reading) = (&mut self.tables, &mut self.reading);

@@ -12,17 +12,18 @@ use winstorm_base::{SimDuration, WallTime, hash_bytes};
 pub(super) use winstorm_dns::{LLMNR_PORT, MDNS_PORT};
 use winstorm_wire::{NetbiosName, SniffedPacket, Suffix};
 
-/// The pseudo-client under which mDNS answers are stored, since they are multicast.
+/// The placeholder client address under which mDNS answers are stored. The answers are multicast,
+/// so they belong to no single client.
 pub(super) const ANY_CLIENT: Ipv4Addr = Ipv4Addr::UNSPECIFIED;
 /// The window within which a DNS query and a NetBIOS query belong to one lookup. Windows 10 was
 /// seen to wait 7 s for DNS before it tried NetBIOS.
 const TOGETHER_WITHIN: SimDuration = SimDuration::from_secs(10);
-/// The window within which a DNS server with a WINS lookup record forwards a query, which it does
-/// immediately.
+/// The maximum time between a DNS query and the WINS query that a DNS server sends to answer it. A
+/// server with a WINS lookup record queries WINS immediately.
 const PASSED_ON_WITHIN: SimDuration = SimDuration::from_millis(200);
 const RECENT_KEPT: usize = 1 << 16;
-/// The maximum number of full names with the same first label that are examined per query. `www`
-/// has thousands.
+/// The maximum number of DNS names that are examined when matching a query for a short name. The
+/// limit is needed because thousands of DNS names can share a first label, such as `www`.
 const SUFFIXES_MAX: usize = 256;
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -33,7 +34,7 @@ pub(super) enum QueryProtocol {
     Dns(u32),
 }
 
-/// The client, the name's first label and the protocol.
+/// The key of a DNS, LLMNR or mDNS query, as `(client address, first label of the name, protocol)`.
 pub(super) type FullQuestionKey = (Ipv4Addr, NetbiosName, QueryProtocol);
 
 /// All of one client's queries for one fully qualified name.
@@ -44,7 +45,8 @@ pub(super) struct FullQuestion {
     pub first: WallTime,
     pub last: WallTime,
     pub times: u32,
-    /// Whether the client queried the first label alone at about the same time.
+    /// Whether the client also queried the name's first label as a short name, without a DNS
+    /// suffix, at about the same time.
     pub is_near_short: bool,
     id: Option<u16>,
 }
@@ -103,8 +105,10 @@ impl DnsListener {
         Some(())
     }
 
-    /// Records a client's query for a name without a suffix. Its DNS queries at about the same time
-    /// belong to the same lookup.
+    /// Records that a client queried a short name, one without a DNS suffix.
+    ///
+    /// The client's DNS queries for the same first label at about the same time are marked as part
+    /// of the same lookup.
     pub(crate) fn short_name_asked(&mut self, client: Ipv4Addr, name: NetbiosName, time: WallTime) {
         if !is_host_name(&name) {
             return;
@@ -189,8 +193,8 @@ impl DnsListener {
         Some(question)
     }
 
-    /// Periodically drops non-local names. Most DNS names belong to the Internet, and would
-    /// otherwise fill the table.
+    /// Periodically drops the recorded DNS queries for names outside the local network. Most DNS
+    /// queries are for Internet names, which would otherwise fill the table.
     fn prune(&mut self, now: WallTime) {
         self.since_pruning += 1;
         if self.since_pruning >= DNS_QUESTIONS.1 / 2 {
@@ -209,7 +213,8 @@ impl FullQuestion {
         self.name.split_once('.').map_or("", |(_, suffix)| suffix)
     }
 
-    /// Returns `true` if the answer is in the client's own network, as far as the address shows.
+    /// Returns `true` if an address in the answer appears to be in the client's own network: the
+    /// address is private or has the same first octet as `client`.
     pub(super) fn is_local(&self, client: Ipv4Addr) -> bool {
         self.answers
             .addresses

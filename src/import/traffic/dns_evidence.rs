@@ -50,8 +50,8 @@ pub(super) fn add(questions: &BTreeMap<FullQuestionKey, FullQuestion>, tables: &
     }
 }
 
-/// Returns whether the client appends this full name's suffix to short names, or `None` if its
-/// suffixes are unknown.
+/// Returns `Some(true)` if the DNS suffix of `full` is one that the client appends to short names,
+/// and `Some(false)` if it is not. Returns `None` if the client's suffixes are unknown.
 fn appends(tables: &SeenTables, client: Ipv4Addr, full: &FullQuestion) -> Option<bool> {
     let suffixes = &tables.seen.hosts.get(&client)?.dns_suffixes;
     let has_it = full.suffix().is_empty() || suffixes.iter().any(|suffix| suffix == full.suffix());

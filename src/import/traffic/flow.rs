@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 /// The memory overhead of a buffered segment in bytes, in addition to its payload.
 const SEGMENT_COST: usize = 96;
 
-/// A TCP stream being reassembled. The owner must bound its memory with [`TcpFlow::waiting`].
+/// One direction of a TCP connection that is being reassembled from captured segments.
+///
+/// Segments that follow a gap are buffered without limit. The caller must bound memory use by
+/// checking [`TcpFlow::waiting`].
 #[derive(Default, Debug)]
 pub struct TcpFlow {
     /// The sequence number of the stream's first byte.

@@ -8,8 +8,7 @@ use winstorm_dhcp::{DhcpMessage, MessageError, MessageType, OptionCode, Options}
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{SniffedPacket, is_host_address};
 
-/// The length in bytes at which option texts are truncated. `SERVERS_MAX` likewise limits server
-/// lists.
+/// The maximum length, in bytes, that is kept of a DHCP option's text.
 const TEXT_MAX: usize = 64;
 const SERVERS_MAX: usize = 12;
 /// The vendor option that disables NetBIOS: code 1, length 4, value 2 (KB313314).

@@ -13,13 +13,14 @@ use winstorm_browser::wire::datagram::{DatagramBody, DatagramPacket};
 use winstorm_wire::name_service::{NamePacket, Opcode, Rcode, TYPE_NB, TYPE_NBSTAT};
 use winstorm_wire::{NetbiosName, SniffedPacket, Suffix, is_host_address};
 
-/// The window for matching an answer to its query, longer than any client waits.
+/// The maximum time between a query and an answer that is matched to it. This is longer than any
+/// client waits.
 const ANSWER_WITHIN: SimDuration = SimDuration::from_secs(30);
-/// The window within which packets belong to one lookup. It exceeds the retry interval: 1.5 s for
-/// Windows, 2 s for Samba.
+/// The maximum time between two query packets that count as the same lookup. This is longer than a
+/// client's retry interval, which is 1.5 s for Windows and 2 s for Samba.
 const SAME_LOOKUP_WITHIN: SimDuration = SimDuration::from_millis(2500);
-/// The number of queries remembered for matching answers. Answers to older ones are classified by
-/// their flags.
+/// The number of recent queries that are remembered so that answers can be matched to them. An
+/// answer to a forgotten query is classified by its header flags instead.
 const QUERIES_KEPT: usize = 1 << 16;
 const BROADCAST: Ipv4Addr = Ipv4Addr::BROADCAST;
 
@@ -159,14 +160,16 @@ impl NameListener {
 }
 
 impl NameMessage<'_> {
-    /// Returns `true` for a broadcast. The address alone is not enough, because it need not end in
-    /// 255.
+    /// Returns `true` if the packet is a broadcast.
+    ///
+    /// The packet's broadcast flag and link-layer destination are checked as well as its IP
+    /// address, because a subnet's broadcast address need not end in 255.
     fn is_broadcast(&self) -> bool {
         self.decoded.flags.broadcast() || self.packet.is_link_broadcast || !is_host_address(self.to)
     }
 
-    /// Returns `true` if a WINS server sent this to a host that is not one: a challenge or a
-    /// release demand.
+    /// Returns `true` if a WINS server sent this packet to a host that is not a WINS server. Such a
+    /// request is a challenge or a release demand.
     fn is_to_client(&self, tables: &SeenTables) -> bool {
         tables.seen.servers.contains_key(&self.from) && !tables.seen.servers.contains_key(&self.to)
     }

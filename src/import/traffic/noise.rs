@@ -14,8 +14,8 @@ use winstorm_wire::{NetbiosName, Suffix, is_host_address};
 /// The default workgroup names of Windows setup in several languages.
 const WORKGROUPS: [&[u8]; 5] =
     [b"WORKGROUP", b"MSHOME", b"ARBEITSGRUPPE", b"MSHEIMNETZ", b"GRUPO_TRABAJO"];
-/// The number of random names that Chromium queries at once. Each has 7 to 15 letters and is never
-/// queried again.
+/// The number of random names that the Chromium browser queries at once to test DNS. Each name has
+/// 7 to 15 letters and is never queried again.
 const PROBES: usize = 3;
 const PROBE_LETTERS_MIN: usize = 7;
 const PROBES_WITHIN: SimDuration = SimDuration::from_secs(3);
@@ -27,7 +27,8 @@ const LETTER_WEIGHTS: [i32; 26] = [
     -40,
 ];
 
-/// The names in the whole capture, classified by kind and normalized to suffix `<00>`.
+/// The names seen anywhere in the capture, divided into computers, groups and domains. Each name is
+/// stored with the suffix `<00>`.
 #[derive(Default)]
 struct NameKinds {
     computers: BTreeSet<NetbiosName>,
@@ -155,10 +156,12 @@ fn is_default_computer_name(name: &[u8]) -> bool {
     name.ends_with(b"-PC") || name.starts_with(b"DESKTOP-")
 }
 
-/// Finds the random-name probes of web browsers.
+/// Finds the queries for random names with which web browsers test DNS. Returns the client and name
+/// of each.
 ///
-/// Length alone is not enough, since `FILESERVER` also has 7 to 15 letters. Probes come in threes,
-/// no other host holds or queries them, and their letters look random rather than like words.
+/// Length alone does not identify such a name, since `FILESERVER` also has 7 to 15 letters. The
+/// names must also come in threes, be neither held nor queried by any other host, and look like
+/// random letters rather than words.
 fn probes(seen: &SeenTraffic, kinds: &NameKinds) -> Vec<(Ipv4Addr, NetbiosName)> {
     let has_shape =
         |base: &[u8]| base.len() >= PROBE_LETTERS_MIN && base.iter().all(u8::is_ascii_uppercase);

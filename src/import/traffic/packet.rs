@@ -21,7 +21,7 @@ pub enum FrameSkipReason {
     Headless,
     /// The frame is a fragment of a UDP datagram.
     Fragment,
-    /// The frame is DNS over something other than UDP and IPv4.
+    /// The frame carries DNS over TCP or IPv6. Only DNS over UDP and IPv4 is supported.
     OtherDns,
 }
 

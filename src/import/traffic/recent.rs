@@ -6,7 +6,8 @@ use winstorm_wire::SniffedPacket;
 
 /// The associativity of the cache. A new entry evicts the oldest one in its set.
 const WAYS: usize = 4;
-/// The window within which Linux captures a packet twice when it crosses two interfaces.
+/// The maximum time between two copies of a packet for the second to count as a duplicate. Linux
+/// captures a packet twice if it crosses two interfaces.
 const DUPLICATE_WINDOW: SimDuration = SimDuration::from_millis(5);
 /// The capacity of the duplicate cache, more packets than a name server receives within
 /// `DUPLICATE_WINDOW`.
@@ -20,7 +21,8 @@ pub(super) struct RecentKeys(Vec<[(u64, WallTime); WAYS]>);
 #[derive(Debug)]
 pub struct DuplicateFilter(RecentKeys);
 
-/// Returns the absolute difference between two times, since capture clocks can step backwards.
+/// Returns the absolute difference between two times. Either may be the later one, because a
+/// capture's clock can step backwards.
 pub(super) fn apart(a: WallTime, b: WallTime) -> SimDuration {
     SimDuration(a.0.abs_diff(b.0))
 }

@@ -16,18 +16,20 @@ use winstorm_netbios::wire::replication::{
 };
 use winstorm_wire::SniffedPacket;
 
-/// The maximum number of tracked connection directions. Beyond it, the longest idle one is closed.
+/// The maximum number of TCP streams that are tracked, counting each direction of a connection
+/// separately. If there are more, the stream that has been idle longest is closed.
 const STREAMS_MAX: usize = 512;
 /// The maximum number of bytes buffered across all streams. Beyond it, the longest idle stream is
 /// closed.
 const HELD_BYTES_MAX: usize = PACKET_LEN_MAX as usize + WAITING_BYTES_MAX;
-/// The number of bytes buffered after a gap beyond which the missing segment is considered lost
-/// rather than late.
+/// The maximum number of bytes buffered after a gap in a TCP stream. Once more have arrived, the
+/// missing segment is considered lost rather than late.
 const WAITING_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of unanswered record requests tracked per stream. Partners send one at a
 /// time.
 const REQUESTS_MAX: usize = 256;
-/// The number of bytes of members and scope that count as one additional record.
+/// The number of bytes in a record's member list and scope that count as one extra record towards
+/// the limit on stored records.
 const RECORD_BYTES: usize = 200;
 
 type StreamEnds = (SocketAddrV4, SocketAddrV4);
@@ -45,7 +47,8 @@ pub(super) struct ReplicationListener {
 struct SniffedStream {
     flow: TcpFlow,
     frames: FrameReader,
-    /// The owners whose records were requested, in order. Responses do not name the owner.
+    /// The owner named in each request for records that has not been answered yet, oldest first.
+    /// This is needed because a response does not name the owner of its records.
     owners: VecDeque<Ipv4Addr>,
     last: WallTime,
     file: usize,
@@ -95,8 +98,10 @@ impl ReplicationListener {
         self.has_lost |= stream.held() > 0;
     }
 
-    /// Reads the available segments, skipping gaps while more than `waiting_max` bytes are buffered
-    /// after them.
+    /// Parses the segments of `stream` that are ready.
+    ///
+    /// If more than `waiting_max` bytes are buffered after a gap, the missing data is treated as
+    /// lost and parsing continues after the gap.
     fn read_available(
         &mut self,
         ends: StreamEnds,
@@ -206,8 +211,10 @@ impl SniffedStream {
     }
 }
 
-/// Returns `true` if `bytes` could start a message: the word after the length has the bits 0x7800,
-/// and the handle is followed by one of four types (MS-WINSRA 2.2.2).
+/// Returns `true` if `bytes` could be the start of a WINS replication message (MS-WINSRA 2.2.2).
+///
+/// In a message header, the word after the length has the bits 0x7800 set, and the association
+/// handle is followed by one of four message types.
 fn may_begin_message(bytes: &[u8]) -> bool {
     bytes
         .first_chunk::<16>()

@@ -60,7 +60,7 @@ pub struct SeenHost {
     /// The names that the host registered, announced or listed as its own. A name with suffix
     /// `<03>` may be a person's.
     pub names: BTreeMap<NetbiosName, SeenName>,
-    /// The host's NetBIOS scope.
+    /// The NetBIOS scope ID in the host's name service requests. It is usually empty.
     pub scope: ScopeId,
     /// The configured node type, which may differ from the host's actual behaviour.
     pub node_type: Option<NodeType>,
@@ -99,8 +99,8 @@ pub struct SeenHost {
 /// A name that a host claimed.
 #[derive(Copy, Clone, Debug)]
 pub struct SeenName {
-    /// The address that the name was claimed for. It differs from the host's if the host acts for
-    /// others or is multihomed.
+    /// The address for which the name was claimed. This differs from the sender's address if the
+    /// sender is multihomed or registers names on behalf of other hosts.
     pub address: Ipv4Addr,
     /// Whether this is a group name.
     pub is_group: bool,
@@ -167,15 +167,15 @@ pub struct SeenQuestion {
     pub wins: SeenAnswers,
     /// The results from NetBIOS broadcasts.
     pub broadcast: SeenAnswers,
-    /// The results from DNS with a suffix appended, at any time in the capture. Only for suffixes
-    /// `<00>` and `<20>`.
+    /// The results of the client's DNS queries for this name with a DNS suffix appended, made at
+    /// any time in the capture. Recorded only for names with the NetBIOS suffix `<00>` or `<20>`.
     pub dns: SeenAnswers,
     /// The results from LLMNR. Only for suffixes `<00>` and `<20>`.
     pub llmnr: SeenAnswers,
     /// The results from mDNS. Only for suffixes `<00>` and `<20>`.
     pub mdns: SeenAnswers,
-    /// Whether the client is a DNS server that queries WINS for others, because a zone has a WINS
-    /// lookup record.
+    /// Whether the querying host is a DNS server that asks WINS on behalf of its own clients. A DNS
+    /// server does this if one of its zones has a WINS lookup record.
     pub is_for_dns: bool,
     /// The rule that classifies these queries as noise, if any.
     pub noise: Option<NoiseRule>,
@@ -211,9 +211,11 @@ pub enum NoiseRule {
     RandomLetters,
     /// A DNS name that fell through to NetBIOS.
     Dotted,
-    /// The `<1C>` name of a workgroup.
+    /// A query for the domain controllers (suffix `<1C>`) of a name that is a workgroup rather than
+    /// a domain.
     WorkgroupAsDomain,
-    /// The `<1C>` name of a computer.
+    /// A query for the domain controllers (suffix `<1C>`) of a name that is a computer rather than
+    /// a domain.
     ComputerAsDomain,
     /// The search for master browsers.
     Browsing,
@@ -243,15 +245,18 @@ pub struct SeenRecord {
     pub file: usize,
     /// The server that sent the record.
     pub server: Ipv4Addr,
-    /// The record's owner. `None` for a replica whose request is not in the capture.
+    /// The WINS server that owns the record. This is `None` if the sender is not the owner and the
+    /// request, which names the owner, was not captured.
     pub owner: Option<Ipv4Addr>,
     /// The record as it was sent.
     pub record: ReplicaRecord,
 }
 
 impl SeenHost {
-    /// Returns the computer's name, with suffix `<00>`. Programs register such names too, so a name
-    /// that also exists with `<20>` is preferred.
+    /// Returns the host's computer name, with suffix `<00>`.
+    ///
+    /// Programs can register additional `<00>` names, so a name that the host also holds with
+    /// suffix `<20>` is preferred.
     pub fn computer(&self) -> Option<NetbiosName> {
         let has = |name: &NetbiosName, suffix| self.names.contains_key(&name.with_suffix(suffix));
         let own = self.names.iter().filter(|(name, seen)| !seen.is_group && is_host_name(name));
@@ -293,8 +298,8 @@ impl SeenAnswers {
         !self.addresses.is_empty()
     }
 
-    /// Returns `true` if both results share any address. The first address alone is not enough,
-    /// because it often belongs to a virtual adapter.
+    /// Returns `true` if the two results have at least one address in common. All addresses are
+    /// compared, because the first often belongs to a virtual adapter.
     pub(crate) fn agrees_with(&self, other: &SeenAnswers) -> bool {
         self.addresses.iter().any(|address| other.addresses.contains(address))
     }

@@ -4,7 +4,8 @@
 use super::seen::{SeenAnnouncement, SeenHost};
 use winstorm_browser::wire::browse::ServerType;
 
-/// The manufacturer prefixes of printer names, which continue with the end of the hardware address.
+/// The prefixes of the default names that printer manufacturers assign. The rest of such a name is
+/// the end of the printer's hardware address.
 const PRINTERS: [&[u8]; 4] = [b"BRW", b"BRN", b"OKI-", b"NPI"];
 
 /// A guess at a host's operating system.

@@ -8,8 +8,9 @@ use std::net::Ipv4Addr;
 use winstorm_base::WallTime;
 use winstorm_wire::{NetbiosName, SniffedPacket, is_host_address};
 
-/// A table's description and its maximum number of rows. `results/audit` fills all the large tables
-/// at once.
+/// The size limit of an observation table, as `(description, maximum number of rows)`.
+///
+/// The measurement in `results/audit` fills all the large tables to their limits at once.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct TableBound(pub &'static str, pub usize);
 
@@ -17,22 +18,25 @@ const HOSTS: TableBound = TableBound("hosts", 30_000);
 const NAMES: TableBound = TableBound("names of hosts", 180_000);
 const SERVERS: TableBound = TableBound("WINS servers", 1_000);
 pub(super) const QUESTIONS: TableBound = TableBound("questions", 200_000);
-/// The bound for unanswered queries. The rest of the table is reserved for answered ones, so that
-/// noise cannot crowd out real dependence.
+/// The number of rows up to which the query table accepts unanswered queries.
+///
+/// The remaining rows are reserved for answered queries, so that noise cannot crowd out evidence of
+/// a dependence on WINS.
 pub(super) const OPEN_QUESTIONS: TableBound =
     TableBound("questions that wait for an answer", 140_000);
 pub(super) const DNS_QUESTIONS: TableBound = TableBound("questions to DNS", 120_000);
 pub(super) const DNS_NAMES: TableBound = TableBound("names in DNS", 30_000);
 pub(super) const PARTNERS: TableBound = TableBound("pairs of partners", 10_000);
-/// The bound for replicated records. Members and scopes add to a record's weight, so that this
-/// bounds memory.
+/// The size limit of the table of replicated records. A record with many members or a long scope
+/// counts as several rows, so that the limit also bounds memory use.
 pub(super) const RECORDS: TableBound = TableBound("replicated records", 120_000);
-/// The bound for a host's lists. Windows accepts twelve WINS servers.
+/// The size limit of each of a host's lists of servers or DNS suffixes. It equals the twelve WINS
+/// servers that Windows accepts.
 const LIST: TableBound = TableBound("servers or suffixes of one host", 12);
 /// The maximum number of addresses kept per answer, as many as WINS keeps for a name.
 const ADDRESSES_MAX: usize = 25;
 
-/// The bounds that have been reached.
+/// The size limits that observation tables have reached while the captures were read.
 #[derive(Default, Debug)]
 pub(super) struct FullTables(pub BTreeSet<TableBound>);
 

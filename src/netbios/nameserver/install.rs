@@ -16,8 +16,8 @@ pub struct NbtInstall {
     pub identity: Identity,
     /// The host's name servers, primary first.
     pub servers: Arc<[Ipv4Addr]>,
-    /// The configuration and servers that would apply with an empty registry. They take effect
-    /// again when registry values are deleted.
+    /// The configuration and the name servers that would apply if the registry were empty. When a
+    /// registry value is deleted, its setting reverts to the value given here.
     pub plain: (Arc<NbtConfig>, Arc<[Ipv4Addr]>),
 }
 
@@ -40,7 +40,8 @@ pub struct WinsInstall {
     /// Whether the server belongs to a cluster. A clustered server starts only as a resource and
     /// keeps its database on a shared disk.
     pub clustered: bool,
-    /// Whether the database is a `redb` file even on the host's own disk, where nothing else reads
-    /// its bytes.
+    /// Whether the simulated database is a real `redb` file even though it is on the host's own
+    /// disk. If `false`, a server that is not clustered uses a lightweight model of the database
+    /// instead.
     pub has_file: bool,
 }

@@ -36,10 +36,11 @@ use winstorm_base::{
 use winstorm_wire::Suffix;
 use winstorm_wire::name_service::{NamePacket, PORT};
 
-/// How long changes accumulate in memory before a lazy commit writes them.
+/// How long database changes accumulate in memory before a lazy commit writes them.
 ///
-/// Not documented for Jet. Chosen so that a storm costs two commits per second and a power cut
-/// loses at most half a second.
+/// The interval of Jet, the database engine of Windows WINS, is not documented. This value was
+/// chosen so that a flood of registrations causes two commits per second, and a power cut loses at
+/// most half a second of changes.
 pub const LAZY_COMMIT_INTERVAL: SimDuration = SimDuration::from_millis(500);
 
 /// The source port of packets from a host to its own server. No external datagram has this port.
@@ -53,7 +54,8 @@ pub trait Effects {
     fn scratch(&mut self) -> &mut Scratch;
     /// Sends a datagram of the server from the name service port.
     fn send(&mut self, to: SocketAddrV4, bytes: &[u8]);
-    /// Handles a NetBT output other than a packet to the host's own server.
+    /// Handles an output of the NetBT client. Packets addressed to the host's own WINS server are
+    /// delivered internally and are not passed to this method.
     fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>);
     /// Opens a stream to `to`.
     fn connect(&mut self, stream: StreamId, to: SocketAddrV4);
@@ -61,16 +63,16 @@ pub trait Effects {
     fn stream_send(&mut self, stream: StreamId, bytes: &[u8]);
     /// Closes a stream.
     fn stream_close(&mut self, stream: StreamId);
-    /// Adds a database change to the next commit. `turned` is the record's state transition, if
-    /// any.
+    /// Adds a database change to the next commit. If the change affects the state of a record,
+    /// `turned` gives the old and the new state.
     fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, turned: Option<RecordTransition>);
-    /// Receives the operation that reverses the next change, if the server is configured to emit
-    /// undo operations.
+    /// Receives an operation that would undo the database change in the next call to `store`.
+    /// Called only if the server is configured to emit undo operations.
     fn undo(&mut self, _op: &StoreOp, _out: &Outbox<WinsOutput>) {}
     /// Reports an observation for counting or logging.
     fn observe(&mut self, observation: &Observation);
-    /// Sends an announcement to other servers from port 42. An environment without multicast
-    /// ignores it.
+    /// Multicasts the server's announcement from port 42, so that other WINS servers can discover
+    /// it. An environment without multicast can ignore this call.
     fn multicast(&mut self, _to: SocketAddrV4, _ttl: u8, _bytes: &[u8]) {}
     /// Requests a backup of the database that includes everything stored so far.
     fn backup(&mut self, _reason: BackupReason) {}
@@ -78,7 +80,8 @@ pub trait Effects {
     fn failed(&mut self) {}
     /// Reports that a registration was dropped because the queue was full.
     fn queue_full(&mut self) {}
-    /// Reports that NetBT answered a request about its own names.
+    /// Reports that the host's NetBT client, rather than the WINS server, answered a request about
+    /// the host's own names.
     fn host_answered(&mut self) {}
     /// Reports that a claim to one of the host's own names was refused.
     fn host_defended(&mut self) {}
@@ -100,7 +103,7 @@ pub struct Scratch {
     wins: SpareOutbox<WinsOutput>,
 }
 
-/// Responses that wait for the same commit.
+/// A buffer of responses that are held back until the same database commit completes.
 #[derive(Debug, Default)]
 struct HeldAnswers {
     answers: Vec<(SocketAddrV4, usize)>,
@@ -135,7 +138,7 @@ struct HostedWins {
     /// Undelivered packets between the host and its own server.
     loopback: Vec<LoopbackPacket>,
     gate: BurstGate,
-    /// Whether responses wait for commits.
+    /// Whether responses are currently held back until their database changes are committed.
     waits: bool,
     digest: Option<Digest>,
 }
@@ -176,7 +179,7 @@ impl NameHost {
         self.server.take().map(|server| server.wins)
     }
 
-    /// Starts folding all outputs of both state machines into a digest.
+    /// Starts hashing all outputs of the NetBT client and the WINS server into a digest.
     pub fn keep_digest(&mut self) {
         if let Some(server) = &mut self.server {
             server.digest.get_or_insert_default();
@@ -227,10 +230,12 @@ impl NameHost {
 
 /// Datagram handling.
 impl NameHost {
-    /// Handles a datagram sent to the server's address while `waiting` registrations are queued.
+    /// Handles a datagram sent to the server's address. `waiting` is the number of registrations
+    /// that are currently queued for the processor.
     ///
-    /// Returns `None` if the datagram needs no processor time and has been dealt with. Otherwise
-    /// returns the work that the processor must do before the caller invokes [`NameHost::serve`].
+    /// Returns `None` if the datagram needs no processor time and has been dealt with. Otherwise,
+    /// returns the kind of work required, and the caller must call [`NameHost::serve`] once the
+    /// processor has done that work.
     pub fn on_datagram(
         &mut self,
         from: SocketAddrV4,
@@ -283,8 +288,9 @@ impl NameHost {
         admitted.then_some(work)
     }
 
-    /// Passes a registration or refresh through the burst gate, which may answer it early or drop
-    /// it. Returns whether the request enters the queue.
+    /// Applies the server's burst handling to a registration or refresh request. When many requests
+    /// are queued, the request may be answered before it is processed, or be dropped. Returns
+    /// whether the request enters the queue.
     fn admit(
         &mut self,
         from: SocketAddrV4,
@@ -319,7 +325,7 @@ impl NameHost {
         self.handle_wins(WinsInput::Datagram { from, bytes }, now, fx);
     }
 
-    /// Resets the burst gate after a burst has ended.
+    /// Resets the state of the server's burst handling, after a burst of registrations has ended.
     pub(crate) fn reset_burst_gate(&mut self) {
         if let Some(server) = &mut self.server {
             server.gate = BurstGate::new();
@@ -550,7 +556,8 @@ impl HostedWins {
     }
 }
 
-/// Returns whether a locally composed packet is a request.
+/// Returns whether a name service packet is a request rather than a response. Only the response bit
+/// is checked, so this is meant for packets that this host composed.
 pub fn is_request(bytes: &[u8]) -> bool {
     bytes.get(2).is_some_and(|flags| flags & 0x80 == 0)
 }

@@ -39,7 +39,8 @@ macro_rules! values {
             Ok(())
         }
 
-        /// Resets the field that a NetBT registry value controls to its value in `plain`.
+        /// Undoes the effect of the NetBT registry value `name` on `profile`. The field that the
+        /// value controls is copied from `plain`, the profile that applies with an empty registry.
         fn unset_netbt(profile: &mut NbtProfile, name: &str, plain: &NbtProfile) {
             match name {
                 $( Names::$value => profile.$field = plain.$field, )*
@@ -111,10 +112,10 @@ impl NetBtKeys {
         NetBtKeys { numbers, servers, scope }
     }
 
-    /// Returns the configuration and servers with which a client starts when its registry values
-    /// are `now`.
+    /// Returns the configuration and name servers with which the client starts. `self` holds the
+    /// registry values at setup, and `now` holds the current values.
     ///
-    /// The result is the installed configuration with all changes since this snapshot applied. A
+    /// The result is the installed configuration with the differences between the two applied. A
     /// deleted value is treated as if it had never been set.
     pub(super) fn startup_config(
         &self,
@@ -173,8 +174,9 @@ mod tests {
         NetBtKeys { numbers: numbers.to_vec(), servers: servers.to_vec(), scope: None }
     }
 
-    /// Returns an installation whose registry sets a 10 s server timeout, node type P and the
-    /// second server, and whose scenario sets 5 broadcasts and `node_type`.
+    /// Returns a test installation. Its registry sets a server timeout of 10 s, node type P, and
+    /// the second test server as the name server. Its scenario sets five broadcast tries and the
+    /// given `node_type`.
     fn installed(node_type: Option<NodeType>) -> NbtInstall {
         let plain = NbtProfile { broadcast_tries: 5, ..NbtProfile::nt40(6) };
         let profile = NbtProfile { server_timeout: SimDuration::from_secs(10), ..plain.clone() };

@@ -21,8 +21,9 @@ use winstorm_wire::name_service::{
 };
 use winstorm_wire::{ScopeId, Suffix};
 
-/// The offset of the type of a question without a scope: after the header and the name with its
-/// root label.
+/// The byte offset of the question's type field in a name service packet whose name has no scope.
+/// The field follows the 12-byte header and the 34-byte encoded name, which includes the root
+/// label.
 const QUESTION_TYPE_OFFSET: usize = 12 + 34;
 /// The length in bytes of a registration request without a scope (RFC 1002 4.2.2).
 const CLAIM_LEN: usize = 68;
@@ -30,11 +31,12 @@ const CLAIM_LEN: usize = 68;
 /// The recipient of a datagram.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Addressee {
-    /// The name server.
+    /// The datagram is for the WINS server, and needs the given kind of processor work.
     Server(CpuWork),
     /// The host's own NetBT, for a node status request.
     Host,
-    /// Both state machines, because either may have sent the request that this response answers.
+    /// The datagram is a response. Both the NetBT client and the WINS server receive it, because
+    /// either may have sent the request.
     Answer,
     /// A claim to, or a release of, a name the host holds.
     Claim(CpuWork, OwnedName),
@@ -64,7 +66,8 @@ impl Addressee {
     }
 }
 
-/// Whether the name of the question ends without a scope, as nearly all do.
+/// Returns whether the name in the packet's question has no NetBIOS scope, which is true of nearly
+/// all packets.
 fn lacks_scope(bytes: &[u8]) -> bool {
     bytes.get(QUESTION_TYPE_OFFSET - 1) == Some(&0)
 }

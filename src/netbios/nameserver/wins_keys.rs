@@ -18,7 +18,8 @@ use winstorm_registry::services::wins::{
 use winstorm_registry::services::{ParameterDiagnostic, TimeOfDay};
 use winstorm_registry::{Registry, RegistryError};
 
-/// The consistency check interval in seconds that applies when the key specifies none (Q154410).
+/// The default interval between consistency checks, in seconds. Applies when the registry enables
+/// consistency checks without giving an interval (Q154410).
 const CHECK_INTERVAL: u32 = 86_400;
 
 fn seconds(time: SimDuration) -> Option<u32> {
@@ -105,8 +106,9 @@ fn all_settings_of(config: &WinsConfig) -> WinsSettings {
     }
 }
 
-/// Writes setup's values to a registry. Existing values are kept unless the configuration, which is
-/// newer, differs.
+/// Writes the WINS settings in `config` to the registry, as Windows setup would. A value already in
+/// the registry is kept, unless `config` gives it a different value, because `config` is more
+/// recent.
 ///
 /// # Errors
 ///
@@ -149,7 +151,8 @@ pub(super) fn write_setup_values(
     unusable.into_iter().try_for_each(|(path, name, value)| registry.set(&path, &name, value))
 }
 
-/// Applies to `config` the registry values in `now` that differ from what was installed.
+/// Updates `config` from `now`, the current registry settings. Only values that differ from the
+/// installed configuration are applied.
 pub(crate) fn apply_registry(config: &mut WinsConfig, now: &WinsSettings) {
     let installed = all_settings_of(config);
     apply_parameters(config, &installed.parameters, &now.parameters);
@@ -254,8 +257,8 @@ fn apply_rules(config: &mut WinsConfig, was: &WinsSettings, is: &WinsSettings) {
     }
 }
 
-/// Returns the partners listed in the registry. Missing values fall back to the installed partner,
-/// and then to the defaults.
+/// Returns the replication partners listed in the registry. If the registry lacks a setting for a
+/// partner, it is taken from the same partner in `installed`, or failing that from the defaults.
 fn partners(settings: &WinsSettings, installed: &[Partner]) -> Vec<Partner> {
     let mut all: Vec<Ipv4Addr> =
         settings.pull_from.keys().chain(settings.push_to.keys()).copied().collect();

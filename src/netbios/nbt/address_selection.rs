@@ -25,12 +25,15 @@ impl OwnSubnet {
     }
 }
 
-/// Selects one of the addresses that a lookup found, or returns `None` if `found` is empty.
+/// Selects the address to connect to from `found`, the result of a lookup. Returns `None` if
+/// `found` is empty.
 ///
-/// Addresses on the calling adapter's subnet (the first of `own`) are nearest, then those on the
-/// host's other subnets, then the rest. Old versions pick one of the nearest at random, using
-/// `draw`. Later versions try all addresses in that order and use the first that `answers` a ping,
-/// or the first of all if none does.
+/// The addresses are ranked by distance. The nearest are on the calling adapter's subnet, which is
+/// `own[0]`. Next come addresses on the host's other subnets, and then all remaining addresses.
+///
+/// Old Windows versions pick one of the nearest addresses at random, using the random number
+/// `draw`. Later versions ping the addresses in ranked order and use the first for which `answers`
+/// returns `true`. If no address answers, they use the first in the ranking.
 pub(crate) fn choose_address(
     profile: &NbtProfile,
     found: &[Ipv4Addr],

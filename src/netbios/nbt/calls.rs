@@ -92,7 +92,8 @@ impl NbtClient {
             .is_some_and(|pending| pending.claims.extract_if(.., is_it).count() > 0)
     }
 
-    /// Notifies the claims waiting for the name at `index`, if the name is held.
+    /// If the local name at `index` is now held, sends `NameReply::Held` for each claim by another
+    /// service that was waiting for it.
     pub(super) fn report_if_held(&mut self, index: usize, out: &mut Outbox<NbtOutput>) {
         let (Some(pending), held) = (&mut self.pending, &self.names[index]) else { return };
         for claim in &mut pending.claims {
@@ -107,8 +108,8 @@ impl NbtClient {
         }
     }
 
-    /// Refuses the claims to a name that is in conflict, and removes the name from the table if it
-    /// has no other users.
+    /// Tells another service that its claims to the local name at `index` were refused by the host
+    /// at address `by`. Removes the name from the table if no other service uses it.
     pub(super) fn report_refused(
         &mut self,
         index: usize,
@@ -141,8 +142,8 @@ impl NbtClient {
     }
 }
 
-/// Returns the adapters to which a name requested on `adapter` applies: all of them, except that
-/// each subnet has its own `<1D>` name.
+/// Returns the adapter index to use for `name` when it is requested on `adapter`. A `<1D>` name is
+/// specific to a subnet, so it keeps `adapter`. Any other name gets `ALL_ADAPTERS`.
 fn adapter_scope(name: &NetbiosName, adapter: u8) -> u8 {
     if name.suffix() == Suffix::LOCAL_MASTER { adapter } else { ALL_ADAPTERS }
 }

@@ -30,7 +30,7 @@ pub struct NbtClient {
     pub(super) cache: Cache,
     /// Rarely needed state, boxed because most hosts have none.
     pub(super) pending: Option<Box<PendingWork>>,
-    /// The addresses after the first on a multihomed host.
+    /// The addresses of a multihomed host, excluding its first address.
     pub(super) more_addresses: Box<[Ipv4Addr]>,
     pub(super) choice: ServerChoice,
     /// Number of responses that matched no outstanding request.
@@ -44,11 +44,11 @@ pub struct NbtClient {
     lifecycle: NbtLifecycle,
     /// Whether any server has granted a time to live since startup.
     pub(super) granted: bool,
-    /// Whether the Server service has stopped once, after which its name is not registered again
-    /// (Q139932).
+    /// Whether the `<20>` name of the Server service can no longer be registered. This models the
+    /// bug of Q139932, in which the name is not registered again once the service has stopped.
     server_name_lost: bool,
-    /// Whether only the first address is registered with servers, as a result of `nbtstat -RR`
-    /// (Q304559).
+    /// Whether the client registers only its first address with name servers. This models the bug
+    /// of Q304559, which `nbtstat -RR` triggers.
     pub(super) adapters_forgotten: bool,
     /// Whether the adapter's hardware address is unknown.
     pub(super) adapter_unknown: bool,
@@ -126,8 +126,8 @@ impl NbtClient {
         }
     }
 
-    /// Configures the client for a real host: like Samba's, its node status responses show no
-    /// hardware address.
+    /// Makes the client report an all-zero hardware address in node status responses, as Samba
+    /// does. Used when the client runs on a real host rather than in a simulation.
     pub fn with_unknown_adapter(self) -> NbtClient {
         NbtClient { adapter_unknown: true, ..self }
     }
@@ -214,7 +214,8 @@ impl NbtClient {
         self.uses_servers() && (self.config.profile.daemon.is_some() || !self.choice.is_paused(now))
     }
 
-    /// Returns whether the node uses name servers, even if it is currently pausing.
+    /// Returns whether the node uses name servers at all. A temporary pause after the servers
+    /// failed to respond does not affect the result.
     pub(super) fn uses_servers(&self) -> bool {
         self.node_type() != NodeType::B && self.server_count() > 0 && !self.choice.given_up
     }
@@ -235,8 +236,8 @@ impl NbtClient {
         (0..=self.more_addresses.len()).min_by_key(apart).unwrap_or(0) as u8
     }
 
-    /// Returns the number of bits in `address` after the prefix that it shares with the nearest
-    /// adapter.
+    /// Returns how far `address` is from the nearest of the host's own addresses. The distance is
+    /// 32 minus the length in bits of their common prefix.
     pub(super) fn bits_apart(&self, address: Ipv4Addr) -> u32 {
         let own = self.address_at(self.adapter_near(address).into());
         Ipv4Addr::BITS - (own.to_bits() ^ address.to_bits()).leading_zeros()
@@ -252,8 +253,11 @@ impl NbtClient {
         }
     }
 
-    /// Returns the node type whose procedure is used to claim and release the name at `index`. WINS
-    /// accepts every `<1D>` name (Q140064), so only the subnet can refuse one.
+    /// Returns the node type whose procedure is used to claim and release the name at `index`. This
+    /// can differ from the configured node type.
+    ///
+    /// For example, an H-node claims a `<1D>` name by broadcast first, like an M-node. WINS accepts
+    /// every `<1D>` name (Q140064), so only a host on the subnet can refuse one.
     pub(super) fn claims_as(&self, index: usize) -> NodeType {
         let name = &self.names[index].name;
         let asks_subnet = match name.suffix() {
@@ -268,7 +272,8 @@ impl NbtClient {
         }
     }
 
-    /// Returns the first address of a local name and its remaining addresses.
+    /// Returns the addresses registered for the local name at `index`, split into the first address
+    /// and any further addresses.
     pub(super) fn addresses_of(&self, index: usize) -> (Ipv4Addr, &[Ipv4Addr]) {
         match self.names[index].only_adapter() {
             Some(adapter) => (self.address_at(adapter.into()), &[]),
@@ -559,8 +564,8 @@ impl NbtClient {
         (first.0 != SimTime::MAX).then_some(first)
     }
 
-    /// Handles every expired timer. The loop ends because each step uses up a try, or moves or
-    /// removes its deadline.
+    /// Handles every timer that has expired. The loop always terminates, because handling a timer
+    /// uses up one of a limited number of retries, moves the timer, or removes it.
     fn run_due_timers(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
         self.next_due = SimTime::MAX;
         while let Some((at, due)) = self.first_due() {

@@ -6,17 +6,19 @@ use winstorm_wire::{CodePage, NameError, NetbiosName, Suffix};
 /// A host's role in its domain or workgroup.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum Role {
-    /// A host that runs only the Workstation service and shares nothing: computer `<00>` and
-    /// `<03>`, domain `<00>`.
+    /// A host that runs only the Workstation service and shares nothing. Its names are the computer
+    /// name with the suffixes `<00>` and `<03>`, and the domain name with `<00>`.
     Minimal,
-    /// NT Workstation: five names before a user logs on.
+    /// An NT Workstation, which registers five names before a user logs on.
     #[default]
     Workstation,
     /// A member server, which has the same names as a workstation.
     Server,
-    /// A backup domain controller, which adds domain `<1C>`.
+    /// A backup domain controller. In addition to a workstation's names, it registers the domain
+    /// name with the suffix `<1C>`.
     BackupController,
-    /// A primary domain controller, which adds domain `<1B>` and `<1C>`.
+    /// A primary domain controller. In addition to a workstation's names, it registers the domain
+    /// name with the suffixes `<1B>` and `<1C>`.
     PrimaryController,
 }
 
@@ -70,7 +72,7 @@ pub struct StartupName {
     pub name: NetbiosName,
     /// Whether the name is unique or a group.
     pub kind: NameUse,
-    /// The position of the claiming service in the start order, counted from 0.
+    /// The position in the start order of the service that claims this name, counted from 0.
     pub service: u8,
     /// Whether the name belongs to the user and is released at logoff.
     pub user: bool,
@@ -96,10 +98,10 @@ pub struct Identity {
     /// Whether the host claims the names of its subnet's local master browser: domain `<1D>` and
     /// `\x01\x02__MSBROWSE__\x02<01>`.
     pub local_master: bool,
-    /// Suffixes of the computer name to claim instead of a member's usual names, or `None` for the
-    /// usual names.
+    /// The suffixes with which to register the computer name, in place of the standard names of a
+    /// domain or workgroup member. If `None`, the standard names are registered.
     pub suffixes: Option<Vec<Suffix>>,
-    /// Names of further services, each started as a service of its own.
+    /// Additional names to claim at startup. Each is claimed as if by a separate service.
     pub extra: Vec<(NetbiosName, NameUse)>,
 }
 

@@ -44,7 +44,8 @@ pub(super) struct LocalName {
     pub state: NameState,
     pub phase: NamePhase,
     pub after_release: AfterRelease,
-    /// When the phase's wait ends; in `Idle`, when the next claim or refresh begins.
+    /// The time at which the outstanding request times out. In the `Idle` phase, the time at which
+    /// the next claim or refresh begins.
     pub timer: SimTime,
     /// When a server last granted the name.
     pub granted_at: SimTime,
@@ -70,8 +71,8 @@ pub(super) struct LocalName {
     pub is_user_name: bool,
     /// Whether the last refresh reached no server, in which case the timer is for a retry.
     pub failed: bool,
-    /// Whether the next operation is a claim although the name is registered, because the servers
-    /// have changed.
+    /// Whether the name must be registered again instead of refreshed, because the client's name
+    /// servers have changed.
     pub claim_again: bool,
 }
 

@@ -12,10 +12,12 @@ use winstorm_wire::name_calls::FoundDomainMaster;
 pub(super) struct PendingWork {
     pub claims: Vec<CallerClaim>,
     pub statuses: Vec<StatusRequest>,
-    /// The domain masters that have answered so far, each with the request number of its list.
+    /// The domain master browsers that have answered so far. Each is paired with the number of the
+    /// `NameCall::DomainMasters` request for which it was found.
     pub masters: Vec<(u32, FoundDomainMaster)>,
     pub wants_settings: bool,
-    /// The servers that were tried for `#PRE` lines, and whether each answered.
+    /// The file servers contacted to read included LMHOSTS files while preloading `#PRE` entries.
+    /// Each is paired with whether it answered.
     pub preloaded_from: Vec<(FileServer, bool)>,
 }
 
@@ -48,11 +50,14 @@ impl LmhostsScan {
 /// The reason for a node status request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum StatusPurpose {
-    /// A service asked for the names in the call with this request number.
+    /// Another service asked for the remote host's names. The value is the request number of that
+    /// call.
     Call(u32),
-    /// The host is a candidate for the domain master list with this request number.
+    /// The request checks whether the remote host is a domain master browser. The value is the
+    /// number of the `NameCall::DomainMasters` request that is being answered.
     DomainList(u32),
-    /// The host serves a file that LMHOSTS includes.
+    /// The request checks whether the remote host is reachable, because it serves a file that
+    /// LMHOSTS includes.
     File(LmhostsScan),
 }
 

@@ -16,17 +16,21 @@ pub enum ReturnRule {
     Never,
     /// The primary is considered dead for this long, and is then used again without being probed.
     After(SimDuration),
-    /// The primary is probed every `interval`, up to `tries` times, and after that not until a
-    /// refresh is due (Q247559).
+    /// The client probes the primary every `interval`, up to `tries` times. After that, it does not
+    /// contact the primary again until a refresh is due (Q247559).
     Probe {
         /// Time between two probes.
         interval: SimDuration,
-        /// Probes before the client waits for its next refresh.
+        /// The number of probes after which the client stops probing and waits for its next
+        /// refresh.
         tries: u8,
     },
-    /// Each refresh goes to a single server. A silent primary is tried every `interval`, `tries`
-    /// times in all, then the next server equally often, and so on until the time to live expires
+    /// The client cycles through its servers, sending each refresh attempt to only one of them
     /// (Windows 2000 Resource Kit).
+    ///
+    /// If the primary does not respond, it is tried `tries` times in total, once every `interval`.
+    /// The next server is then tried in the same way, and so on until the name's time to live
+    /// expires.
     Cycle {
         /// Time between two attempts.
         interval: SimDuration,
@@ -47,11 +51,12 @@ pub struct NbtProfile {
     /// Number of requests sent to a server before it is considered unresponsive
     /// (NameSrvQueryCount).
     pub server_tries: u8,
-    /// Overrides of `server_timeout` and `server_tries` for versions in which they depend on the
-    /// requester.
+    /// Retry settings for implementations such as Samba, whose timeouts and retry counts depend on
+    /// whether the name daemon or a user program sends the request. If set, these override
+    /// `server_timeout` and `server_tries` for the requests that they cover.
     pub daemon: Option<NameDaemon>,
-    /// Whether an H-node also claims its names by broadcast, and holds them without a server
-    /// (measured on nmbd 4.17).
+    /// Whether an H-node claims its names by broadcast as well as at its name server. Such a node
+    /// holds its names even if no server responds (measured on nmbd 4.17).
     pub claims_on_subnet_too: bool,
     /// Time to wait after a broadcast (BcastQueryTimeout).
     pub broadcast_timeout: SimDuration,
@@ -68,41 +73,49 @@ pub struct NbtProfile {
     pub master_names_by_broadcast: bool,
     /// Whether shutting down also releases names by broadcast. nmbd notifies only its server.
     pub broadcasts_at_shutdown: bool,
-    /// The time to live in seconds that broadcast claims request, as captured.
+    /// The time to live requested in broadcast name claims, in seconds. The value comes from packet
+    /// captures.
     pub broadcast_ttl: u32,
-    /// The time to live in seconds in query responses and in claims at a server, as captured. WINS
-    /// grants its own renewal interval instead (Q176505).
+    /// The time to live that the client puts in its query responses and requests when registering
+    /// with a server, in seconds. The value comes from packet captures. WINS ignores the requested
+    /// value and grants its own renewal interval (Q176505).
     pub name_ttl: u32,
-    /// Number of zero bytes after a node status response. XP leaves room for three more names
-    /// (captured).
+    /// The number of zero bytes appended to a node status response. Packet captures show that
+    /// Windows XP appends as many as three more names would take.
     pub status_padding: u8,
-    /// Whether a datagram to domain controllers that were found by broadcast is only broadcast
-    /// (Q233517, until 4.0 SP6).
+    /// Whether a datagram for the domain controllers is sent only by broadcast if the controllers
+    /// were found by a broadcast query. NT does this before 4.0 SP6 (Q233517).
     pub trusts_broadcast_answers: bool,
     /// Whether a datagram to a group goes only to the first member that answered (Q136458,
     /// TCP/IP-32 3.11b).
     pub sends_to_one_member: bool,
     /// Lifetime of a cached answer (CacheTimeout; NT 4.0 adds 60 s, Q236901).
     pub cache_life: SimDuration,
-    /// Maximum number of cached names. When the cache is full, the entry that would expire first is
-    /// evicted. Chosen: a client contacts fewer hosts than this within ten minutes.
+    /// The maximum number of cached names. When the cache is full, the entry that would expire
+    /// first is evicted.
+    ///
+    /// The default has no published source. It was chosen to exceed the number of hosts that a
+    /// client contacts within ten minutes.
     pub cache_capacity: u16,
     /// The refresh timeout used until a server has granted one (InitialRefreshT.O.). A name that no
     /// server has accepted is retried after an eighth of this time (Q154409).
     pub initial_refresh: SimDuration,
-    /// The refresh sweep interval. Names due within this interval are refreshed together, and
-    /// failed refreshes are retried after it (Q164308).
+    /// The interval of the refresh sweep, in which the client refreshes several names together. A
+    /// sweep includes the names that will be due within this interval. A failed refresh is also
+    /// retried after this interval (Q164308).
     pub sweep: SimDuration,
     /// A fixed refresh interval that ignores the granted time to live, or `None` to refresh at half
     /// the time to live. Windows for Workgroups refreshes every 16 minutes (Q153713).
     pub refresh_every: Option<SimDuration>,
     /// Upper bound on the refresh interval, or `None` for no bound (measured on nmbd 4.17).
     pub refresh_max: Option<SimDuration>,
-    /// Whether all names are refreshed at every sweep while any name has failed (Q164308). The
-    /// article names no service pack; SP3 is assumed, as in Q164309.
+    /// Whether a single name that failed to register causes all names to be refreshed at every
+    /// sweep (Q164308). The article does not say which service pack fixed this. SP3 is assumed,
+    /// because it fixed the bug of Q164309.
     pub failure_refreshes_all: bool,
-    /// Whether a normal refresh goes to the other server, which then becomes the server in use
-    /// (Q164309, until 4.0 SP3).
+    /// Whether a routine refresh is sent to the next configured server instead of the server in
+    /// use, so that the client switches servers at each refresh. NT has this bug before 4.0 SP3
+    /// (Q164309).
     pub swaps_at_refresh: bool,
     /// Whether a restarted Server service fails to register the computer's `<20>` name (Q139932,
     /// 3.51).
@@ -111,19 +124,23 @@ pub struct NbtProfile {
     pub ttl_min: SimDuration,
     /// Time during which no server is contacted after all have failed to respond (WinsDownTimeout).
     pub wins_down: SimDuration,
-    /// The longest wait that a WACK can request. Chosen: far above what servers request, but finite
-    /// so that a bad packet cannot stall a name forever.
+    /// The longest time for which the client waits after a WACK (wait for acknowledgement)
+    /// response, however long the response asks for.
+    ///
+    /// The default has no published source. It was chosen to be far above what servers request,
+    /// while still preventing a bad packet from stalling a name forever.
     pub wack_max: SimDuration,
-    /// Time between the starts of two services at boot. Not established; chosen as 1 s.
+    /// The time between the starts of two consecutive services at boot. No source gives this value,
+    /// so 1 s was chosen.
     pub service_spacing: SimDuration,
-    /// Whether three unanswered broadcast claims are followed by one overwrite demand. RFC 1001
-    /// 15.2.1 specifies this, and every captured Windows version does it. The name is held after
-    /// one further wait.
+    /// Whether the client broadcasts one overwrite demand after three broadcast claims go
+    /// unanswered. The client then holds the name after one more broadcast timeout. RFC 1001 15.2.1
+    /// specifies the demand, and every Windows version seen in packet captures sends it.
     pub overwrite_demand: bool,
     /// Whether a name held only by broadcast is claimed by broadcast again each time the servers
     /// fail to respond.
     pub repeats_broadcast_claim: bool,
-    /// Whether a negative response sends the query on to the next server (Q137780, Q222840).
+    /// Whether a query is sent to the next server after a negative response (Q137780, Q222840).
     pub asks_next_on_negative: bool,
     /// Time to wait after a negative response before the query continues (Q219357, Q222840).
     pub negative_wait: SimDuration,
@@ -131,8 +148,9 @@ pub struct NbtProfile {
     pub servers_max: u8,
     /// The policy for returning to the configured primary.
     pub return_rule: ReturnRule,
-    /// Whether all names are refreshed at the configured primary as soon as a probe succeeds,
-    /// instead of each when it is due. Not established; chosen.
+    /// Whether the client refreshes all its names at the configured primary as soon as a probe
+    /// shows that the primary is back. If `false`, each name is refreshed there when it is next
+    /// due. No source documents this behaviour, so the default is an assumption.
     pub refreshes_all_on_return: bool,
     /// Whether names not refreshed within their time to live are claimed afresh (Windows 2000).
     pub reclaims_after_ttl: bool,
@@ -152,11 +170,13 @@ pub struct NbtProfile {
     /// Whether a client with a single server stops using it for good once it fails to answer a
     /// claim. Q155501 says that this happens "sometimes", so the simulator sets the flag at random.
     pub single_server_stays_b: bool,
-    /// Whether the client uses the first of a name's addresses that answers a ping, instead of any
-    /// of the nearest (Q161425, from 4.0 SP2).
+    /// Whether the client pings the addresses of a multihomed name and uses the first that answers
+    /// (Q161425, from 4.0 SP2). If `false`, the client picks one of the nearest addresses at
+    /// random.
     pub pings_addresses: bool,
-    /// Whether the test for a nearby address masks with the network address instead of the subnet
-    /// mask (Q139985, Q141514). Windows 95 does this, as does NT until 3.51 SP4.
+    /// Whether the client has a bug in deciding if an address is on its own subnet: it uses the
+    /// network address in place of the subnet mask (Q139985, Q141514). Windows 95 has this bug, as
+    /// does NT before 3.51 SP4.
     pub ands_subnets: bool,
     /// Whether LMHOSTS is read (EnableLMHOSTS).
     pub uses_lmhosts: bool,
@@ -179,9 +199,11 @@ pub struct NbtProfile {
     pub proxy_checks_claims: bool,
     /// Whether the configuration dialog converts a manually entered scope to upper case (Q163112).
     pub capitalizes_scope: bool,
-    /// Whether a client with manually configured servers ignores DHCP option 46 (Q142042).
+    /// Whether a client with manually configured servers ignores the node type that DHCP supplies
+    /// in option 46 (Q142042).
     pub typed_servers_make_h: bool,
-    /// Whether an M-node swaps its servers for each unanswered name (Q151472).
+    /// Whether an M-node switches to its other server each time a request for one of its names goes
+    /// unanswered (Q151472).
     pub swaps_for_each_name: bool,
     /// Whether names with several addresses are never refreshed (Q150144).
     pub skips_multihomed_refresh: bool,
@@ -232,10 +254,12 @@ impl NbtProfile {
 
     /// Returns the profile of Windows NT 4.0 with the given service pack (0 for none).
     ///
-    /// SP3 queries the second server after a negative response (Q222840) and keeps refreshes at
-    /// their server (Q164309). We also attribute to SP3 the release of all names at shutdown
-    /// (Q140419 names no service pack) and retrying only the failed names (Q164308). SP4 adds
-    /// `nbtstat -RR`. SP5 removes the 1500 ms wait after each negative response (Q219357).
+    /// From SP3, the client queries the second server after a negative response (Q222840), and no
+    /// longer switches servers at each refresh (Q164309). Two further changes are assumed to date
+    /// from SP3, because their articles name no service pack: all names are released at shutdown
+    /// (Q140419), and only failed names are retried (Q164308).
+    ///
+    /// SP4 adds `nbtstat -RR`. SP5 removes the 1500 ms wait after each negative response (Q219357).
     pub fn nt40(service_pack: u8) -> NbtProfile {
         NbtProfile {
             label: "nt40",
@@ -430,8 +454,10 @@ impl NbtProfile {
         })
     }
 
-    /// Returns the retry delay for a name that no server has accepted: the sweep interval if some
-    /// server has `granted` a time to live, and otherwise an eighth of the initial refresh timeout.
+    /// Returns the delay before retrying a name that no server has accepted.
+    ///
+    /// `granted` is whether any server has granted the client a time to live since startup. If so,
+    /// the delay is the sweep interval. Otherwise, it is an eighth of the initial refresh timeout.
     pub(crate) fn retry_wait(&self, granted: bool) -> SimDuration {
         if granted { self.sweep } else { self.initial_refresh / 8 }
     }

@@ -16,12 +16,13 @@ use winstorm_wire::name_service::{
 };
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Number of outstanding lookups at which the proxy stops starting new ones, to leave room for the
-/// host's own.
+/// The number of outstanding lookups at which the WINS proxy stops starting new ones. The limit
+/// leaves room for the host's own lookups.
 const PROXY_QUERIES_MAX: usize = super::resolve::QUERIES_MAX / 2;
 
 impl NbtClient {
-    /// Handles a broadcast about any name in the proxy agent.
+    /// Handles a broadcast in the role of a WINS proxy agent, which listens to broadcasts about all
+    /// names rather than only its own.
     pub(super) fn sniff(
         &mut self,
         from: SocketAddrV4,

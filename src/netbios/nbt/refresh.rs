@@ -46,8 +46,11 @@ impl NbtClient {
         }
     }
 
-    /// Returns the server at which a refresh starts. With the bug of Q164309, this is the next
-    /// server unless the last refresh `failed`.
+    /// Returns the index of the server to which a refresh is sent first. `failed` is whether the
+    /// previous refresh failed.
+    ///
+    /// Versions with the bug of Q164309 skip to the next server, unless the previous refresh
+    /// failed.
     fn refresh_server(&self, failed: bool) -> u8 {
         let count = self.server_count().max(1);
         let server = self.choice.refresh_start(self.config.profile.return_rule, count);

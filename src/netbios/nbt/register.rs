@@ -204,8 +204,8 @@ impl NbtClient {
         }
     }
 
-    /// Handles a broadcast claim to which no host objected, sending the overwrite demand if the
-    /// version has one.
+    /// Continues a broadcast claim to which no host objected. Sends an overwrite demand if this
+    /// Windows version uses one, and otherwise completes the claim.
     pub(super) fn claim_unopposed(
         &mut self,
         index: usize,

@@ -76,7 +76,8 @@ impl NbtClient {
         if tells_subnet { self.claims_as(index) } else { NodeType::P }
     }
 
-    /// Continues a release after the server has `accepted` it, or has refused or ignored it.
+    /// Continues the release of the name at `index` after a request to a server has ended.
+    /// `accepted` is `false` if the server refused the release or did not respond.
     pub(super) fn release_answered(
         &mut self,
         index: usize,

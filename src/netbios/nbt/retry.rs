@@ -4,11 +4,11 @@ use super::profile::NbtProfile;
 use super::servers::nonzero_wait;
 use winstorm_base::SimDuration;
 
-/// Retry settings for an implementation such as Samba, in which a daemon holds the names and
-/// programs query the servers directly.
+/// Retry settings for an implementation such as Samba, in which a daemon holds the names and user
+/// programs query the name servers directly.
 ///
-/// The daemon's own queries go to one server only, and only programs pause after all servers have
-/// failed to respond.
+/// In such an implementation, the daemon sends its own queries to only one server. The pause after
+/// all servers have failed to respond applies to user programs, but not to the daemon.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct NameDaemon {
     /// Number of refresh requests sent to the server in use.

@@ -15,7 +15,8 @@ pub(super) enum FailbackState {
     Primary,
     /// Another server is in use, and this many probes of the primary remain.
     Grace(u8),
-    /// Another server is in use; the primary is asked at the next refresh.
+    /// A server other than the primary is in use, and probing has stopped. The client tries the
+    /// primary again at the next refresh.
     Hold,
 }
 
@@ -28,7 +29,8 @@ pub(super) struct ServerChoice {
     pub failback: FailbackState,
     /// Whether the client has permanently stopped using servers (Q155501).
     pub given_up: bool,
-    /// Refresh attempts since the last answer, for [`ReturnRule::Cycle`].
+    /// The number of refresh attempts since a server last answered. Used by [`ReturnRule::Cycle`]
+    /// to decide which server to try.
     pub attempts: u8,
     /// When the primary is next probed, or used again without a probe.
     pub probe_at: SimTime,
@@ -94,7 +96,8 @@ impl ServerChoice {
         }
     }
 
-    /// Returns the index of the server, out of `count`, at which a refresh starts.
+    /// Returns the index of the server to which a refresh is sent first. `count` is the number of
+    /// configured servers.
     pub(crate) fn refresh_start(&self, rule: ReturnRule, count: u8) -> u8 {
         match rule {
             ReturnRule::Cycle { tries, .. } => {

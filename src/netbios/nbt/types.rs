@@ -56,8 +56,8 @@ impl NbtConfig {
 pub enum NbtInput<'a> {
     /// The host boots, and the client claims its startup names.
     Boot,
-    /// The host shuts down gracefully. The client releases the names that its version releases,
-    /// then outputs `Stopped`.
+    /// The host shuts down gracefully. The client releases its names and then outputs `Stopped`.
+    /// Some Windows versions release only some of their names.
     ShutDown,
     /// A datagram arrived on UDP port 137.
     Datagram {
@@ -75,7 +75,8 @@ pub enum NbtInput<'a> {
         /// The decoded packet.
         packet: &'a NamePacket<'a>,
     },
-    /// A broadcast to port 137 about any name, for the proxy agent.
+    /// A broadcast to port 137 that the host overheard, whichever name it concerns. Only a WINS
+    /// proxy agent acts on this input.
     Sniffed {
         /// The sender.
         from: SocketAddrV4,
@@ -137,7 +138,7 @@ pub enum NbtInput<'a> {
 pub enum Registrar {
     /// The WINS server with this address.
     Wins(Ipv4Addr),
-    /// The subnet, where no host objected to the broadcast claim.
+    /// The name is registered by broadcast: no host on the subnet objected to the claim.
     Broadcast,
 }
 
@@ -230,8 +231,9 @@ pub enum NbtOutput {
         /// The payload.
         bytes: ByteRange,
     },
-    /// Send a datagram from a specific adapter, regardless of the shortest route. A server releases
-    /// the address from which a release request comes.
+    /// Send a datagram from a specific adapter, even if another adapter has a shorter route. A
+    /// multihomed host needs this for name releases, because the server releases the request's
+    /// source address.
     SendFrom {
         /// The address of the adapter.
         from: Ipv4Addr,

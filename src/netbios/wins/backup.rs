@@ -22,8 +22,8 @@ impl Backups {
         self.schedule(core, now);
     }
 
-    /// Cancels the schedule when the service stops, and requests a final backup if `at_stop` and
-    /// the profile call for one.
+    /// Cancels the schedule when the service stops. Also requests a final backup if `at_stop` is
+    /// `true` and the profile enables backups at stop.
     pub(super) fn stop(&mut self, at_stop: bool, ctx: &mut Ctx<'_>) {
         *self = Backups::default();
         if at_stop && ctx.core.profile.backup.is_some_and(|backup| backup.at_stop) {
@@ -39,7 +39,8 @@ impl Backups {
         self.next = settings.map(|backup| now.time + backup.every);
     }
 
-    /// Begins a backup, unless one is in progress or a prerequisite is missing.
+    /// Begins a backup, unless one is already in progress. If the profile has no backup settings or
+    /// has logging turned off, logs a failed backup instead.
     pub(super) fn begin(&mut self, reason: BackupReason, ctx: &mut Ctx<'_>) {
         if self.under_way {
             return;

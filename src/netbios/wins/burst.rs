@@ -8,25 +8,27 @@
 
 use super::profile::WinsProfile;
 
-/// The gate's decision on a newly arrived registration or refresh.
+/// The decision of a `BurstGate` about a newly arrived registration or refresh.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Admission {
     /// Queue the request.
     Queue,
-    /// Pass the request to the server immediately as an overflow.
+    /// The queue is too long. Pass the request to the server immediately, so that the server can
+    /// answer it ahead of its turn.
     Early {
         /// The number of requests ahead of this one, including those answered early, for
         /// [`super::WinsInput::Overflow`].
         queued: u32,
-        /// Whether to queue the request as well. It is then stored in its turn, and the client
-        /// ignores the second response.
+        /// Whether to queue the request as well. If so, the server registers the name when the
+        /// request's turn comes and responds again. The client ignores that second response.
         keep: bool,
     },
     /// Drop the request.
     Drop,
 }
 
-/// The admission control of burst mode, which counts the requests past the threshold.
+/// Decides whether an arriving registration is queued, answered early or dropped, based on the
+/// length of the queue (burst handling).
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct BurstGate {
     early: u32,
@@ -64,8 +66,9 @@ impl BurstGate {
     }
 }
 
-/// Returns the TTL in seconds of the early response to a request with `queued` others ahead of it,
-/// or `None` if it gets no early response.
+/// Returns the TTL, in seconds, that burst handling grants when it answers a registration ahead of
+/// its turn. `queued` is the number of requests ahead of the registration. Returns `None` if the
+/// registration is not answered early.
 pub(super) fn early_ttl(profile: &WinsProfile, queued: u32) -> Option<u32> {
     if !profile.burst_handling {
         return None;

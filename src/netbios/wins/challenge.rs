@@ -33,8 +33,9 @@ const DEMAND_INTERVAL: SimDuration = SimDuration::from_millis(500);
 const DOUBLINGS_MAX: u32 = 16;
 
 impl WinsServer {
-    /// Sends the client a WACK and starts challenging the holder. Drops the request if too many
-    /// challenges are in progress.
+    /// Starts asking the current holder of the requested name whether it still uses the name, and
+    /// tells the requesting client to wait (WACK). Drops the request if too many challenges are in
+    /// progress.
     pub(super) fn challenge_for(
         &mut self,
         request: NameRequest,
@@ -58,8 +59,8 @@ impl WinsServer {
         self.begin(Cause::Request(request), name, scope, addresses, now, out);
     }
 
-    /// Starts the challenges and release demands that replication has requested, as far as there is
-    /// room.
+    /// Starts the challenges and release demands that replication has requested. Challenges beyond
+    /// the server's limit stay queued, and release demands beyond their limit are discarded.
     pub(super) fn begin_wanted(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
         if self.core.challenges_wanted.is_empty() && self.core.demands_wanted.is_empty() {
             return;
@@ -218,8 +219,8 @@ impl WinsServer {
         self.core.log_about(WinsEvent::StrayChallengeAnswer, about, out);
     }
 
-    /// Ends a challenge: checks whether the record has changed, then passes the outcome to the
-    /// requester.
+    /// Ends a challenge and passes its outcome to the registration or replica that caused it. If
+    /// the stored record changed during the challenge, the outcome is replaced with `Changed`.
     fn conclude(
         &mut self,
         id: u16,

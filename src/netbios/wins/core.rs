@@ -29,8 +29,8 @@ pub struct Core {
     pub names: NameTable,
     /// When the service started.
     pub started: SimTime,
-    /// Whether the server answers nothing until its first pull (`InitTimePause`, Q193887).
-    /// Replication clears the flag.
+    /// Whether the server is ignoring requests until its first pull from a partner
+    /// (`InitTimePause`, Q193887). Replication clears the flag.
     pub paused: bool,
     /// Changes to owned records since replication last checked.
     pub changes: OwnChanges,
@@ -38,8 +38,8 @@ pub struct Core {
     pub challenges_wanted: Vec<ReplicaChallenge>,
     /// Release demands to be sent after the current input.
     pub demands_wanted: Vec<ReleaseDemand>,
-    /// Owners whose active replicas have passed their timestamp and must be verified by replication
-    /// (MS-WINSRA 3.2.5.3).
+    /// The servers that own active replicas whose timestamps have expired. Replication must verify
+    /// those replicas with their owners (MS-WINSRA 3.2.5.3).
     pub verifications_wanted: Vec<Owner>,
     /// Statistics since the service started.
     pub counters: Counters,
@@ -52,8 +52,9 @@ pub struct Core {
     /// Received replicas that are neither stored nor rejected yet, because they wait for a
     /// challenge or for a version.
     undecided: BTreeSet<(Owner, VersionId)>,
-    /// The pulled maximum version of each owner with undecided replicas. It is stored only once
-    /// they are decided, so that a server that restarts earlier pulls them again.
+    /// The highest version pulled from each owner that still has replicas in `undecided`. The
+    /// version is written to the database only after all of those replicas are stored or rejected.
+    /// A server that restarts before then pulls them again.
     held_back: BTreeMap<Owner, VersionId>,
 }
 
@@ -74,20 +75,22 @@ impl Ctx<'_> {
     }
 }
 
-/// The changes to owned records that replication triggers count (MS-WINSRA 3.3.5.1).
+/// Counts of the changes to this server's own records. Replication uses the counts to decide when
+/// to notify partners (MS-WINSRA 3.3.5.1).
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct OwnChanges {
     /// Number of version IDs assigned to owned records.
     pub increments: u32,
     /// Number of owned names whose address changed.
     pub address_changes: u32,
-    /// Number of owned active `<1C>` records that clashed with another owner's tombstone (Q216585),
-    /// which calls for a push with propagation.
+    /// Number of times that one of this server's active `<1C>` records clashed with another owner's
+    /// tombstone (Q216585). After such a clash, the server must notify its partners and ask them to
+    /// propagate the notification.
     pub urgent: u32,
 }
 
-/// A replica that conflicts with an owned active record, whose holder must be challenged (MS-WINSRA
-/// figures 4 to 8).
+/// A request to challenge the holder of a name. Replication makes this request when a received
+/// replica conflicts with an active record that this server owns (MS-WINSRA figures 4 to 8).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReplicaChallenge {
     /// The received replica.
@@ -198,10 +201,11 @@ impl Core {
         }
     }
 
-    /// Assigns the next own version ID to `name`.
+    /// Assigns this server's next version ID to the record for `name`.
     ///
-    /// Returns `None` if the reserve is not durable yet. The caller should drop the request, and
-    /// the client will retry.
+    /// Version IDs are reserved in blocks in the database. Returns `None` if no ID is available
+    /// because the next block has not reached the disk yet. The caller should then drop the
+    /// request, and the client will retry.
     pub(crate) fn assign_version(
         &mut self,
         name: NetbiosName,
@@ -216,7 +220,8 @@ impl Core {
         Some(version)
     }
 
-    /// Returns how many version IDs can be assigned before the next reserve must be durable.
+    /// Returns how many more version IDs can be assigned from the blocks that are already reserved
+    /// on disk.
     pub fn versions_available(&self) -> u64 {
         self.versions.available()
     }
@@ -261,7 +266,8 @@ impl Core {
         self.undecided.range(all).next().map(|&(_, version)| version)
     }
 
-    /// Marks a received replica as undecided.
+    /// Marks a received replica as undecided, which means that it is neither stored nor rejected
+    /// yet.
     pub(crate) fn wait_for_decision(&mut self, replica: &NameRecord) {
         if replica.version > VersionId::ZERO {
             self.undecided.insert((replica.owner, replica.version));
@@ -274,7 +280,8 @@ impl Core {
         self.undecided.remove(&(replica.owner, replica.version));
     }
 
-    /// Stores the held-back maximum version of `owner` once all of its replicas are decided.
+    /// Writes the highest version pulled from `owner` to the database, if that write was postponed.
+    /// Does nothing while a replica from `owner` is still waiting to be stored or rejected.
     pub(crate) fn settle_maximum(&mut self, owner: Owner, out: &mut Outbox<WinsOutput>) {
         if self.first_undecided(owner).is_none()
             && let Some(version) = self.held_back.remove(&owner)
@@ -296,8 +303,8 @@ impl Core {
         forgotten
     }
 
-    /// Raises the version counter above `seen`, this server's maximum in a partner's map, if the
-    /// counter is lower (event 4295).
+    /// Raises this server's version counter above `seen` if the counter is lower, and logs
+    /// event 4295. `seen` is the highest version that a partner knows for this server's records.
     pub(crate) fn repair_counter(
         &mut self,
         seen: VersionId,
@@ -319,13 +326,13 @@ impl Core {
         }
     }
 
-    /// Records that the store's first `ticket` operations are durable.
+    /// Records that the first `ticket` operations submitted to the database have reached the disk.
     pub fn durable(&mut self, ticket: u64) {
         self.versions.on_durable(ticket);
     }
 
-    /// Resets the state for a newly opened store: tickets count from 1 again, and no operation is
-    /// pending.
+    /// Resets the state for a newly opened database. Database operations are numbered from 1 again,
+    /// and none is pending.
     pub(crate) fn start_store(&mut self) {
         self.store_ops = 0;
         self.versions = VersionCounter::after(self.versions.last());
@@ -337,7 +344,8 @@ impl Core {
         self.versions = VersionCounter::after(last);
     }
 
-    /// Submits an operation to the store and returns its ticket.
+    /// Submits an operation to the database and returns its ticket, which is the operation's
+    /// sequence number.
     pub fn store(&mut self, op: StoreOp, out: &mut Outbox<WinsOutput>) -> u64 {
         self.store_ops += 1;
         out.push(WinsOutput::Store(op));

@@ -24,24 +24,25 @@ pub struct OutcomeCounts {
     pub failed: u64,
 }
 
-/// The time of the last replication, scavenging and initialization, by trigger.
+/// The times at which the server last replicated, scavenged and initialized. Each cause of
+/// replication or scavenging has its own field.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct LastTimes {
-    /// Replication by interval.
+    /// When the replication interval last triggered replication.
     pub replication_periodic: Option<WallTime>,
-    /// Replication by an administrator.
+    /// When an administrator last triggered replication.
     pub replication_admin: Option<WallTime>,
-    /// Replication triggered by a partner's notification.
+    /// When a partner's notification last triggered replication.
     pub replication_network: Option<WallTime>,
-    /// Scavenging by interval.
+    /// When the last periodic scavenging pass ran.
     pub scavenging_periodic: Option<WallTime>,
-    /// Scavenging by an administrator.
+    /// When an administrator last triggered scavenging.
     pub scavenging_admin: Option<WallTime>,
-    /// Replica tombstones scavenged.
+    /// When tombstones owned by other servers were last scavenged.
     pub scavenging_tombstones: Option<WallTime>,
-    /// Replicas handed to verification.
+    /// When scavenging last submitted replicas for verification with their owners.
     pub scavenging_verify: Option<WallTime>,
-    /// The service or its configuration was initialised.
+    /// When the service or its configuration was last initialized.
     pub initialisation: Option<WallTime>,
 }
 

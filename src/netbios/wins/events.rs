@@ -5,15 +5,19 @@
 
 use super::profile::WinsVersion;
 
-/// Defines the events, one per line: the IDs in 3.5 and in later versions (`_` if not public), the
-/// name, `never` if the event concerns a part that is not modelled, and the description.
+/// Defines `WinsEvent` from a table with one event per line.
+///
+/// A line starts with the event's ID in version 3.5 and its ID in later versions, where `_` stands
+/// for an ID that is not publicly documented. The variant name and the description follow. `never`
+/// after the name marks an event that concerns a part of WINS that is not modelled.
 macro_rules! events {
     (@number _) => { None };
     (@number $number:literal) => { Some($number) };
     (@written) => { true };
     (@written never) => { false };
     ($($(#[$more:meta])* ($old:tt, $new:tt) $name:ident $($never:ident)? : $message:literal;)*) => {
-        /// Entries of the event log whose numbers are public (Q123168-Q123171, RAIW 3.1.4).
+        /// A kind of WINS event log entry with a publicly documented event ID (Q123168-Q123171,
+        /// RAIW 3.1.4).
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
         pub enum WinsEvent {
             $(#[doc = concat!("Says: ", $message, ".")] $(#[$more])* $name,)*
@@ -98,9 +102,9 @@ events! {
     (4274, 4295) CounterRaised: "the version counter was raised above what partners know";
     (4278, _) LmhostsNameSkipped: "a name of an LMHOSTS file was skipped";
     (4279, _) LmhostsAddressSkipped: "an address of an LMHOSTS file was skipped";
-    /// Q156204.
+    /// This event is described in Q156204.
     (_, 4280) WrongOwnAddress: "the server cannot be reached at its own address";
-    /// Q155040.
+    /// This event is described in Q155040.
     (4281, 4288) BackupFailed: "a backup of the database failed";
     (4285, _) MessageTooLong: "a message was too long and its connection was dropped";
     /// The ID is 4294 in 3.51.
@@ -114,8 +118,8 @@ events! {
 }
 
 impl WinsEvent {
-    /// Returns the event's ID in `version`, if it is public. Version 3.51 uses the later IDs,
-    /// except where an article gives another (Q149318, Q185815).
+    /// Returns the event's ID in `version`, or `None` if the ID is not publicly documented. Version
+    /// 3.51 uses the same IDs as later versions, except for two events (Q149318, Q185815).
     pub const fn number(self, version: WinsVersion) -> Option<u16> {
         match (version, self) {
             (WinsVersion::Nt35, _) => self.numbers().0,
@@ -130,7 +134,8 @@ impl WinsEvent {
 mod tests {
     use super::*;
 
-    /// The IDs as listed in the articles and the administration protocol, transcribed independently
+    /// The expected event IDs, as pairs of the ID in version 3.5 and the ID in later versions. They
+    /// were copied from the Knowledge Base articles and the administration protocol, independently
     /// of the code.
     const LISTED: &str = "4102-4102 4114-4119 4116-4121 4117-none 4118-none 4119-4124 4120-4125 4121-4126 \
         4129-4134 4130-4135 4131-none 4132-4137 4134-4139 4137-4150 4138-4151 4141-none 4144-none none-4141 \

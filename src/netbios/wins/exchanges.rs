@@ -8,7 +8,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{RngStream, SimTime};
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// The reason for an exchange.
+/// The reason why the server is contacting the holder of a name.
 #[derive(Clone, Debug)]
 pub(super) enum Cause {
     Request(NameRequest),
@@ -32,7 +32,7 @@ pub(super) struct Exchange {
     pub(super) deadline: SimTime,
 }
 
-/// All exchanges in progress, by transaction ID.
+/// The challenges and release demands in progress, indexed by transaction ID and by deadline.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Challenges {
     pub(super) by_id: BTreeMap<u16, Exchange>,

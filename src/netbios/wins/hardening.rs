@@ -40,7 +40,8 @@ impl Core {
         })
     }
 
-    /// Returns `true`, and reports the attempt, if `from` may not hold `name` dynamically.
+    /// Returns `true` if `name` can only have a static mapping. In that case, also reports that an
+    /// attempt by `from` to claim the name was blocked.
     pub(super) fn blocks(
         &self,
         name: NetbiosName,
@@ -54,8 +55,8 @@ impl Core {
         blocked
     }
 
-    /// Deletes the dynamic records of static-only names, and the dynamic members of their static
-    /// groups.
+    /// Deletes the dynamic records of names that can only have static mappings. If such a name has
+    /// a static group record, removes the dynamically registered members from the group.
     pub(super) fn purge_static_only(&mut self, out: &mut Outbox<WinsOutput>) {
         if self.static_only.is_empty() {
             return;

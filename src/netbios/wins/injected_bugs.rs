@@ -4,10 +4,11 @@
 /// A bug that can be injected into a WINS server.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum WinsInjectedBug {
-    /// After a restart, the server continues counting from its highest record instead of from its
-    /// reserve.
+    /// After a restart, the version counter resumes from the highest version among the stored
+    /// records. A correct server resumes above the block of versions that it had reserved.
     ForgetsVersionCounter,
-    /// The server responds before the commit, even in strict mode.
+    /// The server responds to a client before the change is committed to disk, even in strict
+    /// commit mode.
     AnswersBeforeCommit,
     /// The server grants an active name to any new registrant without challenging the holder.
     NoChallenge,

@@ -109,7 +109,7 @@ pub enum OperatorAction {
     PutRecord(PutRecord),
     /// Import static mappings from an LMHOSTS file.
     ImportLmhosts {
-        /// The file's text.
+        /// The contents of the LMHOSTS file, as undecoded bytes.
         text: Vec<u8>,
     },
     /// Pull now, from one partner or from all.
@@ -126,25 +126,26 @@ pub enum OperatorAction {
     },
     /// Run a scavenging pass now.
     Scavenge {
-        /// Also delete replica tombstones before three days of uptime (event 4164).
+        /// Whether to delete other owners' tombstones even if the server has been running for less
+        /// than three days (event 4164).
         force: bool,
     },
     /// Compare the replicas of every owner with that owner's records, immediately and without a
     /// record limit (Q154410).
     CheckConsistency,
-    /// Verify the active replicas whose timestamp has passed, without any other scavenging (RAIW
-    /// 2.2.2.12).
+    /// Verify the active replicas whose timestamps have expired, without doing any other scavenging
+    /// (RAIW 2.2.2.12).
     VerifyNow,
     /// Make a backup now.
     Backup,
-    /// Remove one address from a static list (Q146052, Q150731).
+    /// Remove one address from the address list of a static record (Q146052, Q150731).
     DeleteStaticMember {
         name: NetbiosName,
         scope: ScopeId,
         /// The address to remove.
         address: Ipv4Addr,
     },
-    /// Replace the partners.
+    /// Replace the server's list of replication partners.
     SetPartners(Vec<Partner>),
 }
 
@@ -159,8 +160,9 @@ pub struct PutRecord {
     pub is_static: bool,
     /// The owner, or `None` for this server.
     pub owner: Option<Ipv4Addr>,
-    /// The version, or `None` for this server's next one. An explicit version owned by this server
-    /// raises the version counter.
+    /// The record's version ID, or `None` to assign this server's next version ID. If an explicit
+    /// version is given for a record that this server owns, the server raises its version counter
+    /// accordingly.
     pub version: Option<VersionId>,
     /// The record's addresses, at most 25.
     pub addresses: Vec<Ipv4Addr>,
@@ -213,13 +215,14 @@ pub enum WinsOutput {
         /// The payload.
         bytes: ByteRange,
     },
-    /// Write to the database. Each operation counts as one ticket.
+    /// Write to the database. Operations are numbered consecutively, and `WinsInput::Durable`
+    /// reports how many of them have reached the disk.
     Store(StoreOp),
     /// The operation that reverses the next record change. Emitted only after a call to
     /// [`super::WinsServer::enable_undo`].
     Undo(StoreOp),
-    /// Copy the database, with everything stored so far, to the backup folder. The caller responds
-    /// with [`WinsInput::BackupDone`], except for the backup at stop.
+    /// Copy the database, with everything stored so far, to the backup folder. The caller reports
+    /// the result with [`WinsInput::BackupDone`], unless the reason is `BackupReason::AtStop`.
     Backup(BackupReason),
     /// The service has crashed and no longer responds (Q155701). The caller may restart it.
     Failed,
@@ -251,7 +254,7 @@ pub enum StoreOp {
     /// Record that this server's versions up to `upto` may be in use, so that a restart begins
     /// above them.
     ReserveVersions {
-        /// The last version of the reserve.
+        /// The highest reserved version ID.
         upto: VersionId,
     },
 }
@@ -261,7 +264,7 @@ pub enum StoreOp {
 pub enum RequestKind {
     /// A registration, including a multihomed one.
     Registration,
-    /// A refresh, with either opcode.
+    /// A name refresh, sent with either of the two refresh opcodes.
     Refresh,
     Release,
     Query,
@@ -378,11 +381,11 @@ pub enum Observation {
         /// Whether the stored record was kept.
         kept: bool,
     },
-    /// This server learned that `owner` has versions up to `version`, and holds all such records
-    /// that it received.
+    /// This server learned that `owner` has assigned versions up to `version`. This server holds
+    /// all the records up to that version that it received.
     CaughtUp {
         owner: Owner,
-        /// The maximum now known here.
+        /// The highest version of `owner` that this server now knows.
         version: VersionId,
     },
     /// A release demand was sent to the holder of a name.
@@ -391,7 +394,7 @@ pub enum Observation {
         /// The holder.
         address: Ipv4Addr,
     },
-    /// A chunk of own records was scavenged (events 5001, 5002).
+    /// A batch of this server's own records was scavenged (events 5001, 5002).
     RangeScavenged {
         /// The lowest version looked at.
         first: VersionId,
@@ -410,7 +413,8 @@ pub enum Observation {
         /// The sender of the registration, the owner of the replica, or the stored address.
         from: Ipv4Addr,
     },
-    /// A server that is not a partner pulled a range, and the static mappings in it were withheld.
+    /// A server that is not a partner pulled a range of records. The static mappings in that range
+    /// were left out of the response.
     StaticsKept {
         /// The server that pulled.
         from: Ipv4Addr,
@@ -419,7 +423,7 @@ pub enum Observation {
     LmhostsLine {
         /// The line, counted from 1.
         line: u32,
-        /// Whether nothing was imported.
+        /// Whether the line caused the whole import to be abandoned.
         fatal: bool,
     },
     /// A scavenging pass ended.
@@ -430,7 +434,7 @@ pub enum Observation {
         tombstoned: u32,
         /// Records deleted.
         deleted: u32,
-        /// Replicas handed to verification.
+        /// Number of replicas submitted for verification with their owners.
         verified: u32,
     },
     /// An entry with this subject was written to the event log.

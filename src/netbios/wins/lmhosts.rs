@@ -25,7 +25,8 @@ pub struct LmhostsEntry {
     /// The name of the computer, or of the domain or group to which it belongs.
     pub name: NetbiosName,
     pub kind: StaticType,
-    /// Whether the name was written with an explicit suffix, which then applies.
+    /// Whether the line gave the name an explicit suffix. If so, only that suffix is mapped,
+    /// instead of the usual suffixes of `kind`.
     pub exact: bool,
     pub address: Ipv4Addr,
 }

@@ -27,13 +27,13 @@ pub enum StaticType {
 /// A static mapping to be entered.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StaticMapping {
-    /// The name, whose suffix applies only if `exact` is set.
+    /// The name to map. Its suffix is ignored unless `exact` is set.
     pub name: NetbiosName,
     /// The scope. Neither WINS Manager (Q145659) nor an LMHOSTS file can specify one.
     pub scope: ScopeId,
     pub kind: StaticType,
-    /// Whether to create only this name instead of the type's suffixes, as for quoted names in
-    /// LMHOSTS.
+    /// Whether to create a record only for `name` with its own suffix, as for a quoted name in
+    /// LMHOSTS. Otherwise, a record is created for each suffix of the mapping's type.
     pub exact: bool,
     /// The addresses, 1 to 25. A normal group needs none.
     pub addresses: Vec<Ipv4Addr>,
@@ -51,8 +51,8 @@ pub enum StaticError {
         /// The kind of record that the mapping would create.
         wanted: NameKind,
     },
-    /// The mapping has no address, several addresses for a unique name, or more than a record can
-    /// hold.
+    /// The mapping has the wrong number of addresses: none at all, several for a unique name, or
+    /// more than a record can hold.
     #[error("{name} was given {count} addresses, allowed are {low} to {high}")]
     AddressCount {
         name: NetbiosName,

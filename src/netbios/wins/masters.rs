@@ -11,7 +11,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Now, SimDuration, SimTime};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// How long the list is cached (RAIW 3.1.1).
+/// How long the server caches its list of domain master browsers (RAIW 3.1.1).
 const CACHE_LIFETIME: SimDuration = SimDuration::from_mins(3);
 
 /// The cached list of domain masters.

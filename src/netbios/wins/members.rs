@@ -102,12 +102,12 @@ impl Members {
         self.retain(|member| member.address != address);
     }
 
-    /// Evicts one member to make room for a registration at the server `own`, and returns that
-    /// member.
+    /// Removes and returns one member, to make room for an address that is registering at the
+    /// server `own`.
     ///
-    /// The oldest member registered elsewhere is evicted first or, if there is none, the oldest
-    /// registered at `own` (Q140064). Members for which `keep` returns `true`, such as static ones,
-    /// are never evicted.
+    /// The oldest member that registered at another server is chosen. If there is none, the oldest
+    /// member that registered at `own` is chosen (Q140064). Members for which `keep` returns
+    /// `true`, such as static ones, are never removed.
     pub(crate) fn evict_for_local(
         &mut self,
         own: Owner,

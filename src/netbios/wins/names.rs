@@ -33,7 +33,7 @@ pub struct NameTable {
     free: Vec<u32>,
     by_name: HashIndex,
     by_version: SortedIndex<VersionKey>,
-    /// Records that can expire; static ones are absent.
+    /// The index of records by expiry time. Static records never expire and are not included.
     by_stamp: SortedIndex<StampKey>,
     maxima: BTreeMap<Owner, VersionId>,
     /// The keys of the records that have a scope, which are rare.
@@ -55,7 +55,8 @@ struct StampKey {
     slot: u32,
 }
 
-/// Splits `n` into two halves that sort in the same order but do not need eight-byte alignment.
+/// Splits `n` into its high and low 32 bits. The pair sorts in the same order as `n`, but does not
+/// need eight-byte alignment.
 const fn halves(n: u64) -> (u32, u32) {
     ((n >> 32) as u32, n as u32)
 }
@@ -192,11 +193,11 @@ impl NameTable {
         })
     }
 
-    /// Returns the records whose timestamp has been reached at `wall`, oldest first, each with its
-    /// cursor.
+    /// Returns the records that have expired by the time `wall`, oldest first.
     ///
-    /// To resume, pass the cursor (timestamp and slot) of the last record that an earlier call
-    /// returned.
+    /// Each record comes with a cursor, which consists of the record's timestamp and its slot in
+    /// the table. To resume an earlier iteration, pass the last cursor that it returned as
+    /// `cursor`.
     pub fn expired(
         &self,
         cursor: Option<(WallTime, u32)>,

@@ -24,8 +24,8 @@ impl Core {
         }
     }
 
-    /// Inserts a record into the database. Does nothing if a version is needed and none is
-    /// available.
+    /// Inserts a record that an administrator supplied into the database. If the administrator gave
+    /// no version ID, the server assigns one. Does nothing if no version ID is available to assign.
     pub(super) fn put_record(&mut self, put: PutRecord, now: Now, out: &mut Outbox<WinsOutput>) {
         let owner = put.owner.map_or(self.own, Owner);
         let Some(version) = put.version.or_else(|| self.assign_version(put.name, out)) else {

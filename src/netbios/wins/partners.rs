@@ -17,13 +17,14 @@ pub struct Partner {
     /// The partner's address. A partner is recognized by the source address of its connections
     /// (Q139380).
     pub address: Ipv4Addr,
-    /// The pull settings, if this server pulls from the partner (which is then its push partner).
+    /// The settings for pulling records from the partner, or `None` if this server does not pull
+    /// from it. In Windows terms, such a partner is this server's push partner.
     pub pull: Option<PullPartner>,
-    /// The notification settings, if the partner pulls from this server (and is then its pull
-    /// partner).
+    /// The settings for notifying the partner of changes, or `None` if the partner does not pull
+    /// from this server. In Windows terms, a partner that pulls is this server's pull partner.
     pub push: Option<PushPartner>,
-    /// Whether the association stays open between exchanges, in versions that support it (W2K and
-    /// later).
+    /// Whether the replication connection (association) stays open between exchanges. Only W2K and
+    /// later versions support this.
     pub persistent: bool,
     /// The records that are replicated.
     pub replicates: ReplicationScope,
@@ -32,7 +33,7 @@ pub struct Partner {
 /// The settings for pulling from a partner: the values under `Pull\<ip>`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PullPartner {
-    /// `TimeInterval`; `None` pulls only at start.
+    /// `TimeInterval`: the time between pulls. If `None`, the server pulls only when it starts.
     pub interval: Option<SimDuration>,
     /// `SpTime`: time of day of the first pull.
     pub first_at: Option<SimDuration>,
@@ -45,7 +46,8 @@ pub struct PullPartner {
 /// The settings for notifying a partner: the values under `Push\<ip>`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PushPartner {
-    /// `UpdateCount`: own version increments between notifications; `None` never notifies by count.
+    /// `UpdateCount`: the number of version IDs that this server assigns before it notifies the
+    /// partner. If `None`, the number of changes never triggers a notification.
     pub update_count: Option<u32>,
     /// `InitTimeReplication`: notify at start.
     pub at_start: bool,
@@ -98,8 +100,9 @@ pub(super) fn owner_wanted(profile: &WinsProfile, owner: Owner) -> bool {
     }
 }
 
-/// Returns whether the `PersonaNonGrata` list prevents the service from starting (Q191775), either
-/// because it is too long or, in later versions, because it is long and has a duplicate.
+/// Returns `true` if the `PersonaNonGrata` list of banned owners prevents the service from starting
+/// (Q191775). This happens if the list is longer than the profile's `persona_max`. In some
+/// versions, it also happens if the list has more than 99 entries and contains a duplicate.
 pub(super) fn list_prevents_start(profile: &WinsProfile) -> bool {
     let list = &profile.persona_non_grata;
     let twice = || {
@@ -110,8 +113,8 @@ pub(super) fn list_prevents_start(profile: &WinsProfile) -> bool {
         || (profile.persona_twice_fails && list.len() > PERSONA_BUFFER && twice())
 }
 
-/// Returns whether `address` is found in `list`. With `by_halves`, reproduces the bug of Q281445: a
-/// binary search that misses entries of an unsorted list.
+/// Returns `true` if `address` is found in `list`. If `by_halves` is set, uses a binary search,
+/// which misses entries when the list is unsorted. This reproduces the bug in Q281445.
 fn is_listed(list: &[Ipv4Addr], address: Ipv4Addr, by_halves: bool) -> bool {
     if !by_halves {
         return list.contains(&address);

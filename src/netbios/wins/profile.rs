@@ -40,7 +40,7 @@ pub enum CommitMode {
 pub(crate) struct MulticastSettings {
     /// `McastIntvl`: time between announcements.
     pub interval: SimDuration,
-    /// `McastTtl`: 1 to 34.
+    /// `McastTtl`: the IP time to live of announcements, from 1 to 34.
     pub ttl: u8,
 }
 
@@ -102,11 +102,13 @@ profile! {
     /// The service pack of the release.
     service_pack: u8 = service_pack;
 
-    /// `RefreshInterval`: a record that is not refreshed for this long is released. Also the TTL of
-    /// positive registration responses. For 3.5 the value is 96 h (Q132740), not the printed 5 h.
+    /// `RefreshInterval`: a record that is not refreshed for this long is released. This is also
+    /// the TTL of positive registration responses. The default for version 3.5 is 96 hours
+    /// (Q132740), although the printed documentation says 5 hours.
     renewal_interval: SimDuration = hours(if from(Nt40, 0) { 144 } else { 96 });
-    /// `TombStoneInterval`: time from released to tombstone. From W2K on, the smaller of the
-    /// renewal interval and 4 days (MS-WINSRA `<9>`).
+    /// `TombStoneInterval`: how long a record stays released before it becomes a tombstone. From
+    /// W2K on, the default is the renewal interval or 4 days, whichever is shorter (MS-WINSRA
+    /// `<9>`).
     extinction_interval: SimDuration = hours(if version == Nt40 { 144 } else { 96 });
     /// `TombStoneTimeOut`: time from tombstone to deletion.
     extinction_timeout: SimDuration = hours(if from(Nt40, 0) { 144 } else { 96 });
@@ -117,25 +119,27 @@ profile! {
     scavenge_every: Option<SimDuration> = None;
     /// Number of records that one scavenging step handles before yielding to other work.
     scavenge_chunk: u32 = 500;
-    /// Pause between two steps of a pass.
+    /// The pause between two steps of a scavenging pass.
     scavenge_pause: SimDuration = SimDuration::from_millis(50);
     /// Uptime required before tombstones of other owners are deleted: 3 days from W2K on (RAIW
     /// 3.1.4.3).
     replica_tombstones_wait: SimDuration = SimDuration::from_days(if from(W2k, 0) { 3 } else { 0 });
-    /// Whether `replica_tombstones_wait` also applies to owned tombstones. It does in Samba;
-    /// Windows is not documented to do so.
+    /// Whether the server also delays deleting its own tombstones until its uptime reaches
+    /// `replica_tombstones_wait`. Samba does this, but Windows is not documented to.
     own_tombstones_wait: bool = false;
-    /// Whether a pulled tombstone lasts for the verification interval instead of the extinction
-    /// timeout (Q162766). The service pack of the fix is not listed; SP3 is assumed.
+    /// Whether a tombstone pulled from a partner is kept for the verification interval instead of
+    /// the extinction timeout (Q162766). The article does not say which service pack fixed this
+    /// bug, so SP3 is assumed.
     tombstone_replicas_stay_long: bool = !from(Nt40, 3);
-    /// Whether a pass starts at the version where the previous one ended, leaving older owned
-    /// records unscavenged. In 3.51 the start was wrong at random (Q149318). Off in every version.
+    /// Whether a scavenging pass starts at the version where the previous pass ended, so that the
+    /// server's older records are never scavenged. This imitates a 3.51 bug in which passes
+    /// randomly started at the wrong version (Q149318). Off by default in every version.
     scavenger_starts_wrong: bool = false;
-    /// Whether a pass deletes static replicas beyond
+    /// Whether scavenging wrongly deletes the static replicas that exceed the count in
     /// [`statics_dropped_above`](Self::statics_dropped_above) (Q164631, 4.0 until SP3).
     scavenge_drops_statics: bool = version == Nt40 && service_pack < 3;
-    /// Number of static replicas that survive `scavenge_drops_statics`. The article gives about
-    /// 5,000.
+    /// Number of static replicas that scavenging keeps when the `scavenge_drops_statics` bug is
+    /// enabled. Q164631 gives about 5,000.
     statics_dropped_above: u32 = 5000;
 
     /// `ChlMaxNoOfRetries`: number of queries sent to each stored address in a challenge.
@@ -145,13 +149,15 @@ profile! {
     /// Whether the wait doubles after each further query of a challenge (the hotfix of Q173519, in
     /// 4.0 SP4).
     challenge_doubles: bool = from(Nt40, 4);
-    /// Whether a positive challenge response that also lists the requested address merges both into
-    /// a multihomed record, as observed on W2K3. Otherwise the record is unchanged.
+    /// Whether a record becomes multihomed when its challenged holder responds with a list that
+    /// includes the address being registered. The record then has both the stored and the new
+    /// address, as observed on W2K3. If `false`, the record is unchanged.
     challenge_joins: bool = true;
     /// Maximum number of challenges in progress. A request that needs another one is dropped, and
     /// the client retries.
     challenges_max: usize = 1024;
-    /// The base TTL of a WACK, in seconds.
+    /// The base TTL, in seconds, of a WACK, the response that tells a registering client to wait
+    /// during a challenge.
     wack_ttl: u32 = 5;
     /// Seconds added to the TTL of a WACK for each stored address. The values that Windows uses are
     /// not established.
@@ -189,23 +195,27 @@ profile! {
     /// Whether a malformed packet stops the service (Q155701, until 4.0 SP3).
     malformed_stops: bool = version == Nt40 && !from(Nt40, 4);
 
-    /// `BurstHandling`: requests beyond the burst queue get an early answer with a short TTL.
+    /// `BurstHandling`: whether registrations are answered immediately, with a short TTL, once the
+    /// queue length reaches `burst_queue_size`.
     burst_handling: bool = from(Nt40, 4);
     /// `BurstQueSize`: the queue length at which early responses begin, from 50 to 5000.
     burst_queue_size: u32 = 500;
     /// The registration queue length beyond which requests are dropped (Q184693).
     registration_queue_max: u32 = 25_000;
-    /// Whether burst handling answers requests that overflow the queue with a full success and does
-    /// not store them, as before 4.0 SP4 (Q154410). Later versions use the ladder of short TTLs.
+    /// Whether burst handling answers a registration that overflows the queue with an ordinary
+    /// positive response, without storing the name. Versions before 4.0 SP4 do this (Q154410).
+    /// Later versions grant short TTLs that increase in steps.
     burst_answers_in_full: bool = !from(Nt40, 4);
-    /// Whether a request that was answered early stays queued and is stored in its turn. Q184693
-    /// can be read that way, but Q154410 contradicts it. Off by default.
+    /// Whether a registration that burst handling has answered early stays in the queue, so that
+    /// the name is stored later. Q184693 can be read as saying so, but Q154410 contradicts that
+    /// reading. Off by default.
     burst_enters_later: bool = false;
-    /// The first TTL of the burst ladder and the increment per rung, in seconds.
+    /// The TTL, in seconds, of the first early responses in burst mode. The TTL then increases by
+    /// this amount after every `burst_rung` requests.
     burst_ttl_step: u32 = 300;
-    /// Number of requests per rung of the burst ladder.
+    /// Number of early responses in burst mode that get the same TTL before the TTL increases.
     burst_rung: u32 = 100;
-    /// Number of rungs before the burst ladder starts again.
+    /// Number of TTL steps in burst mode. After the last step, the TTL returns to its lowest value.
     burst_rungs: u32 = 10;
 
     /// The policy for when positive responses are sent.
@@ -213,12 +223,14 @@ profile! {
     /// `VersCounterStartVal`: the minimum starting value of the version counter (Q135405).
     version_start: u64 = 0;
 
-    /// `RplOnlyWCnfPnrs`: peers that are not configured are refused.
+    /// `RplOnlyWCnfPnrs`: whether the server refuses to replicate with servers that are not
+    /// configured as its partners.
     only_configured_partners: bool = true;
     /// Whether a pulling server that is not a configured partner receives static records (MS-WINSRA
     /// `<7>`: until W2K).
     statics_to_strangers: bool = !from(W2k3, 0);
-    /// Whether associations can stay open (W2K on, MS-WINSRA 3.1.5.1).
+    /// Whether replication connections (associations) can stay open between exchanges (W2K and
+    /// later, MS-WINSRA 3.1.5.1).
     persistent_associations: bool = from(W2k, 0);
     /// Whether an active replica replaces an owned active record without a challenge to its holder
     /// (3.5x, Q136571).
@@ -230,26 +242,31 @@ profile! {
     serves_first_adapter: bool = !from(Nt351, 4);
     /// Whether responses are always sent from the first adapter's address (Q152705, 3.51 SP4).
     answers_from_first_adapter: bool = from(Nt351, 4) && !from(Nt351, 5);
-    /// Whether replication connects from the adapter that leads to the partner, although the
-    /// partner may know the server by another address (Q139380, until 3.51 SP4). The article does
-    /// not describe the fix; here later versions use the first adapter's address.
+    /// Whether a multihomed server opens replication connections from the adapter that has the
+    /// route to the partner (Q139380, until 3.51 SP4). The partner may know the server by a
+    /// different address. The article does not describe the fix, so later versions are assumed to
+    /// use the first adapter's address.
     pulls_by_route: bool = !from(Nt351, 4);
     /// Whether a static and a dynamic `<1C>` record that meet in replication are merged (3.5x;
     /// Q219295 for 4.0 SP4).
     static_1c_merges: bool = !from(Nt40, 0) || (version == Nt40 && service_pack == 4);
-    /// Whether a holder that does not answer the challenge for a replica is also sent a release
-    /// demand (MS-WINSRA). Windows Server 2003 was observed not to send one.
+    /// Whether the server sends a release demand to a name's holder that did not answer a challenge
+    /// caused by a conflicting replica. MS-WINSRA specifies the demand, but Windows Server 2003 was
+    /// observed not to send it.
     demand_after_silence: bool = !from(W2k3, 0);
-    /// Whether merging a special group can move its ownership (4.0 SP4, Q168076).
+    /// Whether the owner of a special group record can change when the server merges a replica into
+    /// the record (4.0 SP4, Q168076).
     merge_takes_ownership: bool = from(Nt40, 4);
-    /// Whether an owned active `<1C>` record that clashes with another owner's tombstone is pushed
-    /// with propagation (4.0 SP5, Q216585).
+    /// Whether the server notifies its partners, with propagation, when one of its own active
+    /// `<1C>` records clashes with another owner's tombstone (4.0 SP5, Q216585).
     push_on_1c_tombstone: bool = from(Nt40, 5);
-    /// Whether a special group that grows through a replica keeps its version, even if it is owned,
-    /// and so does not replicate further (Q140978, until 3.51 SP4).
+    /// Whether a special group keeps its version ID when a replica adds members to it, even if this
+    /// server owns the group. Without a new version ID, the added members do not replicate further
+    /// (Q140978, until 3.51 SP4).
     merge_keeps_version: bool = !from(Nt351, 4);
-    /// Whether the merging server takes ownership of a list, with a new version, even if the list
-    /// did not grow. This is bug Q190506 in the first fix for Q168076. Off in every version.
+    /// Whether a server that merges a replica into a group takes ownership of the group and assigns
+    /// a new version ID even if no member was added. The first fix for Q168076 introduced this bug
+    /// (Q190506). Off by default in every version.
     merge_always_takes_ownership: bool = false;
     /// Whether the scavenger gives verified replicas a version from this server's counter while
     /// keeping their owner (Q187555, 4.0 until SP4).
@@ -257,11 +274,12 @@ profile! {
     /// Whether the release of a `<1D>` name also reaches the NetBT of the server's own host
     /// (Q162696). The service pack of the fix is not listed; SP4 is assumed.
     release_1d_reaches_netbt: bool = from(Nt351, 0) && !from(Nt40, 4);
-    /// Whether the response to a challenge for a replica can merge both records into a multihomed
-    /// one, as observed on Windows Server 2003. In earlier versions an answered challenge keeps the
-    /// record (MS-WINSRA 3.2.5).
+    /// Whether a stored record and a conflicting replica can be merged into one multihomed record
+    /// when the name's holder answers the challenge. This was observed on Windows Server 2003.
+    /// Earlier versions keep the stored record if the holder answers (MS-WINSRA 3.2.5).
     replica_challenge_joins: bool = from(W2k3, 0);
-    /// Smallest `UpdateCount`.
+    /// The smallest allowed value of `UpdateCount`, the number of changes after which a partner is
+    /// notified.
     update_count_min: u32 = UPDATE_COUNT;
     /// Whether every registration triggers a notification, regardless of `UpdateCount` (Q126132,
     /// 3.5).
@@ -278,9 +296,9 @@ profile! {
     only_domain_names: bool = false;
     /// Whether `ReplicationType` is supported (from 4.0, Q251221).
     knows_replication_type: bool = from(Nt40, 0);
-    /// Whether a start time that has already passed today is ignored, so that pull intervals count
-    /// from the service's start (Q171997, until 4.0 SP3). Later versions stay in phase with the
-    /// start time.
+    /// Whether the configured time of day for the first pull is ignored if that time has already
+    /// passed when the service starts (Q171997, until 4.0 SP3). Pull intervals then count from the
+    /// start of the service. Later versions count them from the configured time.
     past_start_time_ignored: bool = !from(Nt40, 4);
     /// Whether the pull interval counts from the end of the previous pull (Q196209, 4.0 SP4).
     pulls_drift: bool = version == Nt40 && service_pack == 4;
@@ -294,8 +312,9 @@ profile! {
     /// Whether a response with a name field over 255 bytes is discarded (from W2K, MS-WINSRA
     /// `<8>`).
     long_names_refused: bool = from(W2k, 0);
-    /// Whether a message without the bits that identify it as WINS is answered like an empty name
-    /// query (observed on W2K). Earlier versions log and drop it (event 4196 in 3.5).
+    /// Whether a replication message that lacks the bits identifying it as a WINS message is
+    /// answered as if it were an empty name query (observed on W2K). Earlier versions log and drop
+    /// such a message (event 4196 in 3.5).
     answers_strange_messages: bool = from(W2k, 0);
     /// `PersonaNonGrata`: owners whose records are never pulled (Q135922).
     persona_non_grata: Vec<Ipv4Addr> = Vec::new();
@@ -304,14 +323,14 @@ profile! {
     /// The longest `PersonaNonGrata` list with which the service still starts (Q191775, 99 until
     /// 4.0 SP3).
     persona_max: usize = if from(Nt40, 4) { usize::MAX } else { 99 };
-    /// Whether the service fails to start when a persona list of more than 99 entries has a
-    /// duplicate (Q191775, also after SP4).
+    /// Whether the service fails to start if the `PersonaNonGrata` list has more than 99 entries
+    /// and contains a duplicate (Q191775). This bug remains after 4.0 SP4.
     persona_twice_fails: bool = !from(W2k, 0);
-    /// Whether the unsorted persona list is searched as if it were sorted, so that lookups miss
-    /// entries (Q281445, 4.0).
+    /// Whether the `PersonaNonGrata` and `PersonaGrata` lists are searched as if they were sorted.
+    /// Lookups then miss entries in an unsorted list (Q281445, 4.0).
     persona_unsorted: bool = version == Nt40;
-    /// Whether the persona list is checked only for a record's owner, and not for the owners of its
-    /// members (Q312141, 4.0).
+    /// Whether the `PersonaNonGrata` and `PersonaGrata` lists are applied only to the owner of a
+    /// record. A group member owned by a banned server is then still accepted (Q312141, 4.0).
     persona_members_pass: bool = version == Nt40;
     /// `CommRetryCount`: retries of a failed pull.
     pull_retries: u32 = 3;
@@ -329,21 +348,22 @@ profile! {
     consistency_check: Option<SimDuration> = None;
     /// `SpTime` of the consistency check: the time of day of the first check.
     consistency_check_at: SimDuration = hours(2);
-    /// Whether the check interval counts from the end of the previous check (Q159599, until 4.0
-    /// SP3).
+    /// Whether the interval between consistency checks counts from the end of the previous check,
+    /// so that the time of day drifts (Q159599, until 4.0 SP3).
     checks_drift: bool = !from(Nt40, 4);
-    /// Whether a replica confirmed by a check gets a version from this server's counter while
-    /// keeping its owner (Q187555, 4.0 until SP3).
+    /// Whether a replica that a consistency check confirms is wrongly given a new version ID from
+    /// this server's counter. The replica keeps its original owner (Q187555, 4.0 until SP3).
     checks_renumber: bool = version == Nt40 && service_pack < 4;
     /// Maximum number of records verified in one consistency check (Q154410).
     verify_records_max: u32 = 30_000;
     /// `UseRplPnrs`: verify with a pull partner instead of the owner.
     verify_with_partners: bool = false;
-    /// The settings for multicast announcements (from 3.51), or `None` to send none. Windows always
-    /// sends them; here they are off by default, because they matter only if some server uses
-    /// self-found partners.
+    /// The settings for multicast announcements (3.51 and later), or `None` to send no
+    /// announcements. Windows always sends them. Here they are off by default, because they matter
+    /// only if some server enables `use_found_partners`.
     multicast: Option<MulticastSettings> = None;
-    /// `UseSelfFndPnrs`: announced servers become push and pull partners.
+    /// `UseSelfFndPnrs`: whether servers that announce themselves by multicast automatically become
+    /// push and pull partners.
     use_found_partners: bool = false;
     /// `InitTimePause`: nothing is answered before the first pull (Q193887).
     pause_until_replicated: bool = false;
@@ -351,37 +371,37 @@ profile! {
     planted: Vec<WinsInjectedBug> = Vec::new();
     /// The backup settings, or `None` if `BackupDirPath` is not set.
     backup: Option<BackupSettings> = None;
-    /// `LoggingOn`: without it no backup can be made (Q155040).
+    /// `LoggingOn`: whether database logging is enabled. Backups fail without it (Q155040).
     logging: bool = true;
 }
 
 /// A timer or limit outside its documented range.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum ProfileError {
-    /// Shorter than the documented minimum.
+    /// A duration in the profile is shorter than its documented minimum.
     #[error("{field} is {value}, below its minimum of {minimum}")]
     TooShort {
         /// The name of the profile field.
         field: &'static str,
-        /// The configured value.
+        /// The duration that the field is set to, which is less than `minimum`.
         value: SimDuration,
         minimum: SimDuration,
     },
-    /// Longer than the documented maximum.
+    /// A duration in the profile is longer than its documented maximum.
     #[error("{field} is {value}, above its maximum of {maximum}")]
     TooLong {
         /// The name of the profile field.
         field: &'static str,
-        /// The configured value.
+        /// The duration that the field is set to, which is greater than `maximum`.
         value: SimDuration,
         maximum: SimDuration,
     },
-    /// A count outside its range.
+    /// A number in the profile is outside its allowed range.
     #[error("{field} is {value}, allowed are {low} to {high}")]
     OutOfRange {
         /// The name of the profile field.
         field: &'static str,
-        /// The configured value.
+        /// The number that the field is set to, which is outside `low..=high`.
         value: u64,
         /// The minimum allowed value.
         low: u64,
@@ -414,9 +434,9 @@ impl WinsProfile {
         }
     }
 
-    /// Returns the profile with its intervals adjusted to each other and to the longest pull
-    /// interval, and the events that report the adjustments (4137 and 4138 in 3.5, later 4150 and
-    /// 4151).
+    /// Adjusts the extinction interval and the extinction timeout to fit the renewal interval and
+    /// `longest_pull`, the longest pull interval of any partner. Returns the adjusted profile and
+    /// the events that report the adjustments (4137 and 4138 in 3.5, later 4150 and 4151).
     ///
     /// The sources state that NT keeps the extinction interval at or above the renewal interval
     /// (Q142305), that Windows 2000 replaces values that are too small (MS-WINSRA `<9>`), and that
@@ -641,7 +661,8 @@ mod tests {
         assert_eq!((fitted.extinction_interval, events), (hours(144), vec![interval]));
     }
 
-    /// Whether a profile of NT 4.0 with this change is accepted.
+    /// Returns `true` if the default NT 4.0 profile passes validation after `change` is applied to
+    /// it.
     fn valid(change: impl Fn(&mut WinsProfile)) -> bool {
         let mut profile = WinsProfile::default();
         change(&mut profile);

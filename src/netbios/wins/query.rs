@@ -21,7 +21,8 @@ use winstorm_wire::name_service::{
 };
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// Maximum number of addresses in an answer: 25, including the `<1B>` holder (Q140064).
+/// Maximum number of addresses in a query response, which is 25. In a `<1C>` response, this
+/// includes the prepended address of the domain's `<1B>` holder (Q140064).
 const ANSWER_MAX: usize = super::MEMBERS_MAX;
 
 /// The addresses of an answer, stored on the stack.
@@ -150,11 +151,11 @@ impl WinsServer {
         Some(member.address)
     }
 
-    /// Returns the live members of a list in answer order.
+    /// Returns the addresses of a group's unexpired members, in the order used in query responses.
     ///
-    /// Members registered at this server come first, led by the domain master and then in
-    /// registration order (Q167365). Members from preferred partners follow, and then the rest
-    /// (Q135922).
+    /// Members registered at this server come first. Among them, the domain master `primary` leads,
+    /// and the others are in registration order (Q167365). Members from preferred partners come
+    /// next, followed by all remaining members (Q135922).
     fn ordered_members(
         &self,
         stored: &NameRecord,

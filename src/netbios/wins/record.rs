@@ -175,15 +175,16 @@ impl NameRecord {
     }
     /// Returns `true` if the server `own` treats `member` as valid at time `wall`.
     ///
-    /// In a member list, expired members that `own` owns are hidden; static members never expire.
-    /// Expired members of other owners remain valid, because refreshes are not replicated. A record
-    /// with one holder and one address expires as a whole, when it is scavenged.
+    /// A member is invalid only if it has expired, was registered at `own`, and belongs to an
+    /// active internet group or multihomed record. Static members never expire. Members registered
+    /// at other servers stay valid past their expiry time, because refreshes are not replicated. A
+    /// record with one holder and one address expires as a whole, when it is scavenged.
     pub fn is_live(&self, member: &Member, own: Owner, wall: WallTime) -> bool {
         let listed = matches!(self.kind, NameKind::InternetGroup | NameKind::Multihomed);
         !listed || !self.is_active() || member.owner != own || member.stamp > wall
     }
-    /// Returns the state as requests see it: a record whose members are all hidden behaves as
-    /// released.
+    /// Returns the state that the server `own` uses when it handles a request at time `wall`. An
+    /// active record whose members have all expired counts as released.
     pub(crate) fn effective_state(&self, own: Owner, wall: WallTime) -> RecordState {
         let hidden = self.is_active()
             && !self.members.is_empty()

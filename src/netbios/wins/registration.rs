@@ -18,14 +18,14 @@ use winstorm_base::{Now, Outbox, WallTime};
 use winstorm_wire::name_service::Rcode;
 use winstorm_wire::{ScopeId, Suffix};
 
-/// The address that a normal group stores and returns, since its members are not recorded
-/// (Q130232).
+/// The placeholder address of a normal group. WINS does not record the members of such a group, so
+/// it stores this broadcast address and returns it to queries (Q130232).
 pub(super) const GROUP_ADDRESS: Ipv4Addr = Ipv4Addr::BROADCAST;
 
 /// The action to take for a registration request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum RegistrationDecision {
-    /// Store a new active record in place of whatever is there.
+    /// Store a new active record, replacing any existing record for the name.
     Insert,
     /// Respond positively and store nothing.
     Acknowledge,
@@ -39,11 +39,14 @@ pub(super) enum RegistrationDecision {
     AddMember,
     /// Add the address and convert the static group to a dynamic one (`MigrateOn`, since 4.0 SP4).
     MigrateGroup,
-    /// The bug of Q161432: a static unique record becomes a group of both addresses.
+    /// Turn a static unique record into a group that contains both its address and the requested
+    /// address. This reproduces the bug in Q161432.
     OverrunStatic,
-    /// The bug of Q166502: a static unique record takes the group's address and stays static.
+    /// Replace the address of a static unique record with the address in a group registration. The
+    /// record stays static. This reproduces the bug in Q166502.
     OverwriteStatic,
-    /// Send a WACK, then challenge every stored address.
+    /// Tell the client to wait (WACK), then ask each stored address whether it still holds the
+    /// name.
     Challenge,
 }
 
@@ -272,8 +275,8 @@ impl Core {
         stored
     }
 
-    /// Returns `stored` with the requested address added. A full list evicts a member first
-    /// (Q140064).
+    /// Returns `stored` with the requested address added as a member. If the member list is full,
+    /// an existing member is removed to make room (Q140064).
     fn with_member(
         &self,
         mut stored: NameRecord,
@@ -414,7 +417,8 @@ pub(super) fn list_full(kind: NameKind) -> WinsEvent {
     }
 }
 
-/// Removes expired members. Each member must renew its own entry to stay in the list (RK35).
+/// Removes the expired members from `record`. A member stays in a group only if that member itself
+/// keeps refreshing its registration (RK35).
 pub(super) fn remove_expired_members(record: &mut NameRecord, own: Owner, wall: WallTime) {
     if record.live_members(own, wall).count() == record.members.len() {
         return;

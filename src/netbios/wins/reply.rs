@@ -136,8 +136,9 @@ impl Core {
         self.observe(Observation::Answered { request, name, positive }, out);
     }
 
-    /// Sends a WACK asking the client to wait while `addresses` stored addresses are challenged
-    /// (RFC 1002 4.2.16).
+    /// Sends a WACK, which asks the client to wait while the server challenges the name's current
+    /// holder (RFC 1002 4.2.16). `addresses` is the number of addresses to challenge, which
+    /// determines the waiting time.
     pub(super) fn answer_wack(
         &self,
         request: &NameRequest,

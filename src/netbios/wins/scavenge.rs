@@ -19,8 +19,8 @@ use std::collections::{BTreeMap, VecDeque};
 use winstorm_base::{Now, SimTime, WallTime, earliest};
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// The maximum number of queued administrator requests for a pass. Further requests would be
-/// duplicates.
+/// The maximum number of queued administrator requests for a scavenging pass. Further requests are
+/// dropped, since they would only duplicate queued ones.
 const PASS_REQUESTS_MAX: usize = 16;
 
 /// The options of a requested scavenging pass.
@@ -62,7 +62,8 @@ pub(super) struct Scavenger {
     /// The time at which to start a queued pass, set when the previous pass ends.
     resume_at: Option<SimTime>,
     pass: Option<Pass>,
-    /// The version after the highest owned version at the end of the last pass.
+    /// The first of this server's version IDs that was still unassigned when the last pass ended.
+    /// With the `scavenger_starts_wrong` bug, the next pass starts at this version.
     first_unscanned: VersionId,
 }
 
@@ -77,8 +78,9 @@ enum Expiry {
 }
 
 impl Scavenger {
-    /// Schedules the first pass and the first owner cleanup. The first pass waits for a full period
-    /// of uptime (Q138272).
+    /// Schedules the first scavenging pass at `first`, and the first removal of owners without
+    /// records at `cleaning`. The first pass runs only after a full scavenging period of uptime
+    /// (Q138272).
     pub(super) fn start(&mut self, first: SimTime, cleaning: SimTime) {
         let (next_pass, next_cleaning) = (Some(first), Some(cleaning));
         *self = Scavenger { next_pass, next_owner_cleanup: next_cleaning, ..Scavenger::default() };
@@ -352,8 +354,8 @@ impl Pass {
     }
 }
 
-/// Reproduces the bug of Q164631: deletes the static replicas beyond a limit. Returns the number
-/// deleted.
+/// Deletes the static replicas in excess of the profile's `statics_dropped_above` limit, and
+/// returns the number deleted. This reproduces the bug in Q164631.
 fn drop_statics(ctx: &mut Ctx<'_>) -> u32 {
     let own = ctx.core.own;
     let keep = ctx.core.profile.statics_dropped_above as usize;

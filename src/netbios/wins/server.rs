@@ -56,7 +56,7 @@ pub struct WinsServer {
     scavenger: Scavenger,
     masters: DomainMasters,
     backups: Backups,
-    /// Static mappings that are waiting for versions, oldest first.
+    /// Static mappings that cannot be entered until more version IDs are available, oldest first.
     pub(super) statics: VecDeque<StaticMapping>,
     pub(super) rng: RngStream,
     /// The code page in which imported LMHOSTS files are read.
@@ -173,7 +173,9 @@ impl WinsServer {
         self.replication.start(&mut Ctx { core: &mut self.core, now, out });
     }
 
-    /// Adjusts the server's intervals to the partners' pull intervals (events 4150 and 4151).
+    /// Raises the server's extinction interval and extinction timeout if they are too short for its
+    /// other intervals, including the partners' pull intervals. Logs each adjustment (events 4150
+    /// and 4151).
     fn fit_intervals(&mut self, out: &mut Outbox<WinsOutput>) {
         let pulls = self.replication.partners().iter().filter_map(|p| p.pull.as_ref());
         let longest = pulls.filter_map(|pull| pull.interval).max().unwrap_or_default();
@@ -185,8 +187,11 @@ impl WinsServer {
         }
     }
 
-    /// Logs an event if the server's address is not a host address. An adapter without an address,
-    /// or a RAS wrapper, produces an unreachable owner (Q156204).
+    /// Logs an event if the server's own IP address is not a valid host address.
+    ///
+    /// On Windows, WINS can take such an address from an unconfigured adapter or a remote access
+    /// (RAS) wrapper. The server's records then name an owner that no other server can reach
+    /// (Q156204).
     fn check_own_address(&self, out: &mut Outbox<WinsOutput>) {
         let address = self.core.own.address();
         if !is_host_address(address) {

@@ -20,7 +20,8 @@ use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 impl WinsServer {
-    /// Enters queued mappings for as long as versions are available.
+    /// Enters queued static mappings into the database. Stops at the first mapping that needs more
+    /// version IDs than are available.
     pub(super) fn enter_statics(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
         while let Some(mapping) = self.statics.front() {
             let names = mapping.names(self.core.profile.version).count() as u64;

@@ -7,12 +7,12 @@
 
 use super::record::VersionId;
 
-/// The minimum number of versions reserved at a time. The next block is requested when half are
-/// used.
+/// The minimum number of version IDs that a server reserves in its database at a time. The next
+/// block is requested when half of the current block is used.
 ///
-/// Half a block must outlast the registrations that arrive during one commit, even with a full
-/// queue of 25,000 requests (Q154410). The cost is a gap of one block, out of 2^64 versions, after
-/// each restart.
+/// The remaining half must cover the registrations that arrive during one commit, even with a full
+/// queue of 25,000 requests (Q154410). In exchange, each restart skips one block of the 2^64
+/// possible versions.
 pub const VERSION_RESERVE: u64 = 65_536;
 
 /// An allocator of version ids.
@@ -20,8 +20,9 @@ pub const VERSION_RESERVE: u64 = 65_536;
 pub(super) struct VersionCounter {
     last: VersionId,
     durable_reserve: VersionId,
-    /// The end of a reservation that is not yet durable, and the ticket of the commit that will
-    /// make it so.
+    /// A reservation that has not reached the disk yet, if any. The first element is the last
+    /// reserved version. The second is the ticket (sequence number) of the database write that
+    /// stores the reservation.
     pending_reserve: Option<(VersionId, u64)>,
 }
 
@@ -36,7 +37,8 @@ impl VersionCounter {
         self.last
     }
 
-    /// Assigns the next version, or returns `None` if the durable reservation is used up.
+    /// Assigns the next version ID. Returns `None` if all the versions reserved on disk have been
+    /// used.
     pub(crate) fn assign(&mut self) -> Option<VersionId> {
         if self.last >= self.durable_reserve {
             return None;
@@ -50,17 +52,20 @@ impl VersionCounter {
         self.durable_reserve.0.saturating_sub(self.last.0)
     }
 
-    /// Returns the end of the block to reserve, or `None` if no reservation is due.
+    /// Returns the last version of the next block to reserve, or `None` if no new block is needed
+    /// yet.
     ///
-    /// After a large pull, a commit writes every page of the database. The block therefore grows
-    /// with `records`, so that clients do not wait while a slow disk catches up.
+    /// The block size grows with `records`, the number of records in the database. After a large
+    /// pull, a commit writes every page of the database. A larger block keeps clients from waiting
+    /// for a slow disk to finish that commit.
     pub(crate) fn next_reservation(&self, records: usize) -> Option<VersionId> {
         let block = VERSION_RESERVE.max(2 * records as u64);
         let due = self.pending_reserve.is_none() && self.available() <= block / 2;
         due.then_some(VersionId(self.last.0.saturating_add(block)))
     }
 
-    /// Records that `reserve` was sent to the store under `ticket`.
+    /// Records that a reservation of the versions up to `reserve` was submitted to the database.
+    /// `ticket` is the sequence number of that write.
     pub(crate) fn reservation_requested(&mut self, reserve: VersionId, ticket: u64) {
         self.pending_reserve = Some((reserve, ticket));
     }

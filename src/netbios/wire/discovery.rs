@@ -22,7 +22,8 @@ pub const PORT: u16 = 42;
 pub const SIGNATURE: u32 = 0xABCD;
 /// The highest signature that is accepted.
 pub(crate) const SIGNATURE_MAX: u32 = 0xABCF;
-/// Maximum number of addresses accepted per server; more than any host has adapters.
+/// Maximum number of addresses in one server's announcement. The limit exceeds the number of
+/// adapters that a host has.
 pub const ADDRESSES_MAX: usize = 25;
 
 /// A WINS server's announcement that it is up or shutting down.

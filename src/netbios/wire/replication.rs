@@ -22,16 +22,17 @@ pub const PORT: u16 = 42;
 /// The value of the header's reserved word. Bits 11 to 14 distinguish WINS messages from name
 /// service messages; Windows checks the association handle only when they are set.
 pub const HEADER_RESERVED: u32 = 0x7800;
-/// Maximum accepted packet length in bytes, enough for the fixed fields and about 349,000 plain
-/// records.
+/// The maximum accepted length of a replication message, in bytes. This is enough for the fixed
+/// fields and about 349,000 records with one address each.
 ///
-/// The limit exceeds what any WINS server holds, yet a peer that sends a false length costs little
-/// memory.
+/// The limit exceeds what any WINS server holds, yet it keeps a peer that sends a false length from
+/// using much memory.
 pub const PACKET_LEN_MAX: u32 = 16 << 20;
 
 /// The only major version of the protocol.
 pub const VERSION_MAJOR: u16 = 2;
-/// Minor version of NT 4.0: no persistent associations, no opcodes 8 and 9.
+/// The minor protocol version of NT 4.0. This version supports neither persistent associations nor
+/// the notification opcodes 8 and 9.
 pub const VERSION_MINOR_NT4: u16 = 1;
 /// Minor version of Windows 2000 and later.
 pub const VERSION_MINOR_W2K: u16 = 5;
@@ -64,7 +65,7 @@ pub enum ReplicationBody {
     MapResponse {
         /// The version range of each owner.
         owners: Vec<OwnerRecord>,
-        /// Normally zero.
+        /// A reserved field at the end of the message, normally zero.
         reserved: u32,
     },
     /// Type 3, opcode 2: requests an owner's records within a version range.
@@ -120,7 +121,7 @@ pub struct OwnerRecord {
     pub owner: Ipv4Addr,
     pub version_max: u64,
     pub version_min: u64,
-    /// Normally 1.
+    /// A reserved field of the wire format, normally 1.
     pub reserved: u32,
 }
 
@@ -192,7 +193,7 @@ impl Message {
 
     /// Creates the response to a records request.
     ///
-    /// Like Windows (seen on the wire), pads an empty response with the space of one record.
+    /// An empty response is padded to the length of one record, as Windows was observed to do.
     pub fn records_response(handle: u32, records: Vec<ReplicaRecord>) -> Message {
         let padding = if records.is_empty() { ReplicaRecord::LEN_MIN } else { 0 };
         Message::padded(handle, ReplicationBody::RecordsResponse(records), padding)

@@ -24,7 +24,8 @@ pub enum ExportError {
     #[error("`{name}` of key `{path}` cannot be written in the ANSI code page; use version 5.00")]
     NotAnsi {
         path: KeyPath,
-        /// The value's name; empty for the default value, or if the key's own name is at fault.
+        /// The name of the value that cannot be written. Empty if that value is the key's default
+        /// value, or if the key's path is what cannot be written.
         name: String,
     },
 }

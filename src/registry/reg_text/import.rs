@@ -9,7 +9,8 @@ use super::super::value::{
 use super::{RegDialect, ansi};
 use thiserror::Error;
 
-/// Maximum number of lines in a file. A 30 MB export of a whole server has a million lines.
+/// The maximum number of lines in a `.reg` file. For comparison, a 30 MB export of a whole server
+/// has a million lines.
 pub const REG_LINES_MAX: usize = 2_000_000;
 /// Maximum number of errors reported. A file with more is assumed not to be a `.reg` file.
 pub const REG_ERRORS_MAX: usize = 1_000;
@@ -25,7 +26,9 @@ pub struct RegFile {
     skipped: Vec<SkippedSections>,
 }
 
-/// The sections of a file that were skipped because their root does not configure the host.
+/// A summary of the sections of a `.reg` file that were skipped because they belong to one
+/// unsupported root key, such as HKEY_CURRENT_USER. Keys under such a root do not configure the
+/// host.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SkippedSections {
     /// The root of the sections, such as HKEY_CURRENT_USER.
@@ -200,14 +203,17 @@ impl RegFile {
         })
     }
 
-    /// Returns the sections that were skipped because their root is per-user or is rebuilt at each
-    /// boot.
+    /// Returns the sections that the parser skipped, grouped by root key.
+    ///
+    /// Only HKEY_LOCAL_MACHINE is imported. Other root keys hold per-user settings or are rebuilt
+    /// at each boot.
     pub fn skipped_sections(&self) -> &[SkippedSections] {
         &self.skipped
     }
 
-    /// Returns the number of the last line that sets `value` in `key` or, if there is none, of the
-    /// first line that names `key`.
+    /// Returns the number of the last line that sets `value` in `key`.
+    ///
+    /// If no line sets the value, returns the number of the first line that names `key` instead.
     pub fn line_of(&self, key: &KeyPath, value: &str) -> Option<u32> {
         let sets = self.changes.iter().rev().find_map(|change| match change {
             RegChange::Set { path, name, line, .. } if path == key && names_equal(name, value) => {
@@ -261,10 +267,12 @@ impl Registry {
 /// The section being parsed, which determines the key that values belong to.
 enum Section {
     None,
-    /// A key whose line was invalid. The error has already been reported.
+    /// The line that opened this section was invalid, so the section's values are discarded. The
+    /// error has already been reported.
     Invalid,
     Deleted,
-    /// A key under a root that does not configure the host. Lines are ignored until the next key.
+    /// The section belongs to a root key other than HKEY_LOCAL_MACHINE. Lines are ignored until the
+    /// next section starts.
     Skipped,
     Key(KeyPath),
 }
@@ -272,12 +280,14 @@ enum Section {
 struct Parser<'a> {
     lines: std::iter::Peekable<std::iter::Enumerate<std::str::Split<'a, char>>>,
     last_line: u32,
-    /// Whether the last line read ends with a continuation of a byte list.
+    /// Whether the last line read ends with a backslash that continues a list of hexadecimal bytes
+    /// on the next line.
     continues: bool,
     section: Section,
     changes: Vec<RegChange>,
     skipped: Vec<SkippedSections>,
-    /// The first components of rootless key paths seen so far, so that each is reported only once.
+    /// The first components of the key paths that were reported for lacking a root key. Further
+    /// paths with the same first component are not reported again.
     no_roots: Vec<&'a str>,
     errors: Vec<RegParseError>,
 }
@@ -556,9 +566,11 @@ fn quoted(text: &str) -> Result<(String, &str), Kind> {
     Err(Kind::OpenQuote)
 }
 
-/// Splits a line in which an empty hexadecimal value is directly followed by the next value.
+/// Splits a line that holds two values into the first value and the remaining text. Returns `None`
+/// for an ordinary line.
 ///
-/// reged ends a value's line only if it has written at least one byte.
+/// The `reged` tool writes such lines, because it omits the line break after a hexadecimal value
+/// that has no bytes.
 fn split_joined_values(text: &str) -> Option<(&str, &str)> {
     let rest = match text.strip_prefix('"') {
         Some(text) => quoted(text).ok()?.1,

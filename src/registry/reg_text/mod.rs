@@ -36,8 +36,10 @@ pub use import::{
     REG_ERRORS_MAX, REG_LINES_MAX, RegFile, RegParseError, RegParseErrorKind, SkippedSections,
 };
 
-/// The version of the `.reg` format, which determines the header line and how string types are
-/// encoded in hexadecimal.
+/// The version of the `.reg` file format.
+///
+/// The version determines the header line and the character encoding of strings that are written as
+/// hexadecimal bytes.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum RegDialect {
     /// The format of NT 4.0.
@@ -56,8 +58,10 @@ impl RegDialect {
         }
     }
 
-    /// Encodes `text` as file contents: UTF-16 with a byte order mark for version 5.00, or the ANSI
-    /// code page with `?` for unrepresentable characters.
+    /// Encodes `text` as the bytes of a `.reg` file in this format.
+    ///
+    /// Version 5.00 uses UTF-16 with a byte order mark. `REGEDIT4` uses the ANSI code page, and
+    /// writes `?` for any character that the code page lacks.
     pub fn file_bytes(self, text: &str) -> Vec<u8> {
         match self {
             RegDialect::Regedit4 => {
@@ -71,11 +75,13 @@ impl RegDialect {
     }
 }
 
-/// Decodes the contents of a `.reg` file.
+/// Decodes the bytes of a `.reg` file to text, detecting the encoding.
 ///
-/// The encoding is UTF-16 if there is a byte order mark or the first character takes two bytes,
-/// UTF-8 if the bytes are valid UTF-8, and otherwise the ANSI code page. Decoding never fails;
-/// corrupt input later causes a parse error on its line.
+/// The bytes are read as UTF-16 if they start with a UTF-16 byte order mark or a two-byte
+/// character. Otherwise they are read as UTF-8 if they are valid UTF-8, and as the ANSI code page
+/// if they are not.
+///
+/// Decoding never fails. Corrupt input is reported later, as a parse error on the affected line.
 pub fn reg_file_text(bytes: &[u8]) -> String {
     let wide = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
         let pairs = bytes.chunks(2).map(|pair| [pair[0], pair.get(1).copied().unwrap_or(0)]);

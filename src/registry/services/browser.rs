@@ -14,7 +14,8 @@ pub const SERVER_PARAMETERS: &str = r"System\CurrentControlSet\Services\LanmanSe
 parameters! {
     /// The browser service's registry values that winstorm uses.
     BrowserParameters {
-        /// Whether the host is a browser always, never, or only when promoted.
+        /// Controls whether the host acts as a browser: `Yes` for always, `No` for never, or `Auto`
+        /// for only when the host is promoted.
         maintain_server_list: TextSwitch = MAINTAIN_SERVER_LIST "MaintainServerList";
         /// Whether the host is a preferred master. Despite its name, this value does not make the
         /// host a domain master (Q136712).
@@ -29,7 +30,8 @@ parameters! {
 parameters! {
     /// The server service's registry values that winstorm uses.
     AnnounceParameters {
-        /// Seconds between announcements, once they have slowed to their steady rate.
+        /// The number of seconds between the server's announcements. The first announcements are
+        /// more frequent and slow down to this interval.
         announce: u32 = ANNOUNCE "Announce";
         /// Milliseconds by which an announcement may be sent early.
         announce_delta: u32 = ANNOUNCE_DELTA "AnnDelta";
@@ -63,7 +65,7 @@ pub enum TextSwitch {
     Yes,
     /// `No` or `False`.
     No,
-    /// `Auto`.
+    /// `Auto`, which leaves the decision to the service.
     Auto,
 }
 

@@ -6,8 +6,8 @@ pub const SERVICE: &str = "DHCPServer";
 pub const PARAMETERS: &str = r"System\CurrentControlSet\Services\DHCPServer\Parameters";
 /// The key that holds scopes and options in Windows 2000 and later.
 pub const CONFIGURATION_W2K: &str = r"Software\Microsoft\DhcpServer\Configuration";
-/// The keys that are checkpointed for a clustered DHCP server (Windows 2000 and later).
+/// The registry keys that a cluster checkpoints for a DHCP server (Windows 2000 and later).
 ///
-/// The keys that its resource type registers are not published; these are the ones that hold its
-/// configuration.
+/// The real list, which the DHCP resource type registers, is not published. This list instead
+/// contains the keys that hold the server's configuration.
 pub const CHECKPOINT_KEYS: [&str; 2] = [PARAMETERS, CONFIGURATION_W2K];

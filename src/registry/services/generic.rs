@@ -64,7 +64,7 @@ impl Parameter for StartType {
 parameters! {
     /// The values in a service's own key.
     ServiceEntry {
-        /// The service's start type.
+        /// Controls whether and when the service is started.
         start: StartType = START "Start";
         /// The path of the service's executable.
         image_path: String = IMAGE_PATH "ImagePath";

@@ -27,17 +27,20 @@ use thiserror::Error;
 /// Settings read from the registry, with diagnostics for anything that was unusable.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ParsedSettings<T> {
-    /// The settings that were read.
+    /// The service's settings, without any values that are listed in `diagnostics`.
     pub settings: T,
     /// Values and keys that could not be used.
     pub diagnostics: Vec<ParameterDiagnostic>,
 }
 
-/// The `expected` text of the diagnostic for a partner key whose name is not an address.
+/// The text that `ParameterDiagnostic::expected` holds when the key of a replication partner is not
+/// named after an IP address.
 pub const ADDRESS_KEY: &str = "a key named after an address";
 
-/// A diagnostic for a value, or a subkey that should be named after an address, that a service
-/// cannot use.
+/// A report that a service cannot use one of its registry entries.
+///
+/// The entry is either a value with unsuitable data, or a subkey whose name should be an IP address
+/// but is not.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[error("`{name}` of key `{path}` is {found}, where {expected} is expected")]
 pub struct ParameterDiagnostic {

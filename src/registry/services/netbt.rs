@@ -10,11 +10,11 @@ use winstorm_wire::{NameError, ScopeId};
 pub const SERVICE: &str = "NetBT";
 /// The key that holds NetBT's timers, retry counts and switches.
 pub const PARAMETERS: &str = r"System\CurrentControlSet\Services\NetBT\Parameters";
-/// The subkey of `Parameters` that holds a key with server lists for each adapter, in Windows 2000
-/// and later.
+/// The name of the subkey of `Parameters` that lists the WINS servers in Windows 2000 and later.
+/// Each adapter has its own key below this subkey.
 const INTERFACES: &str = "Interfaces";
-/// The key that holds a subkey with a primary and a secondary server for each adapter, in Windows
-/// NT.
+/// The path of the key that lists the WINS servers in Windows NT. Each adapter has a subkey that
+/// names its primary and secondary server.
 const ADAPTERS: &str = r"System\CurrentControlSet\Services\NetBT\Adapters";
 
 parameters! {
@@ -26,7 +26,8 @@ parameters! {
         broadcast_timeout: u32 = BROADCAST_TIMEOUT "BcastQueryTimeout";
         /// The lifetime of a cached answer in milliseconds.
         cache_timeout: u32 = CACHE_TIMEOUT "CacheTimeout";
-        /// The refresh timeout in milliseconds, used until a server grants one.
+        /// The name refresh timeout in milliseconds that the client uses until a WINS server tells
+        /// it which timeout to use.
         initial_refresh: u32 = INITIAL_REFRESH "InitialRefreshT.O.";
         /// The number of requests sent before a server is considered unresponsive.
         server_tries: u32 = SERVER_TRIES "NameSrvQueryCount";
@@ -108,8 +109,9 @@ pub struct NetBtSettings {
     pub parameters: NetBtParameters,
     /// The name servers of all adapters, in adapter order and without duplicates.
     pub servers: Vec<Ipv4Addr>,
-    /// The configured scope, which may be explicitly empty; `None` if the registry does not specify
-    /// one.
+    /// The NetBIOS scope, or `None` if the registry does not specify one.
+    ///
+    /// An empty scope means that the registry explicitly asks for no scope.
     pub scope: Option<ScopeId>,
 }
 

@@ -8,8 +8,10 @@ use super::super::path::{KeyPath, names_equal};
 use super::super::tree::Registry;
 use super::generic::SERVICES;
 
-/// A wildcard list of value names: the service or the service controller may read any value in the
-/// key, except one that belongs in another key.
+/// A wildcard for the list of value names in a `ServiceKey`.
+///
+/// With this list, every value in the key counts as read by the service or the service controller.
+/// The exception is a value that the service is known to read from a different key.
 pub(super) const ANY: &[&str] = &["*"];
 
 /// Subkeys that Windows itself maintains under a service's key.
@@ -21,7 +23,8 @@ const WINDOWS_SUBKEYS: [&str; 6] =
 pub struct ServiceKey {
     /// The key's name, or a placeholder in angle brackets that matches any name.
     pub name: &'static str,
-    /// The names of the values that the service reads in this key.
+    /// The names of the values that the service reads in this key. The names are given as several
+    /// lists, which are treated as one.
     pub values: &'static [&'static [&'static str]],
     /// The subkeys that the service reads.
     pub keys: &'static [ServiceKey],
@@ -34,10 +37,11 @@ pub struct UnreadEntry {
     pub path: KeyPath,
     /// The value's name, or `None` if the whole key is unread.
     pub value: Option<String>,
-    /// The names that the service does read at this location.
+    /// The names that the service does read in the same place: value names if the entry is a value,
+    /// or subkey names if the entry is a key.
     pub known: Vec<&'static str>,
-    /// The key in which the service reads a value of this name, relative to the service's key, if
-    /// there is one.
+    /// The key where the misplaced value would take effect, as a path relative to the service's
+    /// key. `None` if the service does not read a value of this name anywhere.
     pub belongs_in: Option<String>,
 }
 
@@ -87,8 +91,11 @@ impl ServiceKey {
         }
     }
 
-    /// Returns the relative path of the key in which `value` is read. Of several sibling keys,
-    /// picks the last, which is a partner's key.
+    /// Searches this key and its subkeys for the one in which the service reads `value`, and
+    /// returns its path. `above` is the path of this key relative to the service's key.
+    ///
+    /// If several sibling keys match, the last is chosen. For WINS, this is the key of a
+    /// replication partner.
     fn key_for_value(&self, value: &str, above: &str) -> Option<String> {
         let here = self.values.iter().flat_map(|names| names.iter());
         let below = self.keys.iter().rev();

@@ -20,8 +20,8 @@ pub const PARAMETERS: &str = r"System\CurrentControlSet\Services\Wins\Parameters
 pub const PARTNERS: &str = r"System\CurrentControlSet\Services\Wins\Partners";
 /// The keys that are checkpointed for a clustered WINS server.
 pub const CHECKPOINT_KEYS: [&str; 2] = [PARAMETERS, PARTNERS];
-/// The subkey of [`PARAMETERS`] that configures the consistency check, which is disabled if the key
-/// is absent (Q154410).
+/// The name of the subkey of [`PARAMETERS`] that configures the database consistency check. The
+/// check is disabled if this subkey is absent (Q154410).
 pub(crate) const CONSISTENCY_CHECK: &str = "ConsistencyCheck";
 /// The subkey of [`PARAMETERS`] that lists static mapping files, one per value. The value names are
 /// arbitrary.
@@ -34,13 +34,17 @@ pub const PUSH: &str = "Push";
 parameters! {
     /// The values in the WINS server's `Parameters` key.
     WinsParameters {
-        /// Renewal interval, in seconds.
+        /// The renewal interval: the number of seconds within which a client must refresh its
+        /// names.
         refresh_interval: u32 = REFRESH_INTERVAL "RefreshInterval";
-        /// Extinction interval, in seconds.
+        /// The extinction interval: the number of seconds for which a released record is kept
+        /// before it becomes a tombstone.
         tombstone_interval: u32 = TOMBSTONE_INTERVAL "TombStoneInterval";
-        /// Extinction timeout, in seconds.
+        /// The extinction timeout: the number of seconds for which a tombstone is kept before it is
+        /// deleted.
         tombstone_timeout: u32 = TOMBSTONE_TIMEOUT "TombStoneTimeOut";
-        /// Verification interval, in seconds.
+        /// The verification interval: the number of seconds after which a replicated record is
+        /// checked with its owner.
         verify_interval: u32 = VERIFY_INTERVAL "VerifyInterval";
         /// The path of the database file.
         db_file: String = DB_FILE "DbFileNm";
@@ -74,7 +78,8 @@ parameters! {
         priority_class_high: bool = PRIORITY_CLASS_HIGH "PriorityClassHigh";
         /// The replication port, used on both sides.
         port: u32 = PORT "PortNo";
-        /// Whether registrations beyond the burst threshold are acknowledged immediately (Q154410,
+        /// Whether burst handling is enabled. With burst handling, the server acknowledges
+        /// registrations immediately once its queue is longer than `burst_queue_size` (Q154410,
         /// Q184693).
         burst_handling: bool = BURST_HANDLING "BurstHandling";
         /// The queue length at which burst handling starts (Q184693).
@@ -101,8 +106,10 @@ parameters! {
         start_time: TimeOfDay = START_TIME "SpTime";
         /// The number of records after which a check stops.
         records_max: u32 = RECORDS_MAX "MaxRecsAtATime";
-        /// Whether a partner is queried instead of the owner. Q187555 places this value in
-        /// `Parameters`.
+        /// Whether the check queries a replication partner instead of the server that owns the
+        /// records.
+        ///
+        /// Q187555 documents this value under `Parameters`, so the value is also read from there.
         use_partners: bool = USE_PARTNERS "UseRplPnrs";
     }
 }
@@ -110,10 +117,10 @@ parameters! {
 parameters! {
     /// The values directly in the `Partners` key.
     PartnerRules {
-        /// The owners whose records are never pulled.
+        /// The addresses of the WINS servers whose records are never pulled.
         persona_non_grata: Vec<String> = PERSONA_NON_GRATA "PersonaNonGrata";
-        /// The only owners whose records are accepted, if [`PartnerRules::persona_mode`] selects
-        /// this list (Q312964).
+        /// The addresses of the only WINS servers whose records are accepted. This list applies
+        /// only if [`PartnerRules::persona_mode`] selects it (Q312964).
         persona_grata: Vec<String> = PERSONA_GRATA "PersonaGrata";
         /// Selects whether `PersonaGrata` or `PersonaNonGrata` applies.
         persona_mode: u32 = PERSONA_MODE "PersonaMode";
@@ -144,7 +151,8 @@ parameters! {
         start_time: TimeOfDay = START_TIME "SpTime";
         /// Whether the server pulls from this partner at startup.
         init_time_replication: bool = INIT_TIME_REPLICATION "InitTimeReplication";
-        /// If 1, `<1C>` members from this partner take precedence over those from other partners.
+        /// The precedence of `<1C>` group members that are replicated from this partner. A value of
+        /// 1 ranks these members above members from other partners.
         member_precedence: u32 = MEMBER_PRECEDENCE "MemberPrec";
         /// The records to replicate with this partner, encoded as in
         /// [`PartnerRules::replication_type`].
@@ -157,7 +165,8 @@ parameters! {
     PushRules {
         /// Whether partners are notified at startup.
         init_time_replication: bool = INIT_TIME_REPLICATION "InitTimeReplication";
-        /// Whether partners are notified when an owned name changes its address.
+        /// Whether partners are notified when the address changes in a record that this server
+        /// owns.
         on_address_change: bool = ON_ADDRESS_CHANGE "RplOnAddressChg";
         /// The records to replicate with all push partners, encoded as in
         /// [`PartnerRules::replication_type`].

@@ -4,11 +4,12 @@ use crate::format::{clock, escape, grouped};
 use crate::html::Html;
 use winstorm_scenario::metrics::{EventOrigin, LaneTone, RunResult, TimeLane};
 
-/// The maximum number of bars, divided among the lanes. A lane's excess is drawn as one bar
-/// labelled as such.
+/// The maximum number of bars on the page, divided equally among the lanes. If a lane has more
+/// changes than its share, the remainder is drawn as a single bar whose label says how many changes
+/// were omitted.
 const BARS_MAX: usize = 8_000;
-/// The maximum number of faults, and of steps, that get a mark. `FAULT_ROWS` is the number of rows
-/// for overlapping faults.
+/// The maximum number of faults that are marked above the lanes. The same limit applies separately
+/// to steps.
 const MARKS_MAX: usize = 500;
 const FAULT_ROWS: usize = 6;
 /// The maximum number of bars that a lane's accessible label describes.

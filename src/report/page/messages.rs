@@ -23,7 +23,8 @@ struct DiagramData<'a> {
     plan: &'a Plan,
     texts: Interner<String>,
     transactions: Interner<Option<u64>>,
-    /// For each participating host, its name and the text number of its entry's name.
+    /// The hosts that appear in the diagram, by host index. Each value is the host's name and an
+    /// index into `texts` for the name of the scenario entry that defines the host.
     hosts: BTreeMap<u32, (&'a str, usize)>,
     rows: Vec<Value>,
     micros: u64,
@@ -85,7 +86,8 @@ impl DiagramData<'_> {
         (at.0 / 1000).saturating_sub(std::mem::replace(&mut self.micros, at.0 / 1000))
     }
 
-    /// Registers a host and returns its index, or -1 for no actor, a fault or the operator.
+    /// Adds the actor's host to the diagram and returns its index. Returns -1 if `actor` is `None`
+    /// or is not a host, such as a fault or the operator.
     fn host(&mut self, actor: Option<ActorId>) -> i64 {
         let Some(host) =
             actor.map(|actor| HostRef(actor.0)).filter(|host| host.index() < self.plan.hosts.len())
@@ -99,8 +101,12 @@ impl DiagramData<'_> {
         host.0.into()
     }
 
-    /// Adds the row `[step, host, kind, says, about]`. A message also has `label, transaction, to,
-    /// [[receiver, microseconds]], [[cause, host that missed it]]`.
+    /// Adds a diagram row for `incident`. The row is a JSON array of five items: the microseconds
+    /// since the previous row, the host, the kind of incident, its description, and its subject.
+    ///
+    /// The row of a message has five more items: its label, its transaction, its destination, a
+    /// list of `[receiver, delay in microseconds]`, and a list of
+    /// `[cause of loss, host that missed it]`.
     fn add(&mut self, incident: &Incident, letter: Option<&MessageDelivery>) {
         let (step, host) = (self.step_to(incident.at), self.host(Some(incident.actor)));
         let about = incident.about.first().filter(|_| incident.kind < IncidentKind::Step).cloned();

@@ -18,7 +18,8 @@ use winstorm_scenario::metrics::{
     Explanation, FaultSpan, LaneTone, Metric, Reason, RunResult, TimeLane,
 };
 
-/// The maximum number of timeline rows on the page; `timeline.txt` has all.
+/// The maximum number of timeline rows shown on the page. The file `timeline.txt` contains all
+/// rows.
 const ENTRIES_MAX: usize = 500;
 
 /// The maximum number of bytes of the scenario text that are shown.

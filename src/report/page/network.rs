@@ -7,8 +7,8 @@ use petgraph::graph::{NodeIndex, UnGraph};
 use petgraph::visit::{Dfs, EdgeRef};
 use winstorm_scenario::{Plan, amounts};
 
-/// The maximum number of cards; `ENTRIES_MAX` limits the entries on each. `winstorm explain` lists
-/// the rest.
+/// The maximum number of subnets and routers drawn in the network diagram, where each is shown as a
+/// card. `winstorm explain` lists those that are omitted.
 const CARDS_MAX: usize = 60;
 const ENTRIES_MAX: usize = 24;
 
@@ -71,8 +71,9 @@ pub(super) fn network(page: &mut Html, plan: &Plan) {
     page.more(graph.node_count(), CARDS_MAX, "subnets and routers, which `winstorm explain` lists");
 }
 
-/// Builds the graph of subnets and routers. An edge that is a link carries its description. A
-/// router implied by a link is merged with its subnet.
+/// Builds the graph whose nodes are the subnets and routers. An edge that represents a link holds a
+/// description of that link. A router that exists only because a link implies it shares the node of
+/// its subnet.
 fn graph(plan: &Plan) -> UnGraph<NetworkCard, Option<String>> {
     let mut graph = UnGraph::default();
     for (place, subnet) in plan.subnets.iter().enumerate() {

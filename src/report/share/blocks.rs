@@ -27,8 +27,9 @@ impl SeedBlock {
         format!("{self}.{nth}.claim")
     }
 
-    /// Returns the file name for the block's rows. Identical rows get the same name from every
-    /// process, and different rows never overwrite them.
+    /// Returns the name of the file that stores the block's rows. The name includes a hash of
+    /// `rows`. Processes that produce identical rows therefore use the same file, and different
+    /// rows never overwrite each other.
     pub(super) fn rows_name(self, rows: &[u8]) -> String {
         format!("{self}.{:016x}.jsonl", hash_bytes(rows))
     }
@@ -72,7 +73,8 @@ pub struct BlockList {
     wanted: Vec<RangeInclusive<u64>>,
     /// The finished blocks with their file names, sorted.
     pub(super) done: Vec<(SeedBlock, String)>,
-    /// The claims and temporary row files, of both live and dead processes.
+    /// The claim files and temporary row files, each as its block and file name. The process that
+    /// created such a file may no longer be running.
     begun: Vec<(SeedBlock, String)>,
 }
 
@@ -102,17 +104,21 @@ impl BlockList {
         from..=until
     }
 
-    /// Returns the seeds of the sweep. The range in the header applies only until any seeds are
-    /// requested, so that the first range can be withdrawn like any other.
+    /// Returns the range of seeds that the sweep covers. `head` is the range from the sweep's
+    /// header, and is used only while no range has been requested through a `.wanted` file. This
+    /// allows the initial range to be withdrawn like any later one.
     pub(super) fn seeds_or(&self, head: &RangeInclusive<u64>) -> RangeInclusive<u64> {
         self.seeds_with(self.wanted.first().unwrap_or(head))
     }
 
     /// Returns the unfinished runs within `seeds`, divided into blocks.
     ///
-    /// A block has about a quarter of the square root of the total number of runs. This balances
-    /// the work lost when a process is killed against reading the folder once per block. Blocks end
-    /// at multiples of a power of two, so that those of different ranges align.
+    /// The number of runs in a block is about a quarter of the square root of the total. Larger
+    /// blocks would lose more work when a process is killed. Smaller blocks would cost more time,
+    /// because the folder is read once per block.
+    ///
+    /// Block boundaries are at multiples of a power of two, so that the blocks of different seed
+    /// ranges align.
     pub fn open(&self, combinations: usize, seeds: &RangeInclusive<u64>) -> Vec<SeedBlock> {
         let (from, until) = (*seeds.start(), *seeds.end());
         let runs = (until - from).saturating_add(1).saturating_mul(combinations as u64);
@@ -154,8 +160,8 @@ impl BlockList {
         self.begun.iter().filter(|(begun, _)| begun.overlaps(block)).count()
     }
 
-    /// Returns the name for the next claim on `block`. Processes that saw the same list try the
-    /// same name, and only one succeeds.
+    /// Returns the file name for the next claim on `block`. Processes that saw the same list get
+    /// the same name, so only one of them succeeds in creating the file.
     pub(super) fn free_claim(&self, block: SeedBlock) -> String {
         let names = (self.claims(block) + 1..).map(|nth| block.claim_name(nth));
         let mut free = names.filter(|name| self.begun.iter().all(|(_, taken)| taken != name));

@@ -38,7 +38,7 @@ use winstorm_scenario::metrics::sweep::{LINES_SEEDS_MAX, Row, Sweep, VERSION};
 
 /// The name of the lock file held while the results are written.
 const MERGE_LOCK: &str = "merging.lock";
-/// The name of the stamp file that identifies the blocks from which the results were merged.
+/// The name of the file that records which blocks of runs the current results were merged from.
 const MERGED: &str = "merged.txt";
 
 /// An error in joining or merging a shared sweep.
@@ -72,7 +72,8 @@ pub struct SharedSweep {
     blocks: PathBuf,
     /// The sweep without any runs, as the first process defined it.
     definition: Sweep,
-    /// The blocks that this process's threads are running. Only these claims are known to be live.
+    /// The blocks that this process's threads are running. Only the claims on these blocks are
+    /// known to be live, because any other claim may have been left by a process that has died.
     held: Mutex<Vec<SeedBlock>>,
 }
 
@@ -103,12 +104,13 @@ impl SharedSweep {
         is_shared(dir).then(|| SharedSweep::read(catalogue, dir)).transpose()
     }
 
-    /// Joins the sweep in `dir`, or starts it there. `begun` is the sweep without any runs.
+    /// Joins the shared sweep in `dir`, or starts it there if there is none yet. `begun` is the
+    /// definition of the sweep, without any runs.
     ///
     /// # Errors
     ///
-    /// Returns an error if the folder is not writable, or contains foreign files, other results or
-    /// another sweep.
+    /// Returns an error if the folder is not writable, or contains files that winstorm did not
+    /// write, other results or another sweep.
     pub fn join(dir: &Path, begun: &Sweep) -> Result<SharedSweep, ShareError> {
         // Ignore the error if another process has created the sweep first.
         if !is_shared(dir)
@@ -158,9 +160,11 @@ impl SharedSweep {
         create_empty(&path).map(drop)
     }
 
-    /// Claims the unfinished block within `seeds` that has the fewest claims, and returns it with
-    /// the number of runs left. Returns `None` if other threads of this process hold all remaining
-    /// blocks.
+    /// Claims a block of unfinished runs within `seeds`, choosing the block that has the fewest
+    /// existing claims.
+    ///
+    /// Returns the claim and the total number of unfinished runs within `seeds`. Returns `None` if
+    /// no unfinished block remains that another thread of this process is not already running.
     ///
     /// # Errors
     ///
@@ -273,7 +277,8 @@ impl SharedSweep {
         })
     }
 
-    /// Returns the first line of a block's rows, which exposes a block copied from another sweep.
+    /// Returns the first line of a block's row file. The line contains the winstorm version and the
+    /// plan digest, so that a file copied from another sweep can be detected.
     fn first_line(&self, block: SeedBlock) -> String {
         let plan = self.definition.combinations.get(block.combination).and_then(|c| c.plan);
         format!("{{\"version\":\"{VERSION}\",\"plan\":\"{:016x}\"}}\n", plan.unwrap_or_default())
@@ -286,7 +291,8 @@ impl BlockClaim<'_> {
         matches!(self.path.try_exists(), Ok(false))
     }
 
-    /// Stores the rows of the block's first runs, which may be all of them or none.
+    /// Stores the result rows of the completed runs and releases the claim. `rows` must start with
+    /// the block's first seed. It may cover only part of the block, or be empty.
     ///
     /// # Errors
     ///
@@ -321,15 +327,17 @@ impl Drop for BlockClaim<'_> {
 }
 
 impl MergeGuard<'_> {
-    /// Returns whether the results are complete, and were merged from the blocks of `list` with
-    /// charts of `metrics`.
+    /// Returns whether the results in the folder are up to date. This requires that all result
+    /// files exist, and that they were made from the blocks in `list` with the same selection of
+    /// charted `metrics`.
     pub fn is_merged(&self, list: &BlockList, metrics: &[String]) -> bool {
         let stamp = fs::read_to_string(self.share.blocks.join(MERGED));
         stamp.is_ok_and(|stamp| stamp == self.stamp(list, metrics)) && is_complete(&self.share.dir)
     }
 
-    /// Opens the folder for new results. Until [`MergeGuard::mark_merged`] is called, the next process
-    /// will write them again.
+    /// Opens the shared folder for writing new results, and marks the existing results as out of
+    /// date. If [`MergeGuard::mark_merged`] is not called afterwards, the next process writes the
+    /// results again.
     ///
     /// # Errors
     ///
@@ -355,8 +363,9 @@ impl MergeGuard<'_> {
     }
 }
 
-/// Creates the blocks folder atomically. This relies on no system renaming a folder over one that
-/// is not empty.
+/// Creates the `blocks` folder of a shared sweep atomically, by preparing it under a temporary name
+/// and renaming it. If another process was faster, the rename fails, because no operating system
+/// renames a folder over a non-empty one.
 fn begin(dir: &Path, begun: &Sweep) -> Result<(), OutputError> {
     let ours = Folder::open_shared(dir)?;
     // A faster process writes its results only after its blocks. If these results are from one, the
@@ -424,9 +433,11 @@ fn dedup_runs(rows: &mut Vec<Row>) -> Result<(), ShareError> {
     Ok(())
 }
 
-/// Returns a random token for a temporary name. Process IDs are all 1 in containers, and computers
-/// that start together have the same time. The standard library seeds `RandomState` from the
-/// operating system.
+/// Returns a random token that makes a temporary file name unique. The randomness comes from
+/// `RandomState`, which the standard library seeds from the operating system.
+///
+/// A process ID or the time would not be unique: process IDs are all 1 in containers, and computers
+/// that start together have the same time.
 fn unique_token() -> String {
     format!("{:016x}", RandomState::new().hash_one(0))
 }

@@ -18,7 +18,7 @@ pub(super) fn replay_command(sweep: &Sweep, combination: usize, seed: u64) -> St
     run_command(&combination.scenario, seed, &combination.overrides, None)
 }
 
-/// Returns the `why_command` command for the first run of a failure group.
+/// Returns the `winstorm why` command for the first run of a failure group.
 pub(super) fn why_command(sweep: &Sweep, group: &FailureGroup) -> String {
     let (c, seed) = (group.combination as usize, group.first_seed);
     let has_several = sweep.rows_of(c).iter().any(|row| row.seed == seed && row.failures.len() > 1);

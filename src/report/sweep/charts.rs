@@ -113,8 +113,10 @@ fn strip(sweep: &Sweep, subject: &ComparedMetric) -> Chart {
     chart
 }
 
-/// Returns charts of the median over the runs at each time. Each series gets its own chart if
-/// settings are compared; otherwise the series of a run's chart stay together.
+/// Returns time charts that show the median of each series across the runs.
+///
+/// If the sweep compares settings, each series gets its own chart, with a line per setting.
+/// Otherwise, the series are grouped into charts as they are for a single run.
 fn over_time(sweep: &Sweep) -> Vec<Chart> {
     // Keep the order of the runs, so that each line has the same colour as in the charts of a
     // single run.
@@ -193,7 +195,7 @@ fn is_flat(chart: &Chart) -> bool {
     values.all(|v| Some(v) == first)
 }
 
-/// Returns the faults if all runs had the same ones, and nothing otherwise.
+/// Returns the faults of the sweep if all runs had the same faults, or an empty list otherwise.
 fn common_faults(sweep: &Sweep) -> Vec<FaultSpan> {
     let mut known = CommonFaults::Unknown;
     for combination in &sweep.combinations {
@@ -206,8 +208,10 @@ fn common_faults(sweep: &Sweep) -> Vec<FaultSpan> {
     if let CommonFaults::Same(spans) = known { spans } else { Vec::new() }
 }
 
-/// Returns the index of the last fault for which every run has close-up values of `chart`. This is
-/// either the first fault or the one that was most informative in every run.
+/// Chooses the fault around which to draw a close-up of `chart`, and returns its index in `faults`.
+///
+/// The result is the last fault for which every run recorded close-up values. That is either the
+/// first fault, or the fault that was the most informative in every run.
 fn common_close_up_fault(sweep: &Sweep, chart: &str, faults: &[FaultSpan]) -> usize {
     let is_seen = |fault: &FaultSpan| {
         sweep.rows.iter().all(|row| {

@@ -4,13 +4,16 @@ use crate::format::unique_in_order;
 use winstorm_scenario::metrics::merge::MergeError;
 use winstorm_scenario::metrics::sweep::{Combination, Sweep, distinct};
 
-/// The name of a comparison's first axis, unless a varied parameter has that name. Its values are
-/// the folder names of the sweeps.
+/// The name of the axis that distinguishes the sweeps in a comparison. The axis comes first, and
+/// its values are the names of the sweeps' folders. If a varied parameter already has this name,
+/// the axis name gets the prefix `compared `.
 const FOLDER: &str = "folder";
 
-/// Combines sweeps. Parts of one sweep are merged into the whole. Different sweeps are placed side
-/// by side, each under its folder name; the members of an earlier comparison get its name and their
-/// own. Runs missing from an input remain missing.
+/// Combines several sweeps, each given with the name of its folder, into one.
+///
+/// Parts of the same sweep are merged. Different sweeps are placed side by side, each labelled with
+/// its folder name. If an input is itself a comparison, each sweep in it is labelled with the
+/// input's folder name followed by its existing label. Runs missing from an input remain missing.
 ///
 /// # Errors
 ///

@@ -18,8 +18,8 @@ const RUNS_MIN: usize = 8;
 /// The maximum number of axis pairs that get heat maps.
 const PAIRS_MAX: usize = 3;
 
-/// Returns the important metrics that depend on the setting, with one statistic each. Those whose
-/// medians differ most come first.
+/// Returns the important metrics whose values depend on the setting. Each metric appears once, even
+/// if it has several statistics. Metrics whose medians differ most between settings come first.
 fn most_sensitive(sweep: &Sweep) -> Vec<ComparedMetric> {
     let mut all = informative_metrics(sweep);
     all.retain(|subject| subject.depends_on_setting(sweep));
@@ -41,8 +41,8 @@ pub(super) fn signed(difference: f64, unit: &str) -> String {
     format!("{sign}{}", value(difference.abs(), unit))
 }
 
-/// Returns charts of how each setting differs from the first in the most sensitive metrics, with a
-/// dot for each seed.
+/// Returns charts that compare each setting with the first setting, for the metrics that depend
+/// most on the setting. Each dot is the difference between the two runs with the same seed.
 pub(crate) fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
     let chart = |subject: &ComparedMetric| {
         let first = sweep.combinations.first()?.label(&sweep.axes);

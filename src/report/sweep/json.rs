@@ -28,7 +28,8 @@ struct SweepSummary<'a> {
     /// The expectations that were inconclusive in every run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     never_judged: Vec<InconclusiveJson<'a>>,
-    /// The counters and expectations, each with the number of runs in which it occurred or held.
+    /// The coverage of the sweep. Each item gives the number of runs in which a counter was nonzero
+    /// or an expectation held.
     reached: Vec<CoverageItem>,
     /// The rows of the impact table, if the scenario requests it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -60,7 +61,7 @@ pub(crate) struct SweepHeader {
 #[derive(Serialize, Deserialize)]
 pub(crate) struct CombinationJson {
     scenario: String,
-    /// The digest of the plan, as sixteen hex digits like every digest.
+    /// The digest of the plan, written as sixteen hexadecimal digits.
     plan: Option<String>,
     version: String,
     values: Vec<String>,
@@ -75,12 +76,13 @@ pub(crate) struct CombinationJson {
 enum CombinationFaultsJson {
     /// The faults, which were the same in all runs.
     Spans(Vec<StoredFault>),
-    /// The reason why no faults are listed: they were `different` between runs, or there was
-    /// `no run`.
+    /// A keyword that explains why no faults are listed. `different` means that the faults differed
+    /// between runs, and `no run` means that the combination has not been run.
     Word(String),
 }
 
-/// A serialized fault occurrence, with times in whole nanoseconds, which every parser preserves.
+/// A serialized fault occurrence. Times are stored as whole nanoseconds, so that every JSON parser
+/// reads them without rounding.
 #[derive(Serialize, Deserialize)]
 pub(super) struct StoredFault {
     name: String,

@@ -27,7 +27,7 @@ type AddRow<'a> = &'a mut dyn FnMut(&[ParquetCell<'_>]);
 /// The definition of one long-format table.
 struct LongTable {
     file: &'static str,
-    /// The columns after [`RUN`].
+    /// The schema of the columns specific to this table. They follow the common columns in [`RUN`].
     columns: &'static str,
     /// Adds the rows of a run.
     rows: fn(&Sweep, &Row, AddRow<'_>),

@@ -22,7 +22,8 @@ pub(crate) fn is_loss(name: &str) -> bool {
     LOSSES.iter().any(|(loss, ..)| *loss == name)
 }
 
-/// Returns the loss metrics that were recorded, or nothing unless settings are compared.
+/// Returns the loss metrics that the sweep recorded, each with its chart subtitle. Returns an empty
+/// list if the sweep has fewer than two settings.
 fn subjects(sweep: &Sweep) -> Vec<(ComparedMetric, &'static str)> {
     if sweep.combinations.len() < 2 {
         return Vec::new();
@@ -47,8 +48,11 @@ fn subjects(sweep: &Sweep) -> Vec<(ComparedMetric, &'static str)> {
     measured.collect()
 }
 
-/// Returns the header and rows of the loss table, or `None` if it does not apply. A row has the
-/// setting, then each loss as its median and 10th to 90th percentile.
+/// Returns the header and rows of the table that compares losses between settings. Each row names a
+/// setting, and gives the median and the range from the 10th to the 90th percentile of each loss
+/// metric.
+///
+/// Returns `None` if the sweep has only one setting or recorded no loss metric.
 pub(super) fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
     let subjects = subjects(sweep);
     if subjects.is_empty() {
@@ -74,8 +78,8 @@ pub(super) fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
     Some((head.collect(), (0..sweep.combinations.len()).map(row).collect()))
 }
 
-/// Returns the panel chart of the losses, or `None` if it does not apply or there are too many
-/// settings.
+/// Returns the chart that compares losses between settings, with a panel per loss metric. Returns
+/// `None` if no loss metric was recorded, or if the sweep has only one setting or too many to draw.
 pub(super) fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
     let subjects = subjects(sweep);
     let count = sweep.combinations.len();

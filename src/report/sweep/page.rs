@@ -16,7 +16,7 @@ use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::{Combination, Sweep};
 
-/// The maximum number of failed runs on the page; `failures.csv` has all.
+/// The maximum number of failed runs listed on the page. The file `failures.csv` lists all of them.
 const FAILED_MAX: usize = 200;
 
 /// Renders the report page with `charts` embedded. `completing` lists the commands that execute the
@@ -133,8 +133,8 @@ fn settings(page: &mut Html, sweep: &Sweep) {
     }
 }
 
-/// Describes the overrides of a combination, including the changes that its named alternatives
-/// make.
+/// Describes the overrides of a combination. If an override selects a named alternative from the
+/// scenario, the changes that the alternative makes are listed too.
 fn describe_overrides(combination: &Combination) -> String {
     let set = combination.overrides.join(" · ");
     match combination.changes.is_empty() {
@@ -172,8 +172,9 @@ fn failures(page: &mut Html, sweep: &Sweep) {
     page.table(&head, rows);
 }
 
-/// Appends a table with a row per metric and setting: the median over the seeds, the 10th and 90th
-/// percentiles, the worst value, and how often the setting beat the first on the same seed.
+/// Appends the table that compares the settings, with a row per metric and setting. A row shows the
+/// median over the seeds, the 10th and 90th percentiles, and the worst value. It also shows on how
+/// many seeds this setting did better than the first setting.
 fn comparison(page: &mut Html, sweep: &Sweep) {
     let compared = sweep.combinations.len() > 1;
     let heading = match (compared, sweep.seeds_run().1) {

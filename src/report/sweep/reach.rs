@@ -10,9 +10,9 @@ use winstorm_scenario::metrics::sweep::Sweep;
 #[derive(Serialize)]
 pub(super) struct CoverageItem {
     pub what: String,
-    /// The number of runs in which it occurred or held.
+    /// The number of runs in which the counter was nonzero or the expectation held.
     pub runs: u64,
-    /// The first such run, as (combination, seed).
+    /// The combination index and seed of the first run counted in `runs`.
     #[serde(skip)]
     pub first: Option<(usize, u64)>,
 }

@@ -49,8 +49,8 @@ struct RowJson {
     distributions: Vec<StoredDistribution>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     faults: Vec<StoredFault>,
-    /// Time series as `(chart, encode_row, unit, start, end, values)`. Times are in seconds, and values
-    /// are encoded by [`pack_values`].
+    /// The time series of the run. Each tuple holds the chart name, the line name, the unit, the
+    /// start and end time in seconds, and the values as encoded by [`pack_values`].
     series: Vec<(String, String, String, f64, f64, String)>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     impact: Option<Impact>,
@@ -59,7 +59,8 @@ struct RowJson {
 /// Serializes the rows of one sweep incrementally.
 #[derive(Default)]
 pub struct RowWriter {
-    /// Number of metrics that earlier lines have already named.
+    /// The number of metrics whose names earlier lines already contain. Each metric's name is
+    /// written only once.
     metrics_written: usize,
 }
 
@@ -115,13 +116,13 @@ pub fn read_sweep(
     Ok(sweep)
 }
 
-/// Adds the rows of an unfinished sweep, given as `text`, to `sweep`, whose header line is `header`.
-/// A truncated last line is ignored.
+/// Parses `text`, the row file of an unfinished sweep, and adds its rows to `sweep`. The file must
+/// begin with the header line `head`. A truncated last line is ignored.
 ///
 /// # Errors
 ///
-/// If the rows belong to another sweep, returns a message that explains what to do with `folder`,
-/// which holds them.
+/// If the rows belong to another sweep, returns a message that tells the user what to do with
+/// `folder`, the folder that contains the file.
 pub fn resume_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> Result<(), String> {
     let Some((first, lines)) = text.split_once('\n') else {
         return Ok(()); // it was killed before it had written anything

@@ -10,7 +10,8 @@ use winstorm_scenario::metrics::{Catalogue, Rank};
 /// A per-run statistic by which the settings of a sweep are compared.
 #[derive(Clone, Debug)]
 pub(super) struct ComparedMetric {
-    /// Indexes of the underlying metrics. A repeating fault has one for each occurrence.
+    /// The indexes of the sweep's metrics from which this statistic is computed. A metric of a
+    /// repeating fault has a separate index for each occurrence.
     pub metrics: Vec<u32>,
     /// The metric name, without the occurrence number of a repeating fault.
     pub key: String,
@@ -19,8 +20,9 @@ pub(super) struct ComparedMetric {
     /// The display name, such as `lookup time, worst in the run`.
     pub name: String,
     pub unit: String,
-    /// The direction that counts as better. If more is better, the worst value is the minimum; if
-    /// neither is, there is no worst value.
+    /// Whether higher or lower values are better. This determines the worst value: the minimum if
+    /// higher is better, and the maximum if lower is better. If neither is better, there is no
+    /// worst value.
     pub better: Better,
 }
 
@@ -89,7 +91,8 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
     all
 }
 
-/// Returns the compared metrics that are not details and that differ between runs.
+/// Returns the metrics worth highlighting in a comparison. Excludes metrics that the catalogue
+/// ranks as details, and metrics that have the same value in every run.
 pub(crate) fn informative_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
     compared_metrics(sweep)
         .into_iter()
@@ -124,7 +127,8 @@ fn preferred_direction(catalogue: &Catalogue, name: &str) -> Better {
 }
 
 impl ComparedMetric {
-    /// Returns whether any combination differs from the first one on some seed.
+    /// Returns whether the setting affects this metric, that is, whether any combination has a
+    /// different value than the first combination for the same seed.
     pub(crate) fn depends_on_setting(&self, sweep: &Sweep) -> bool {
         (1..sweep.combinations.len()).any(|c| self.by_seed(sweep, c) != self.by_seed(sweep, 0))
     }
@@ -193,7 +197,8 @@ impl ComparedMetric {
             .then(|| format!("{} of {}", grouped(with_it as u64), pluralize(all as u64, "run")))
     }
 
-    /// Returns the differences from the first combination on each seed that both have, in ascending
+    /// Returns how much the value under `combination` exceeds the value under the first
+    /// combination, for each seed that has a value under both. The differences are in ascending
     /// order.
     pub(super) fn differences(&self, sweep: &Sweep, combination: usize) -> Vec<f64> {
         let (first, own) =

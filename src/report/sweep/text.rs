@@ -163,7 +163,8 @@ fn failures(out: &mut String, sweep: &Sweep, style: Style) {
     }
 }
 
-/// Appends a verdict with its subject beside it and the observation below it.
+/// Appends one finding to the summary. The first line has the verdict and `texts[0]`, which names
+/// what was checked. The next line has `texts[1]`, which describes what was observed.
 fn finding(out: &mut String, (paint, verdict): (Paint, &str), texts: [&str; 2], style: Style) {
     let indent = verdict.len() + 4;
     let [what, seen] = texts.map(|text| hanging(text, indent, style.width));

@@ -127,8 +127,8 @@ static SERVICE_RUNS: Spec = spec(
     ],
 );
 
-/// Reports an error if no simulated component ever logs event `id`, since any expectation about it
-/// would be vacuous.
+/// Reports an error if no simulated component ever logs event `id`. An expectation about such an
+/// event would test nothing.
 fn check_event_id(builder: &mut PlanBuilder<'_>, id: u32, node: &Item) {
     let all = builder.plugins.catalogue().events();
     if all.iter().any(|known| u32::from(known.id) == id) {
@@ -239,8 +239,10 @@ fn runs(host: &Host, program: &str) -> bool {
         })
 }
 
-/// Creates a condition that `holds` for every currently targeted host. `found` describes the actual
-/// state of a host that is up, given the host and its name.
+/// Creates a condition that is true when `holds` returns `true` for every currently targeted host.
+///
+/// `found` describes the actual state of a host for failure reports. It receives the host and its
+/// name, and is called only for a host that is up.
 fn host_condition(
     description: String,
     hosts: HostTarget,

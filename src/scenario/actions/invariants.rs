@@ -10,11 +10,13 @@ use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_sim::{HostEvent, World};
 
-/// The maximum number of violations kept. Once the limit is reached, any period that extends beyond
-/// the last one counts as violated.
+/// The maximum number of invariant violations that are recorded.
+///
+/// Violations beyond the limit are lost. Once the limit is reached, a period that ends after the
+/// last recorded violation is therefore assumed to contain a violation.
 const VIOLATIONS_MAX: usize = 100_000;
 
-/// The invariants that a condition requests.
+/// The invariants that a `rules_hold` condition needs to have checked during the run.
 struct RequestedInvariants(Vec<Invariant>);
 
 fn invariant_sets(plan: &Plan) -> impl Iterator<Item = &'static InvariantSet> + use<> {

@@ -16,7 +16,8 @@ impl Describer<'_> {
     /// The maximum number of names listed; longer lists are truncated.
     pub const LISTED: usize = 6;
 
-    /// Describes a set of hosts, using an entry's template where all of its hosts are included.
+    /// Describes a set of hosts by name. If the set contains every host of a scenario entry, those
+    /// hosts are shown as the entry's name template, such as `desk-{1..200}`.
     pub fn hosts(&self, hosts: &[HostRef]) -> String {
         let plan = self.plan;
         if hosts.len() > 1 && hosts.len() == plan.host_count() {
@@ -85,8 +86,10 @@ impl Describer<'_> {
 /// The maximum number of hosts that `hosts_by_name` names individually.
 const NAMED_MAX: usize = 4;
 
-/// Describes `hosts` by name, using an entry's template where all of its hosts are included.
-/// Returns `nobody` for an empty list.
+/// Describes `hosts` by name, or returns `nobody` for an empty list.
+///
+/// If the list contains every host of a scenario entry, those hosts are shown as the entry's name
+/// template, such as `desk-{1..200}`.
 pub fn describe_hosts(plan: &WorldPlan, hosts: &[HostRef]) -> String {
     if hosts.is_empty() { "nobody".to_string() } else { Describer { plan }.hosts(hosts) }
 }

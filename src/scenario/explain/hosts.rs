@@ -10,7 +10,8 @@ use std::collections::BTreeMap;
 use winstorm_sim::AdapterSpec;
 use winstorm_sim::disk::DiskParams;
 
-/// Returns the row for one host, including the lines `text` that protocols contributed.
+/// Returns the row that describes `host` in the output of `explain`. `text` holds the description
+/// lines that protocols contributed for the host.
 pub fn host_row(plan: &Plan, host: HostRef, text: Vec<String>) -> Cells {
     let (own, group) = (&plan.hosts[host.index()], plan.group_of(host));
     let mut lines = vec![format!("{}, {}", group.profile.to_string(), boot(plan, own))];
@@ -65,7 +66,8 @@ fn boot(plan: &Plan, host: &HostPlan) -> String {
     }
 }
 
-/// Describes a host's additional adapters, if any. A group is represented by its first host.
+/// Describes the network adapters of `host` other than its primary one, or returns `None` if it has
+/// no others. For a group of hosts, the caller passes the group's first host.
 fn adapters(plan: &Plan, host: &HostPlan) -> Option<String> {
     let name = |i: &AdapterSpec| &plan.subnets[i.subnet.index()].name;
     let each = host.interfaces.iter().map(|i| format!("{} on {}", i.address, name(i)));
@@ -80,8 +82,8 @@ fn registry(group: &GroupPlan) -> Option<String> {
     (!list.is_empty()).then(|| format!("registry from {}", list.join(", ")))
 }
 
-/// Appends a line for each of the clock, processor, disk and boot time that differs from the
-/// default.
+/// Appends lines that describe a host group's clock, processor, disk and boot time. Settings that
+/// have their default values are omitted.
 fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
     let pair = |(low, high): (i64, i64), text: fn(i64) -> String| match low == high {
         true => text(low),

@@ -97,8 +97,8 @@ fn swarm(swarm: &super::swarm::SwarmPlan) -> Vec<Cells> {
         .collect()
 }
 
-/// Returns the row for a varied parameter: a path's values on one line, or one line per alternative
-/// with its changes.
+/// Returns the table row for a setting that a sweep varies. Plain values are listed on one line.
+/// Named alternatives get one line each, which lists the changes that the alternative makes.
 fn varied(vary: &VaryPlan) -> Cells {
     let plain = |v: &VaryValue| v.pick.strip_prefix(&vary.name).is_some_and(|r| r.starts_with('='));
     let text = if vary.values.iter().all(plain) {
@@ -225,7 +225,8 @@ fn fault(fault: &FaultPlan) -> Cells {
     [vec![when], action_row(&fault.label, &text, &fault.background)].concat()
 }
 
-/// Returns the row for an action, including the reason why it is background, if it is.
+/// Returns the table row for a workload, fault or step. If the entry is marked as background, the
+/// row includes the scenario's explanation for that.
 fn action_row(label: &str, text: &str, background: &Option<String>) -> Cells {
     let reason = background.as_ref().map_or(String::new(), |why| format!("\nbackground: {why}"));
     vec![label.to_string(), format!("{text}{reason}")]

@@ -53,8 +53,8 @@ pub(crate) static FAULTS: &[Keyword<Fault>] = &[
     block::BLOCK,
 ];
 
-/// Returns the warning (message, hint) for a disk fault whose targets never write to disk, or
-/// `None` if one does.
+/// Returns the message and hint of a warning that a disk fault has no effect, because none of
+/// `hosts` ever writes to disk. Returns `None` if any of the hosts does write to disk.
 fn unused_disk_warning(
     hosts: &HostTarget,
     builder: &PlanBuilder<'_>,

@@ -5,12 +5,13 @@ use super::*;
 use winstorm_base::SimDuration;
 use winstorm_sim::StopKind;
 
-/// The default downtime of a reboot. It covers the power-on self-test and loading, and is added to
-/// the boot time.
+/// The default time that a host stays down during a reboot. This covers the power-on self-test and
+/// loading the system. The host's normal boot time follows it.
 const REBOOT_TAKES: SimDuration = SimDuration::from_secs(60);
 
-/// Creates a fault that stops the hosts named by `entry` in the manner `how`. `description` is the verb
-/// phrase of its description.
+/// Creates a fault that stops the hosts named by `entry`. `how` is the kind of stop, such as a
+/// crash or a power cut. `description` is the phrase that follows the host names in the fault's
+/// description, such as "loses power".
 pub(super) fn outage(
     builder: &mut PlanBuilder<'_>,
     entry: &Entry,

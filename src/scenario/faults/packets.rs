@@ -7,8 +7,11 @@ use crate::document::Table;
 use winstorm_base::{ActorId, Odds};
 use winstorm_sim::net::{Impairment, RuleScope};
 
-/// Creates a fault that impairs datagrams on the targets of the key `on`. `how` is (impairment,
-/// description of the affected datagrams, description of the effect).
+/// Creates a fault that impairs datagrams on the links, subnets or hosts named by the key `on`.
+///
+/// `how` holds the impairment and two phrases for the fault's description. The first phrase names
+/// the affected datagrams, such as "5% of datagrams". The second says what happens to them, such as
+/// "are lost".
 pub(super) fn impaired(
     builder: &mut PlanBuilder<'_>,
     table: &Table,
@@ -35,8 +38,8 @@ pub(super) fn by_odds(
     impaired(builder, table, table.parse("odds", values::odds).map(some))
 }
 
-/// Reads a list of links, of subnets or of hosts (not mixed). Returns the scopes and their
-/// description.
+/// Reads the places where a fault impairs packets. `node` must list only links, only subnets or
+/// only hosts. Returns a rule scope for each place, and a description of the whole list.
 fn scopes(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<(Vec<RuleScope>, String)> {
     let names: Vec<&str> = node.items().iter().filter_map(Item::text).collect();
     let link = |n: &&str| builder.plan.links.iter().any(|l| l.name == **n);

@@ -24,8 +24,9 @@ static SIDES: Spec = spec(
     ],
 );
 
-/// A side of a partition or filter: the hosts currently on `subnets`, plus `hosts` (sorted)
-/// wherever they are.
+/// One side of a network partition or packet filter. The side consists of the hosts that are
+/// currently on one of `subnets`, and of the hosts in the sorted list `hosts` regardless of their
+/// subnet.
 #[derive(Default)]
 pub(super) struct Side {
     subnets: Vec<SubnetId>,

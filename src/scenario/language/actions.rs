@@ -5,7 +5,8 @@ use super::Kind::*;
 use super::{Choice, Key, Spec, key, required_key, spec};
 use crate::grammar::KeywordKind;
 
-/// The `background` key, shared by faults, steps and workloads.
+/// The `background` key of faults, steps and workloads. Its value explains why no expectation
+/// depends on the entry.
 const BACKGROUND: Key = key(
     "background",
     Text,

@@ -148,9 +148,11 @@ const ALIASES: Synonyms = &[
 pub enum AliasTarget {
     /// A key of the same table.
     Here(&'static Key),
-    /// A key of a nested table: (the key of that table, the key within it).
+    /// A key of a nested table. The first field is the key that holds the nested table. The second
+    /// field is the suggested key inside that table.
     Inside(&'static str, &'static Key),
-    /// A key of other tables: (the key, the names of those tables).
+    /// A key that is valid only in other tables. The first field is the suggested key. The second
+    /// field lists the tables that accept it.
     Elsewhere(&'static str, Vec<&'static str>),
 }
 
@@ -191,7 +193,8 @@ pub fn resolve_alias(
     })
 }
 
-/// Returns the tables that a value of `kind` can be, excluding tables of named entities.
+/// Returns the specifications of the tables that a value of `kind` may be written as. Tables keyed
+/// by user-defined names (`Kind::Named`) are not included.
 pub fn tables_of(kind: &'static Kind) -> impl Iterator<Item = &'static Spec> {
     let kinds = match kind {
         Kind::Either(kinds) => kinds,
@@ -220,7 +223,8 @@ pub(crate) fn add_tables(vocabulary: &Vocabulary, kind: &Kind, all: &mut Vec<&'s
     }
 }
 
-/// Iterates over the words of other tools, each list with the keys that mean the same here.
+/// Iterates over the known synonyms. Each item pairs a list of terms used by other tools with the
+/// equivalent keys of the scenario language.
 pub fn synonyms(
     vocabulary: &Vocabulary,
 ) -> impl Iterator<Item = &'static (&'static [&'static str], &'static [&'static str])> {

@@ -9,15 +9,15 @@ use crate::language::{EACH_OF, FAULT};
 use crate::plan::Plan;
 use crate::types::{BundlePlan, BundleRef};
 
-/// Returns whether a key next to `each_of` is a timing key, which applies to every member that does
-/// not override it.
+/// Returns `true` if `entry` is a timing key, such as `at` or `lasts`. When such a key is written
+/// next to `each_of`, it applies to every listed fault or step that does not set the key itself.
 fn is_shared(entry: &Entry) -> bool {
     FAULT.keys.iter().any(|key| key.name == entry.key && key.name != "label")
 }
 
 impl PlanBuilder<'_> {
-    /// Returns the individual faults or steps of the list `key`, each with its bundle if it shares
-    /// an entry with others.
+    /// Returns the entries of the `fault` or `step` list named by `key`. An entry with `each_of` is
+    /// expanded into its members, and each member is paired with the bundle created for that entry.
     pub(super) fn expand_bundles(&mut self, key: &str) -> Vec<(Item, Option<BundleRef>)> {
         let mut all = Vec::new();
         for (node, table) in self.listed(key) {
@@ -75,7 +75,8 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Reports that a bundle was used as a moment, although each of its members has its own time.
+    /// Reports an error because `node` uses the label of a bundle to specify a point in time. A
+    /// bundle has no single time, since each of its faults or steps has its own.
     pub(super) fn report_bundle_as_moment(&mut self, bundle: usize, label: &str, node: &Item) {
         let parts = self.plan.parts_of(BundleRef(bundle as u32));
         let message = format!("`{label}` stands for several, each with a time of its own");
@@ -95,8 +96,8 @@ pub fn bundle_members(whole: &Table) -> impl Iterator<Item = Item> {
     })
 }
 
-/// Returns whether the member `part` inherits the timing key `shared` from the enclosing entry
-/// `whole`.
+/// Returns `true` if the timing key `shared` applies to `part`. `whole` is the entry that contains
+/// both `shared` and an `each_of` list, and `part` is one member of that list.
 fn inherits(part: &Table, whole: &Table, shared: &Entry) -> bool {
     let description = |key| part.get(key).is_some();
     match shared.key.as_str() {

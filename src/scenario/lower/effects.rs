@@ -20,8 +20,8 @@ impl PlanBuilder<'_> {
         self.no_effect_checks.push((self.current_span, Box::new(why)));
     }
 
-    /// Warns that the current step has no effect if none of the hosts `by`, which perform it, is
-    /// ever on.
+    /// Warns that the current step has no effect if the hosts that perform it are all off for the
+    /// whole run. `by` lists those hosts.
     pub(super) fn warn_if_never_on(&mut self, by: Vec<HostRef>) {
         self.warn_no_effect_if(move |builder| {
             let name = &builder.plan.hosts[by.first()?.index()].name;
@@ -47,8 +47,10 @@ impl PlanBuilder<'_> {
             && !boots.any(|(_, boots)| boots.0.contains(&host))
     }
 
-    /// Returns the links that a fault names, and their description. Warns if each link has no host
-    /// on one of its sides.
+    /// Returns the links that a fault names in `node`, and a description of them.
+    ///
+    /// Warns that the fault has no effect if every one of the links leads to a part of the network
+    /// without hosts.
     pub fn target_links(&mut self, node: &Item) -> (Vec<LinkId>, String) {
         let names = Vec::from_iter(self.plan.links.iter().map(|link| link.name.clone()));
         let links = Vec::from_iter(self.refs(node, "link", &names).into_iter().map(LinkId));

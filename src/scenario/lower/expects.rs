@@ -116,8 +116,11 @@ impl PlanBuilder<'_> {
         Bounds { at_least: table.value("at_least"), at_most: table.value("at_most") }
     }
 
-    /// Reads a range of counts from two keys. Reports a reversed range, and the absence of both
-    /// keys if `needed`.
+    /// Reads a range of counts from `table`. `keys` names the keys of the lower and the upper
+    /// bound.
+    ///
+    /// Reports an error if the upper bound is below the lower bound. If `needed` is `true`, also
+    /// reports an error if both keys are missing.
     pub fn count_range(&mut self, table: &Table, keys: [&str; 2], needed: bool) -> CountRange {
         let [low, high] = keys;
         let within = CountRange { at_least: table.count(low), at_most: table.count(high) };

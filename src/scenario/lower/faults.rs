@@ -59,8 +59,11 @@ impl PlanBuilder<'_> {
         self.fault_labels.values().any(|fault| fault.0 == u32::MAX)
     }
 
-    /// Returns a label that is unique, also in the form used in metric names. A duplicate derived
-    /// label gets a number; a duplicate explicit label is an error.
+    /// Makes a fault's label unique by appending a number if necessary.
+    ///
+    /// Labels are compared as they appear in metric names, which ignore case and punctuation. If a
+    /// duplicate label was written in the scenario rather than generated, an error is also
+    /// reported.
     fn unique_label(&mut self, label: String, table: &Table) -> String {
         let node = table.get("label");
         if let Some(node) = node.filter(|_| slug(&label).is_empty()) {
@@ -136,7 +139,8 @@ impl PlanBuilder<'_> {
         Some(FaultSchedule::At(at?))
     }
 
-    /// Returns the span for a diagnostic about a whole entry, which is that of its first key.
+    /// Returns the span at which to report a diagnostic about a whole entry. This is the span of
+    /// the entry's first key.
     pub fn label_span(&self, node: &Item, table: &Table) -> crate::document::Span {
         table.entries.first().map_or(node.span, |e| e.key_span)
     }

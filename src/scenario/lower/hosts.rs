@@ -93,8 +93,9 @@ impl PlanBuilder<'_> {
         self.plugins.setups().for_each(|setup| setup.read_host(self, host, table, &made.number));
     }
 
-    /// Assigns addresses: first those given in the file, then those of routers, then those of the
-    /// remaining hosts in file order.
+    /// Assigns the IP addresses of hosts and routers. Addresses written in the scenario are
+    /// assigned first. Routers then get free addresses, followed by the remaining hosts in file
+    /// order.
     pub(super) fn assign_addresses(&mut self) {
         for (table, hosts) in self.hosts_by_entry() {
             let Some(node) = table.get("address") else { continue };
@@ -114,9 +115,11 @@ impl PlanBuilder<'_> {
         self.interfaces(false);
     }
 
-    /// Returns one address for each of `hosts` hosts, counting up from a single address or taken
-    /// from a list of addresses and ranges. `may_be_more` allows the list to have surplus
-    /// addresses.
+    /// Reads the addresses for a group of hosts. `hosts` is the number of hosts.
+    ///
+    /// If `node` is a single address, the hosts get consecutive addresses starting there. If `node`
+    /// is a list of addresses and ranges, the list must provide exactly one address per host. A
+    /// longer list is allowed if `may_be_more` is `true`.
     pub fn addresses_for_hosts(
         &mut self,
         node: &Item,

@@ -43,8 +43,8 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
-    /// Returns the first host and the entry of each group whose entry is the same in every variant
-    /// of the scenario.
+    /// Returns the host groups whose scenario entry is not changed by any variant of the scenario.
+    /// Each group is represented by its first host and its entry.
     pub fn unchanging_hosts(&self) -> Vec<(HostRef, &'a Table)> {
         let mut all = self.first_hosts();
         all.retain(|(host, _)| {
@@ -53,8 +53,11 @@ impl<'a> PlanBuilder<'a> {
         all
     }
 
-    /// Returns whether another variant of the scenario may change the value at `path`. A key that
-    /// is ineffective here may have an effect in that variant.
+    /// Returns `true` if a variant of the scenario (`vary`, `small`, `cure` or `harm`) may change
+    /// the value at `path`.
+    ///
+    /// Callers use this to suppress "no effect" warnings, because the key may have an effect in
+    /// that variant.
     pub fn is_varied(&self, path: &str) -> bool {
         let texts = |table: &Table| -> Vec<String> {
             let inner = table.entries.iter().filter_map(|entry| entry.node.table());

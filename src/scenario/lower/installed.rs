@@ -11,8 +11,9 @@ use crate::world_plan::{Boot, GroupPlan, HostPlan};
 use winstorm_sim::AdapterSpec;
 
 impl PlanBuilder<'_> {
-    /// Creates a host with the router's addresses if the router's entry configures a service, since
-    /// routers themselves run none.
+    /// Creates a host to run the services that a router's entry configures, because a simulated
+    /// router cannot run services itself. The host has the router's addresses. Returns `None` if
+    /// the entry configures no service.
     fn host_of_router(&mut self, entry: &Entry) -> Option<HostRef> {
         let table = entry.node.table()?;
         self.plugins.keywords(|p| p.keywords.routers).find_map(|word| table.get(word.key.name))?;

@@ -7,13 +7,16 @@ use crate::values;
 use std::net::Ipv4Addr;
 use winstorm_sim::AdapterSpec;
 
-/// The maximum number of additional adapters per host, which is more than any computer of the era
-/// had slots for.
+/// The maximum number of additional network adapters per host. No computer of the simulated era had
+/// slots for this many.
 const INTERFACES_MAX: usize = 16;
 
 impl PlanBuilder<'_> {
-    /// Adds the adapters that have explicit addresses (if `given`), or those that do not. The hosts
-    /// of a template count up from an explicit address; other adapters get the next free address.
+    /// Adds the extra network adapters that hosts list under `also_on`.
+    ///
+    /// If `given` is `true`, only adapters with an explicit address are added, and the hosts of a
+    /// name template get consecutive addresses starting at that address. If `given` is `false`,
+    /// only adapters without an address are added, and each gets the next free address.
     pub(super) fn interfaces(&mut self, given: bool) {
         for (table, hosts) in self.hosts_by_entry() {
             let Some(node) = table.get("also_on") else { continue };

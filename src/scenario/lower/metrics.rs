@@ -100,7 +100,9 @@ impl PlanBuilder<'_> {
         None
     }
 
-    /// Returns whether every placeholder value in `parts` refers to something in the scenario.
+    /// Returns `true` if each of `parts` names something that exists in the scenario, such as a
+    /// host or a fault. `parts` holds the values that a metric name substitutes for the
+    /// placeholders of `definition`.
     fn placeholders_exist(&self, definition: &MetricDefinition, parts: &[&str]) -> bool {
         definition.placeholders().zip(parts).all(|(what, part)| match what {
             "LABEL" => self.faults_named(part).next().is_some(),
@@ -112,8 +114,9 @@ impl PlanBuilder<'_> {
         })
     }
 
-    /// Returns the faults that `part` of a metric name refers to: a label, followed by the
-    /// occurrence number if the fault repeats.
+    /// Returns the faults that the segment `part` of a metric name refers to. Such a segment is a
+    /// fault's label. For a repeating fault, the label is followed by a dot and the occurrence
+    /// number.
     fn faults_named<'a>(&'a self, part: &'a str) -> impl Iterator<Item = &'a FaultPlan> {
         self.plan.faults.iter().filter(move |fault| {
             let Some(rest) = part.strip_prefix(slug(&fault.label).as_str()) else { return false };
@@ -173,8 +176,12 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Returns the values of the placeholder `word` as they appear in a name whose first
-    /// placeholder is `first`. An optional placeholder with only one value is omitted.
+    /// Returns the strings that can replace the placeholder `word` in the name of the metric
+    /// `definition`. `first` is the value chosen for the name's first placeholder, or empty if none
+    /// has been chosen.
+    ///
+    /// If an optional placeholder has only one possible value, metric names omit it, so the result
+    /// is a single empty string.
     fn parts_for(&self, definition: &MetricDefinition, word: &str, first: &str) -> Vec<String> {
         let within = Some(first).filter(|first| !first.is_empty());
         let all = self.placeholder_values(definition, word, within).unwrap_or_default();
@@ -198,8 +205,8 @@ impl PlanBuilder<'_> {
     }
 }
 
-/// Returns the text that identifies `fault` in metric names. For a repeating fault, this is its
-/// first occurrence.
+/// Returns the text that identifies `fault` in metric names. For a repeating fault, the text refers
+/// to the first occurrence and ends in `.1`.
 fn metric_name_part(fault: &FaultPlan) -> String {
     let label = slug(&fault.label);
     match fault.schedule {

@@ -41,8 +41,8 @@ use crate::plugins::Plugins;
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::{Digest, SimDuration};
 
-/// Lowers a document to a plan. Reports all errors to `out`, including those that merely follow
-/// from others.
+/// Converts a scenario document into a plan. All errors are added to `out`, including errors that
+/// are only consequences of other errors.
 pub(crate) fn lower(
     plugins: &Plugins,
     root: &Table,

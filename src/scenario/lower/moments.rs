@@ -47,8 +47,11 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Reports an error if a goal's deadline is always after the end of the run, and a warning if
-    /// it can be. Such a goal is not evaluated.
+    /// Checks that a goal's deadline, which is `length` after the moment `after`, falls within the
+    /// run. A goal with a later deadline cannot be evaluated.
+    ///
+    /// Reports an error if the deadline is after the end of every run, and a warning if this
+    /// depends on random timing.
     pub(super) fn check_deadline(&mut self, after: Moment, length: SimDuration, node: &Item) {
         let Some(when) = self.time_bounds(after) else { return };
         let end = SimTime::ZERO + self.plan.duration;

@@ -251,7 +251,7 @@ fn quantity(text: &str) -> (Selection, &str) {
 }
 
 impl PlanBuilder<'_> {
-    /// Parses a NetBIOS scope, converting it to upper case if `netbios_uppercase` is set.
+    /// Parses a NetBIOS scope, converting it to uppercase if `in_capitals` is `true`.
     pub fn netbios_scope(&mut self, node: &Item, in_capitals: bool) -> Option<ScopeId> {
         let text =
             if in_capitals { node.text()?.to_ascii_uppercase() } else { node.text()?.to_string() };

@@ -13,7 +13,8 @@ use winstorm_sim::net::{LinkId, MediumConfig, RouterConfig, RouterId, SubnetId};
 
 /// The default queue size of a bandwidth-limited medium, in bytes.
 const QUEUE_BYTES: u64 = 64 << 10;
-/// The first host number assigned in a large subnet. Lower numbers are left for routers.
+/// The lowest host number that is assigned automatically in a subnet of size /24 or larger. Lower
+/// numbers are left for routers.
 const FIRST_HOST: u32 = 10;
 
 impl PlanBuilder<'_> {
@@ -112,8 +113,10 @@ impl PlanBuilder<'_> {
         self.islands = self.islands(None);
     }
 
-    /// Resolves one end of a link: the named router, or the only router of the named subnet, which
-    /// is created if there is none.
+    /// Returns the router at one end of a link. `node` names either a router or a subnet.
+    ///
+    /// A subnet stands for the router attached to it. If the subnet has no router, one is created.
+    /// If the subnet has several, an error is reported.
     fn link_end(&mut self, node: &Item) -> Option<RouterId> {
         let name = node.text()?;
         if let Some(i) = self.plan.routers.iter().position(|r| r.name == name) {
@@ -154,8 +157,9 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Returns the connected component of each subnet and then each router, ignoring the link
-    /// `without`.
+    /// Divides the network into connected components, treating the link `without` as absent.
+    ///
+    /// Returns a component ID for every subnet, followed by a component ID for every router.
     pub(super) fn islands(&self, without: Option<LinkId>) -> Vec<usize> {
         let subnets = self.plan.subnets.len();
         let mut all = UnionFind::new(subnets + self.plan.routers.len());
@@ -185,8 +189,8 @@ impl PlanBuilder<'_> {
         node.items().iter().filter_map(|item| self.one_of(item, what, names, &none)).collect()
     }
 
-    /// Returns the index in `names` of the name in `node`, or reports an error. `none` is the text
-    /// used if `names` is empty.
+    /// Returns the index in `names` of the name written in `node`, or reports an error if the name
+    /// is unknown. The error lists the valid names, or shows the text `none` if `names` is empty.
     pub fn one_of(&mut self, node: &Item, what: &str, names: &[String], none: &str) -> Option<u32> {
         let text = node.text()?;
         let found = names.iter().position(|name| name == text);

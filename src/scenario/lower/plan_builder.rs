@@ -15,10 +15,11 @@ use winstorm_base::{Digest, SimTime};
 /// Reads a file named by a scenario, returning its contents or an error message.
 pub(crate) type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, String> + 'a;
 
-/// The reason why a fault or step has no effect, as (message, hint), or `None` if it may have one.
+/// The message and hint of a warning that a fault or step has no effect. `None` means that no
+/// warning is needed.
 pub(super) type NoEffectReason = Option<(String, &'static str)>;
 
-/// The state of lowering a scenario file to a plan.
+/// The state kept while a scenario document is converted into a `Plan`.
 pub struct PlanBuilder<'a> {
     /// The plugins whose keys the scenario may use.
     pub plugins: &'a Plugins,
@@ -36,15 +37,16 @@ pub struct PlanBuilder<'a> {
     pub(super) addresses: BTreeMap<Ipv4Addr, String>,
     /// Addresses reserved by protocols, which are never assigned automatically.
     pub reserved: BTreeSet<Ipv4Addr>,
-    /// The address ranges (first, last) that servers assign to clients.
+    /// The address ranges that servers lease to clients, each given by its first and last address.
     pub(super) address_pools: Vec<(Ipv4Addr, Ipv4Addr)>,
     /// The position at which the search for a free address resumes, by subnet.
     pub(super) next_address: Vec<u32>,
     /// The connected component of each subnet, once the links are known.
     pub(super) islands: Vec<usize>,
-    /// The index of the host entry that each group comes from.
+    /// For each host group, the index of the `[host]` entry that defines the group.
     pub(super) group_entries: Vec<usize>,
-    /// The hosts that receive the service whose key is being read.
+    /// While a key that installs a service is being read, the hosts on which that service will be
+    /// installed.
     pub installing: Vec<HostRef>,
     pub(super) fault_labels: BTreeMap<String, FaultRef>,
     pub(super) step_labels: BTreeMap<String, StepRef>,
@@ -75,8 +77,8 @@ impl<'a> PlanBuilder<'a> {
         self.out.add(Diagnostic::new(span, message));
     }
 
-    /// Reads the file that `node` names, or reports an error. `more` is appended to the note on
-    /// where files are looked for.
+    /// Reads the file that `node` names, or reports an error. The error has a note that says where
+    /// files are searched for, and `more` is appended to that note.
     pub fn read_file(&mut self, node: &Item, more: &str) -> Option<Vec<u8>> {
         let path = node.text()?;
         let read = (self.files)(path).map_err(|why| {
@@ -178,8 +180,8 @@ impl<'a> PlanBuilder<'a> {
         (from, until)
     }
 
-    /// Reads the failure that the scenario reproduces. `check_kb` checks the effect of its
-    /// overrides.
+    /// Reads the `[kb]` table, which describes the documented failure that the scenario reproduces.
+    /// The table's `cure` and `harm` overrides are validated later, by `check_kb`.
     pub(super) fn kb(&mut self) {
         let Some(table) = self.root.get("kb").and_then(Item::table) else { return };
         let text = |key| table.text(key).unwrap_or_default().to_string();

@@ -117,8 +117,9 @@ impl PlanBuilder<'_> {
         data
     }
 
-    /// Reads a `.reg` file, or parses the value itself if it has several lines. Errors identify
-    /// their line.
+    /// Reads registry contents in `.reg` format. If the string in `node` has several lines, the
+    /// string itself is parsed. Otherwise, the string is the path of a file to read. Each parse
+    /// error gives its line number.
     pub fn reg_text(&mut self, node: &Item) -> Option<RegistryFile> {
         let own = node.text()?;
         let inline = own.contains('\n');
@@ -148,8 +149,8 @@ impl PlanBuilder<'_> {
         Some(file)
     }
 
-    /// Creates a diagnostic for a line of a `.reg` text, located in its file or, for an inline
-    /// text, in the scenario.
+    /// Creates a diagnostic about line `line` of a `.reg` text. The diagnostic points into the
+    /// `.reg` file, or into the scenario if the text is embedded there.
     pub fn reg_text_diagnostic(
         &self,
         node: &Item,

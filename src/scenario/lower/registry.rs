@@ -112,7 +112,8 @@ impl PlanBuilder<'_> {
         self.plugins.setups().flat_map(|setup| setup.idle_services(&self.plan, host)).collect()
     }
 
-    /// Warns where a host's registry files configure a service on which they have no effect.
+    /// Warns about each service that a host's registry files configure, if those settings have no
+    /// effect on that host.
     pub(super) fn warn_ineffective_registries(&mut self) {
         for (host, _) in self.first_hosts() {
             for IdleService { service, why } in self.idle_services(host) {
@@ -132,8 +133,11 @@ impl PlanBuilder<'_> {
         self.out.warn(warning);
     }
 
-    /// Returns `key`, or its first descendant that has a line in the source. A file names the key
-    /// that holds the values, but not always its ancestors.
+    /// Finds a registry key at which a diagnostic about `key` can point.
+    ///
+    /// A `.reg` file has a line for each key that holds values, but not always for the ancestors of
+    /// that key. Returns `key` if it has a line in the source, and otherwise its first descendant
+    /// that has one.
     fn first_named(
         &self,
         origin: RegistryOrigin<'_>,

@@ -51,7 +51,8 @@ impl PlanBuilder<'_> {
     }
 }
 
-/// Returns the entry that holds a step's action: the first key that is not common to all steps.
+/// Returns the key-value pair that specifies what a step does. This is the first key other than
+/// those that every step accepts, such as `at` and `label`.
 fn action(table: &Table) -> Option<&Entry> {
     table.entries.iter().find(|e| !STEP.is_common_key(&e.key))
 }

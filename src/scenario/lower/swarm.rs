@@ -115,7 +115,8 @@ impl PlanBuilder<'_> {
         Some(FaultBudget { description, hosts, at_once, lasts })
     }
 
-    /// Reports an error if a swarm has no expectation about the time after healing.
+    /// Reports an error if the scenario is a swarm but no expectation checks the state after all
+    /// faults have healed (`heal_at`).
     pub(super) fn check_swarm_convergence(&mut self) {
         let Some(heal_at) = self.plan.swarm.as_ref().map(|swarm| swarm.heal_at) else { return };
         let is_after =

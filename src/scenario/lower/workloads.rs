@@ -6,8 +6,8 @@ use crate::values;
 use crate::workload::{ProbePlan, WorkloadPlan};
 use winstorm_base::SimDuration;
 
-/// The maximum number of points in a probe's series. No chart shows more, and a longer series would
-/// be truncated silently.
+/// The maximum number of samples that a probe may take in a run. No chart shows more points than
+/// this, so a longer series would be truncated silently.
 const PROBE_POINTS_MAX: u64 = 100_000;
 
 impl PlanBuilder<'_> {

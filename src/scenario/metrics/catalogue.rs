@@ -59,7 +59,8 @@ impl Catalogue {
         self.metrics.iter().copied()
     }
 
-    /// Returns the rank of the metric `name` in comparisons of settings.
+    /// Returns the importance of the metric `name`, which determines its position in a report that
+    /// compares settings.
     pub fn rank(&self, name: &str) -> Rank {
         let found = self.ranks.iter().find(|(start, _)| name.starts_with(start));
         found.map_or(Rank::Middle, |(_, rank)| *rank)
@@ -94,8 +95,10 @@ impl Catalogue {
         fits.max_by_key(text)
     }
 
-    /// Returns the metrics whose printed form could be `text`. That form uses spaces and puts names
-    /// from the scenario first.
+    /// Returns the definitions of the metrics that a report might display as `text`.
+    ///
+    /// A displayed name separates words with spaces instead of dots. Any host name or other name
+    /// from the scenario is moved to the front.
     pub fn find_by_printed_name(
         &self,
         text: &str,
@@ -179,7 +182,8 @@ pub fn describe_event(id: u32, among: &[LogEntry]) -> String {
 /// lane, with a bar while it is true.
 pub const YES_OR_NO: &str = "yes or no";
 
-/// The name suffix of a boolean series that is true when none of the others is. Its bars are grey.
+/// The suffix that marks a boolean series as meaning "none of the above". Such a series is true
+/// whenever all other boolean series of its chart are false. Its bars are drawn in grey.
 pub const NONE_SERIES_SUFFIX: &str = "nobody";
 
 /// Returns `true` if values in `unit` can be summed and averaged, so that the median of several

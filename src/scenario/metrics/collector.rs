@@ -12,12 +12,12 @@ pub trait Collector: Any + Send {
     /// Handles a host event, and returns the text of its timeline entry, if it should have one.
     fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String>;
 
-    /// Adds the metrics and chart data to `out` at the end of the run. Ongoing intervals count up
-    /// to `end`.
+    /// Adds the metrics and chart data to `out` at the end of the run. An interval that is still
+    /// open is measured up to the time `end`.
     fn end(&mut self, end: SimTime, out: &mut Readings);
 
-    /// Returns a metric for the recovery from the fault with the given label and end time, if the
-    /// collector has one.
+    /// Returns a metric that measures recovery from a fault, if the collector has one. The
+    /// arguments are the fault's label and the time at which the fault ended.
     fn after_fault(&self, _label: &str, _healed: SimTime) -> Option<Metric> {
         None
     }
@@ -48,7 +48,8 @@ impl Heading {
     pub const NETWORK: Heading = Heading(80);
 }
 
-/// The position of a metric in comparisons of settings. Lower numbers come first.
+/// The position of a metric in a report that compares the settings of a sweep. Within a variant,
+/// lower numbers come first.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Rank {
     /// A key metric for choosing between settings.
@@ -59,11 +60,13 @@ pub enum Rank {
     Detail(u8),
 }
 
-/// The texts of a chart.
+/// The title and axis label of a chart, with the ID of the chart they belong to.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Caption {
-    /// The chart's ID. An ID that ends in `-` is a prefix, and the rest of a matching ID is
-    /// appended to the title.
+    /// The ID of the chart to which the caption applies.
+    ///
+    /// An ID that ends in `-` matches every chart whose ID starts with it. The remainder of that
+    /// chart's ID is appended to the title.
     pub id: &'static str,
     /// The chart's title.
     pub title: &'static str,

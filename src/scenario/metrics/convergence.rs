@@ -45,13 +45,16 @@ pub struct Convergence {
     servers: Vec<ServerView>,
     /// Changes closer together than this share a point in the chart.
     grain: SimDuration,
-    /// The time at which each version was assigned, keyed by owner and row of consecutive versions.
+    /// The time at which each WINS server assigned each version ID. The times are stored in blocks
+    /// of `VERSIONS_PER_ROW` consecutive versions. The map's key is the server's address and the
+    /// block number.
     assigned: BTreeMap<(u32, u64), Box<[SimTime; VERSIONS_PER_ROW as usize]>>,
-    /// Lag by (owner, receiving server).
+    /// The distribution of replication lag for each pair of servers. The key is the address of the
+    /// record's owner and the index of the receiving server.
     lag: BTreeMap<(Ipv4Addr, usize), Distribution>,
     lag_all: Distribution,
-    /// Whether the running servers currently disagree. `since` is the time at which this last
-    /// changed.
+    /// Whether the databases of the running servers currently differ. The field `since` holds the
+    /// time at which this flag last changed.
     disagree: bool,
     since: SimTime,
     disagreements: Distribution,
@@ -69,8 +72,10 @@ impl Convergence {
         Convergence { servers, grain, ..Convergence::default() }
     }
 
-    /// Records that a server has started with the database `(fingerprint, active record count)`, or
-    /// has stopped (`None`).
+    /// Records that a server has started or stopped.
+    ///
+    /// For a start, `database` holds the fingerprint of the server's database and its number of
+    /// active records. For a stop, `database` is `None`.
     pub fn set_server_state(&mut self, server: usize, database: Option<(u64, u64)>, now: SimTime) {
         let view = &mut self.servers[server];
         view.up = database.is_some();
@@ -94,8 +99,11 @@ impl Convergence {
             now;
     }
 
-    /// Records the replication lag of a version that `server` has stored, or is still missing at
-    /// the end of the run.
+    /// Records the replication lag of a record version, which is the time from its assignment by
+    /// `owner` until `now`.
+    ///
+    /// Call this when `server` stores the version. At the end of the run, also call it for each
+    /// version that `server` has not yet received.
     pub fn replica_applied(&mut self, server: usize, owner: Ipv4Addr, version: u64, now: SimTime) {
         let row = self.assigned.get(&(owner.to_bits(), version / VERSIONS_PER_ROW));
         let at = row.map(|row| row[(version % VERSIONS_PER_ROW) as usize]);

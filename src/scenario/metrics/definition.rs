@@ -38,8 +38,8 @@ pub struct MetricDefinition {
     /// Whether the metric is a distribution with one value per occurrence, rather than a single
     /// number.
     pub each: bool,
-    /// Whether the value may decrease or disappear during a run, like a ratio, a count of open
-    /// problems or the time of the last change. All other metrics only grow.
+    /// Whether the value may decrease or disappear during a run. Examples are a ratio, a count of
+    /// open problems and the time of the last change. If `false`, the value only grows.
     pub may_fall: bool,
     /// The unit: `s`, `%`, `1` for a plain count, or the name of the thing counted.
     pub unit: &'static str,
@@ -51,7 +51,8 @@ pub struct MetricDefinition {
     pub what: &'static str,
 }
 
-/// Definitions are equal if their names are, because a list of plugins defines each name once.
+/// Two definitions are equal if they have the same name. Metric names are unique within a list of
+/// plugins.
 impl PartialEq for MetricDefinition {
     fn eq(&self, other: &MetricDefinition) -> bool {
         self.name == other.name
@@ -159,8 +160,9 @@ impl MetricDefinition {
             && patterns_overlap(&words(self.name), &words(other.name))
     }
 
-    /// Returns `true` if a name of this metric, in recorded or printed form, could begin with
-    /// `start`. Placeholders match anything.
+    /// Returns `true` if the name of this metric could begin with the text `start`. Case and
+    /// punctuation are ignored, so both the dotted name and the displayed name match. A placeholder
+    /// matches any text.
     pub fn may_begin(&self, start: &str) -> bool {
         let start = slug(start);
         let known: Vec<&str> =
@@ -178,8 +180,9 @@ impl MetricDefinition {
             .map(|word| word.trim_end_matches('?'))
     }
 
-    /// Returns `true` if the metric is recorded under a name only once there is something to count,
-    /// such as an event or a violation. A missing value then means zero.
+    /// Returns `true` if the metric appears in a run's results only after the thing it counts has
+    /// occurred, such as a particular event or violation. For such a metric, a missing value means
+    /// zero.
     pub fn is_counted_when_seen(&self) -> bool {
         self.name.rsplit('.').next().is_some_and(is_placeholder)
     }

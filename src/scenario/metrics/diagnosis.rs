@@ -13,7 +13,8 @@ pub enum ComparisonRun {
     Seed(u64),
 }
 
-/// The numbers of comparison runs that were tried without finding one that passes.
+/// The outcome of a search that found no passing run to compare with a failing run. Holds the
+/// number of runs of each kind that were tried.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct NoPassingRun {
     /// The number of runs with one fault removed.
@@ -33,27 +34,34 @@ pub struct RunDivergence {
     pub other: ComparisonRun,
     /// The verdict of the comparison run.
     pub verdict: Verdict,
-    /// The events of the failing run and of the comparison run, in chronological order. An event
-    /// common to both shares a row.
+    /// The events of both runs, side by side in chronological order. In each row, the first element
+    /// is from the failing run and the second is from the comparison run. An event that occurs in
+    /// both runs fills both elements.
     pub rows: Vec<[Option<Reason>; 2]>,
 }
 
-/// The probability of a failure when its run is continued from various points in time.
+/// An estimate of how likely a failure had become at various times during a run. The run is
+/// continued several times from each such time, and the failures are counted.
 #[derive(Clone, Debug)]
 pub struct Likelihood {
     /// The failure being analyzed.
     pub failure: ExpectationResult,
     /// The number of runs continued from each point.
     pub tries: u32,
-    /// The points in chronological order, each with the number of runs that failed in the same way.
+    /// The times from which the run was continued, in chronological order. Each time is paired with
+    /// the number of continued runs that failed in the same way as the original run.
     pub points: Vec<(SimTime, u32)>,
-    /// The events within the [step](Likelihood::step), in order.
+    /// The events that occurred between the two times returned by [`Likelihood::step`], in order.
+    /// This is the interval in which the failure's probability rose the most.
     pub reasons: Vec<Reason>,
 }
 
 impl Likelihood {
-    /// Returns the two adjacent points with the largest lasting rise in failures, or `None` if
-    /// there is no rise, as when the failure was certain from the start.
+    /// Returns the two adjacent points between which the number of failing runs rises the most. A
+    /// rise counts only to the extent that it persists at all later points.
+    ///
+    /// Returns `None` if the number never rises, for example because the failure was certain from
+    /// the start.
     pub fn step(&self) -> Option<[(SimTime, u32); 2]> {
         // A temporary peak is either noise or a risk that the run escaped.
         let floor =
@@ -64,7 +72,8 @@ impl Likelihood {
         Some([self.points[i - 1], self.points[i]])
     }
 
-    /// Returns the earliest point from which on every try failed, if any.
+    /// Returns the earliest time at which the failure was certain, if there is one. Every run
+    /// continued from that point, or from a later point, failed.
     pub fn certain_from(&self) -> Option<SimTime> {
         self.points
             .iter()

@@ -8,8 +8,11 @@ use winstorm_base::{SimDuration, SimTime};
 const CHART_QUANTILES: u64 = 400;
 /// A microsecond, in seconds.
 const MICROSECOND: f64 = 1e-6;
-/// The number of equal bins between successive powers of two microseconds. This is itself a power
-/// of two, so that no bin edge splits a range that [`Hdr`] treats as one value.
+/// The number of equal-width bins into which each range from 2^n to 2^(n+1) microseconds is
+/// divided.
+///
+/// The number is a power of two so that no bin edge splits a range that [`Hdr`] treats as a single
+/// value.
 const BINS_PER_DOUBLING: u16 = 16;
 /// The index of the highest bin that a duration can fall into.
 pub const BIN_MAX: u16 = bin_of(u64::MAX / 1000);
@@ -20,7 +23,7 @@ pub struct Distribution {
     values: Hdr<u32>,
     /// The exact minimum and maximum in microseconds, without the histogram's rounding.
     min_max: (u64, u64),
-    /// The sum of the values, and that of their squares.
+    /// The sum of the recorded values, followed by the sum of their squares.
     sums: (u128, u128),
 }
 

@@ -43,10 +43,11 @@ fn without_digits(detail: &str) -> String {
     out
 }
 
-/// The runs of one combination that failed in the same way.
+/// A group of runs in a sweep that used the same combination of settings and failed in the same
+/// way.
 #[derive(Clone, PartialEq, Debug)]
 pub struct FailureGroup {
-    /// Index of the combination.
+    /// The index of the sweep's combination of settings that these runs used.
     pub combination: u32,
     /// The expectation's name, or `PROGRAM`.
     pub expectation: String,

@@ -17,7 +17,7 @@ metrics! {
         "Other hosts that have waited a second longer for a name than was usual before it, or missed it for a while.";
 }
 
-/// The increase in lookup time, in nanoseconds, that users notice.
+/// The smallest increase in lookup time that users are assumed to notice, in nanoseconds.
 pub const NOTICED_NS: u64 = 1_000_000_000;
 
 /// The impact of a change in one run, or in several runs with the same settings.
@@ -29,12 +29,14 @@ pub struct Impact {
     pub caveats: Vec<String>,
     /// The number of lookups evaluated since the change, excluding inconclusive ones.
     pub lookups: u64,
-    /// The number of hosts that are cut off. Over several runs, this and all other host counts are
-    /// the maximum in any run.
+    /// The number of hosts that can no longer resolve some name correctly. If several runs are
+    /// combined, this count and all other host counts are the maximum over the runs.
     pub cut_off: u64,
     /// The number of hosts that are only slowed down or temporarily interrupted.
     pub slowed: u64,
-    /// The pairs of host entry and name that are affected or could not be evaluated.
+    /// The lookup results that need attention. Each item covers one name as looked up by the hosts
+    /// of one scenario entry. An item is listed if the change affected it or its result is
+    /// inconclusive.
     pub needs: Vec<NameNeed>,
 }
 
@@ -53,8 +55,10 @@ pub struct NameNeed {
     pub before: LookupPeriod,
     /// The lookups since the change.
     pub after: LookupPeriod,
-    /// Whether the result is conclusive: a source other than a cache has answered since the last
-    /// change, and the holder was up at the last lookup.
+    /// Whether the lookups show reliably how the change affected this name.
+    ///
+    /// This requires that a source other than a cache has answered since the last change. The host
+    /// that owns the name must also have been up at the time of the last lookup.
     pub is_judged: bool,
     /// The worst effect of the change on any of the hosts, if there was one.
     pub worst: Option<AdverseEffect>,
@@ -67,14 +71,16 @@ pub struct LookupPeriod {
     pub asked: u64,
     /// The number of lookups that did not lead to the right host.
     pub missed: u64,
-    /// The duration in nanoseconds of an uncached lookup: the latest one before the change, or the
-    /// longest one after it. `None` if there was none.
+    /// The duration of a representative uncached lookup in nanoseconds, or `None` if there was no
+    /// uncached lookup. For the period before the change, this is the latest such lookup. For the
+    /// period after the change, it is the slowest.
     pub took_ns: Option<u64>,
     /// A description of how the lookup in `took_ns` was answered, or why it failed.
     pub way: String,
 }
 
-/// An adverse effect on some hosts of an entry.
+/// A harmful effect that a change had on the lookups of one name, for some of the hosts of a
+/// scenario entry.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct AdverseEffect {
     /// The kind of effect.
@@ -110,8 +116,8 @@ pub enum ImpactKind {
 }
 
 impl LookupPeriod {
-    /// Returns `true` if there were several lookups and all of them failed. A single failure proves
-    /// nothing, because the network may have been starting up.
+    /// Returns `true` if the period had more than one lookup and all of them failed. A single
+    /// failed lookup is not enough evidence, because the network may still have been starting up.
     pub fn always_failed(&self) -> bool {
         self.asked > 1 && self.missed == self.asked
     }
@@ -183,7 +189,7 @@ impl Impact {
         Some(all)
     }
 
-    /// Groups the affected pairs by name, effect and cause.
+    /// Groups the entries of `needs` that share a name, an effect and a cause.
     ///
     /// The groups are sorted by urgency: by effect, then domain names first, then by number of
     /// hosts, then by number of missed lookups.

@@ -13,8 +13,8 @@ pub struct Incident {
     pub actor: ActorId,
     /// The category of the event.
     pub kind: IncidentKind,
-    /// The description. For a host, a verb phrase to follow its name, such as
-    /// `turns to the server wins-b`; for other actors, a full sentence.
+    /// A description of the event. If the actor is a host, this is a verb phrase to print after the
+    /// host's name, such as `turns to the server wins-b`. For other actors, it is a full sentence.
     pub description: String,
     /// The display names of the objects involved (names, addresses, keys, groups), or of the
     /// targets of a fault.

@@ -40,18 +40,21 @@ metrics! {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[repr(u8)]
 pub enum LookupResult {
-    /// The current address of the name's holder or, for a group name, of a running member.
+    /// The lookup returned the current address of the host that holds the name. For a group name,
+    /// the lookup returned the address of a running member.
     Right,
-    /// An address the name's holder once had.
+    /// The lookup returned an outdated address, which the host that holds the name used to have.
     Stale,
-    /// An address the name's holder never had.
+    /// The lookup returned an address that the host holding the name never had.
     Wrong,
-    /// No answer or a negative one, although the holder is up or the name is required to exist,
-    /// such as a domain's controllers.
+    /// The lookup got no answer or a negative one when it should have succeeded. Either the host
+    /// that holds the name is up, or the name must always exist, as the name of a domain's
+    /// controllers must.
     Failed,
-    /// An address for a name whose holder is down.
+    /// The lookup returned an address although the host that holds the name is down.
     Ghost,
-    /// No address for a name whose holder is down, which is correct but not useful.
+    /// The lookup returned no address, and the host that holds the name is down. This result is
+    /// correct but does not help the client.
     RightlyAbsent,
 }
 
@@ -91,8 +94,11 @@ struct Window {
 pub struct Outage {
     /// The start of the first failed or slow lookup.
     pub since: SimTime,
-    /// The end of the next successful lookup, or of the run. If the name's holder or the client
-    /// went down before that, the end of the last failed lookup.
+    /// The time at which the outage ended. This is the end of the client's next successful lookup,
+    /// or the end of the run if there was none.
+    ///
+    /// If the client or the host that holds the name went down first, this is the end of the last
+    /// failed lookup.
     pub until: SimTime,
     /// Whether the outage ended before the run did.
     pub is_over: bool,
@@ -106,8 +112,8 @@ struct OpenOutage {
     last: SimTime,
     /// The time of the client's first correct answer for another name since `last`, if any.
     other_name_resolved_at: Option<SimTime>,
-    /// Whether the name failed again after another name had resolved, which shows that other names
-    /// do not indicate its recovery.
+    /// Whether a lookup of this name failed again after the client had resolved a different name.
+    /// If so, success with other names cannot be taken as a sign that this name has recovered.
     fails_independently: bool,
 }
 

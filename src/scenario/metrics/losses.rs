@@ -31,8 +31,11 @@ metrics! {
         "Server names of live hosts that no server that runs knew for over a minute.";
 }
 
-/// A registration that is known again within this time was not lost: hosts that move or start need a few
-/// seconds, and a name that is challenged a few more.
+/// The time for which a name may be missing from all name servers before its registration counts as
+/// lost.
+///
+/// A host that starts or moves needs a few seconds to register, and a name challenge takes a few
+/// more.
 pub(crate) const LOST_AFTER: SimDuration = SimDuration::from_secs(60);
 
 /// The unresolved-time state of one client.
@@ -103,13 +106,15 @@ impl Losses {
 /// Counts lost registrations.
 #[derive(Clone, Debug, Default)]
 pub struct LostNames {
-    /// The names that no running server knows, each with the time since when.
+    /// The names that no running server has a record of, each with the time at which it went
+    /// missing.
     unknown: BTreeMap<NetbiosName, SimTime>,
     lost: u64,
 }
 
 impl LostNames {
-    /// Records whether a running server knows a running host's name from `now` on.
+    /// Records whether any running name server has a record of `name`, as of the time `now`. The
+    /// name belongs to a running host.
     pub fn set_known(&mut self, name: NetbiosName, known: bool, now: SimTime) {
         if !known {
             self.unknown.entry(name).or_insert(now);

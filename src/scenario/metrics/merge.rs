@@ -108,8 +108,10 @@ impl Sweep {
         Ok(())
     }
 
-    /// Appends `rows`, whose metric IDs index into the given `(name, unit)` list, and adds `first`
-    /// to their combination indices.
+    /// Appends the result rows of another sweep.
+    ///
+    /// `metrics` lists the name and unit of each metric that the rows refer to by index. `first` is
+    /// added to each row's combination index.
     pub fn append(&mut self, metrics: Vec<(String, String)>, rows: Vec<Row>, first: u32) {
         let ids: Vec<u32> = metrics.iter().map(|(n, u)| self.metric_id(n, u)).collect();
         for mut row in rows {

@@ -52,8 +52,11 @@ pub enum ExpectationKind {
 }
 
 impl ExpectationKind {
-    /// Returns an expectation's `name` as a statement that is true when the expectation passes. A
-    /// `never` expectation gets a prefix, without which it would read as its opposite.
+    /// Returns the title under which reports show the expectation called `name`. The title is a
+    /// statement that is true when the expectation passes.
+    ///
+    /// The name of a `never` expectation describes what must not happen, so its title gets the
+    /// prefix `never:`.
     pub fn title(self, name: &str) -> String {
         match self {
             ExpectationKind::Never => format!("never: {name}"),
@@ -133,8 +136,9 @@ pub struct SwarmResult {
     pub off: Vec<String>,
     /// The number of faults withheld by a budget.
     pub withheld: u64,
-    /// A description of when which budget was exceeded, if any was. Only safety is evaluated in
-    /// that case.
+    /// A description of the fault budget that the run exceeded and of when that happened, or `None`
+    /// if no budget was exceeded. A run that exceeds a budget is checked only for safety
+    /// properties.
     pub beyond: Option<String>,
 }
 

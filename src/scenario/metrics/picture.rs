@@ -4,15 +4,15 @@ use super::incident::Incident;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_sim::net::DropCause;
 
-/// The state of a host or resource, which determines the colour of its lane. If several apply, the
-/// last variant is shown.
+/// The state of a host or resource, which determines the colour of its lane in the timeline. If
+/// several states apply at once, the one declared last in this enum is shown.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum LaneTone {
     /// Running normally.
     On,
     /// Providing a service to other hosts.
     Serving,
-    /// Not on its original server or owner.
+    /// Moved from its original server or owner to a different one.
     FailedOver,
     /// Running, but unable to do its work.
     Troubled,
@@ -46,12 +46,14 @@ impl TimeLane {
 
 /// The interface through which a protocol reports states for the timeline lanes.
 pub trait LaneMarker {
-    /// Sets one aspect of the host's state, which lasts until the host goes down. `None` clears the
-    /// aspect.
+    /// Sets the host's state in one respect, identified by the name `respect`. The state lasts
+    /// until the host goes down. Passing `None` clears the state.
     fn set_host_state(&mut self, respect: &'static str, state: Option<(LaneTone, String)>);
 
-    /// Sets the state of a resource that has its own lane. A serving resource whose description
-    /// differs from its first one is shown as failed over.
+    /// Sets the state of the resource `name`, which has its own lane in the timeline.
+    ///
+    /// If `tone` is `Serving` and `description` differs from the resource's first description, the
+    /// resource is shown as failed over.
     fn set_resource_state(&mut self, name: &str, tone: LaneTone, description: &str);
 }
 
@@ -68,7 +70,8 @@ pub struct MessageDelivery {
     pub to: Option<ActorId>,
     /// The hosts that processed the message, each with the time.
     pub taken: Vec<(ActorId, SimTime)>,
-    /// The causes of loss, each with the affected host if only some hosts missed a broadcast.
+    /// The reasons why the message was dropped. If a broadcast was lost only for some hosts, each
+    /// reason is paired with the host that missed the message.
     pub lost: Vec<(DropCause, Option<ActorId>)>,
 }
 
@@ -79,6 +82,7 @@ pub struct Excerpt {
     pub from: SimTime,
     /// The end of the interval, inclusive.
     pub until: SimTime,
-    /// The incidents in order. The sending of a message also has its delivery record.
+    /// The incidents in order. An incident that reports the sending of a message is paired with the
+    /// message's delivery record.
     pub rows: Vec<(Incident, Option<MessageDelivery>)>,
 }

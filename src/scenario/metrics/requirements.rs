@@ -6,12 +6,13 @@ use crate::{FaultPlan, Plan};
 
 type Unmet = Option<&'static str>;
 
-/// Requires nothing beyond what the metric's name refers to.
+/// The requirement of a metric that every scenario can record. Always returns `None`.
 pub fn always(_: &Plan, _: &[&FaultPlan]) -> Unmet {
     None
 }
 
-/// Requires a client that performs lookups.
+/// The requirement of a metric that needs name lookups. Returns the reason why the metric is
+/// unavailable if no host in `plan` performs lookups.
 pub fn has_lookups(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
     (!plan.has_lookups()).then_some("nobody looks a name up")
 }
@@ -32,7 +33,8 @@ pub(super) fn has_two_servers(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
     (name_servers(plan) < 2).then_some("it takes two WINS servers")
 }
 
-/// Requires a name server.
+/// The requirement of a metric that needs a WINS server. Returns the reason why the metric is
+/// unavailable if `plan` has none.
 pub fn has_server(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
     (name_servers(plan) == 0).then_some("no host runs WINS")
 }

@@ -33,7 +33,7 @@ pub struct RunResult {
     pub epoch_unix_s: u64,
     /// How much simulated time passed.
     pub sim_time: SimDuration,
-    /// The requested simulated time that was not run because of an interruption.
+    /// The amount of requested simulated time that was left when the run was interrupted.
     pub missing: SimDuration,
     /// Whether the run ended before the scenario's end, on request or because of an interruption.
     pub ends_early: bool,
@@ -90,7 +90,8 @@ impl RunResult {
             .for_each(|text| page.decode_escapes(text));
     }
 
-    /// Returns the run's impact, if any, as a list with a single unnamed setting.
+    /// Returns the run's impact analysis in the same form as `Sweep::impacts`. The list has one
+    /// item with an empty label, or no items if the run has no impact analysis.
     pub fn impacts(&self) -> Vec<(String, Impact)> {
         self.impact.iter().map(|impact| (String::new(), impact.clone())).collect()
     }
@@ -101,8 +102,8 @@ impl RunResult {
         self.impact.is_some() && self.expectations.is_empty()
     }
 
-    /// Returns the earliest failure, if any. On a tie, an invariant is preferred because it is more
-    /// informative.
+    /// Returns the earliest failure, if any. If an invariant and an expectation fail at the same
+    /// time, the invariant is returned because it is more informative.
     pub fn first_failure(&self) -> Option<&ExpectationResult> {
         let failed = self.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
         failed.min_by_key(|one| one.violation.as_ref().map(|it| (it.at, it.invariant.is_none())))

@@ -11,8 +11,8 @@ pub const CELLS: usize = 240;
 const LINES_MAX: usize = 24;
 /// The charts that show the effect of a fault, and are drawn a second time as a close-up.
 const CLOSE_UP_CHARTS: [&str; 2] = ["resolution", "names-known"];
-/// The largest fraction of a run for which a close-up is drawn. Shorter periods are hard to see in
-/// a chart of the whole run.
+/// The maximum length of a close-up chart, as a fraction of the run. Only periods up to this length
+/// need a close-up, because they are hard to see in a chart of the whole run.
 const CLOSE_UP_FRACTION_MAX: f64 = 1.0 / 5.0;
 /// The tolerance for comparing times, in seconds. It exceeds the rounding error of summed
 /// fractions.
@@ -56,10 +56,11 @@ impl SampledSeries {
     }
 }
 
-/// Samples the series of a run of length `duration`.
+/// Samples the time series of a run at equal intervals. `duration` is the length of the run.
 ///
-/// Series that show the effect of faults also get close-ups around the first fault, which all runs
-/// have in common, and around the first effective fault.
+/// A series that shows the effect of faults is also sampled more finely for up to two close-up
+/// charts. The first close-up covers the first fault, which all runs have in common. The second
+/// covers the first fault that had an effect.
 pub fn sample(
     series: &[Series],
     faults: &[FaultSpan],
@@ -81,8 +82,8 @@ pub fn sample(
     kept.flat_map(|s| -> Vec<SampledSeries> { one(s) }).collect()
 }
 
-/// Returns the index of the first fault not known to be ineffective, or 0 if there is none. A
-/// packet fault that affected no packets is ineffective.
+/// Returns the index of the first fault that may have had an effect, or 0 if there is none. The
+/// only faults skipped are those that act on packets but affected no packet.
 pub fn first_effective_fault(faults: &[FaultSpan]) -> usize {
     let idle = |fault: &FaultSpan| fault.packets.is_some_and(|packets| packets.count == 0);
     faults.iter().position(|fault| !idle(fault)).unwrap_or(0)
@@ -121,8 +122,9 @@ fn step_value_at(points: &[(f64, f64)], at: f64) -> f32 {
     }
 }
 
-/// Returns the value of the window that contains each of `moments`, or NaN where that window is
-/// missing.
+/// Samples a series in which each point holds the value for the time window that ends at that
+/// point. Returns the value at each of `moments`, or NaN if the series has no window covering that
+/// time.
 fn windows(points: &[(f64, f64)], moments: &[f64]) -> Vec<f32> {
     let mut gaps: Vec<f64> = points.windows(2).map(|w| w[1].0 - w[0].0).collect();
     gaps.sort_by(f64::total_cmp);

@@ -17,8 +17,8 @@ use winstorm_base::SimDuration;
 
 /// The number of seeds whose time series are kept; enough for a stable median.
 pub const LINES_SEEDS_MAX: u64 = 100;
-/// The version of winstorm, recorded in every result because another version may simulate
-/// differently.
+/// The version of winstorm. Every result records it, because a different version may simulate the
+/// same scenario differently.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The expectation name under which a failed assertion in winstorm itself is reported.
 pub const INTERNAL_EXPECTATION: &str = "the program keeps its own invariants";
@@ -46,8 +46,11 @@ pub struct Sweep {
     pub metrics: Vec<(String, String)>,
     /// The result of each run.
     pub rows: Vec<Row>,
-    /// For a comparison of separate sweeps, the total number of runs, which cannot be derived from
-    /// a common seed range. The first axis then distinguishes the sweeps.
+    /// The total number of runs, if this value combines separate sweeps for comparison; otherwise
+    /// `None`.
+    ///
+    /// The total is stored because such sweeps need not share a seed range. In a comparison, the
+    /// first axis identifies the sweep that each combination came from.
     pub compared: Option<u64>,
     ids: BTreeMap<String, u32>,
 }
@@ -66,7 +69,7 @@ pub struct Combination {
     pub values: Vec<String>,
     /// All overrides, as `path=value`.
     pub overrides: Vec<String>,
-    /// Descriptions of what the named alternatives among the overrides set and remove.
+    /// Descriptions of the paths that this combination's named alternatives set or remove.
     pub changes: Vec<String>,
     /// The simulated duration of each run.
     pub duration: SimDuration,
@@ -277,8 +280,8 @@ impl Sweep {
         id
     }
 
-    /// Fills in zero for metrics that are recorded only when seen, in the runs that could have
-    /// recorded them.
+    /// Adds explicit zeros for counters that a run reports only when they are non-zero, such as
+    /// `events.ID`. A zero is added only to runs in which the counter could have been recorded.
     fn fill_unseen_counts(&mut self) {
         for id in 0..self.metrics.len() as u32 {
             let name = self.metrics[id as usize].0.clone();
@@ -355,19 +358,19 @@ impl Sweep {
         self.combinations.iter().enumerate().filter_map(of).collect()
     }
 
-    /// Returns `true` if the sweep is only an impact analysis. Its runs pass regardless of what
-    /// breaks, so showing a verdict would be misleading.
+    /// Returns `true` if the sweep has an impact analysis but no expectations. Such runs pass no
+    /// matter what breaks, so a report should not show a verdict for them.
     pub fn is_impact_only(&self) -> bool {
         self.expectations.is_empty()
             && self.outcome() == Verdict::Pass
             && self.rows.iter().any(|row| row.impact.is_some())
     }
 
-    /// Returns the verdict over the runs present.
+    /// Returns the overall verdict of the runs that the sweep contains.
     ///
-    /// The sweep fails if any run failed. Otherwise it is inconclusive if there are no runs or if
-    /// some expectation was inconclusive in all of its runs, and passes if not. The result table
-    /// reports the number of inconclusive runs.
+    /// The verdict is a failure if any run failed. Otherwise, it is inconclusive if there are no
+    /// runs or if some expectation was inconclusive in every run. In all other cases, the sweep
+    /// passes. The result table reports the number of inconclusive runs separately.
     pub fn verdict(&self) -> Verdict {
         if self.rows.iter().any(|row| row.verdict == Verdict::Fail) {
             return Verdict::Fail;
@@ -416,8 +419,11 @@ impl Sweep {
 }
 
 impl Combination {
-    /// Returns a display label: the axis values, prefixed by the last part of the axis name where
-    /// necessary, or else the overrides.
+    /// Returns a label for this combination in reports.
+    ///
+    /// The label lists the value of each varied setting. A value that is a number or a boolean is
+    /// preceded by the last part of the setting's name. If nothing is varied, the label lists the
+    /// overrides instead.
     pub fn label(&self, axes: &[String]) -> String {
         if self.values.is_empty() {
             return match self.overrides.is_empty() {

@@ -53,9 +53,11 @@ pub struct Series {
     pub line: String,
     /// Unit of the vertical axis.
     pub unit: String,
-    /// Whether the value holds until the next point (true), or belongs to a window ending there (false).
+    /// How the points are interpreted. If `true`, each value holds until the next point. If
+    /// `false`, each value summarizes the time window that ends at its point.
     pub steps: bool,
-    /// Seconds since the start of the run, and the value.
+    /// The data points. Each is a time in seconds since the start of the run, and the value at that
+    /// time.
     pub points: Vec<(f64, f64)>,
 }
 

@@ -36,10 +36,11 @@ use winstorm_netbios::nbt::NbtInput;
 use winstorm_netbios::wins::StreamId;
 use winstorm_wire::name_service;
 
-/// The poll token shared by every source except streams. These sources are checked in every
-/// iteration.
+/// The poll token shared by every event source except TCP streams. The sources need no tokens of
+/// their own, because all of them are checked in every iteration of the event loop.
 const PORTS: Token = Token(0);
-/// Maximum poll timeout, so that stalled peers are detected.
+/// The longest time that the event loop waits for an event. Waking up regularly lets the loop
+/// detect stalled peers.
 const SLEEP_MAX: SimDuration = SimDuration::from_secs(10);
 
 struct LiveBrowser<'a> {

@@ -55,7 +55,8 @@ pub struct BrowserOptions {
 }
 
 impl BrowserOptions {
-    /// Creates the state machines for port 137 and for ports 138 and 139, without starting them.
+    /// Creates the host's two state machines without starting them: the name service for port 137,
+    /// and the browser service for ports 138 and 139.
     pub(super) fn state_machines(
         &self,
         streams: RngFactory,

@@ -14,7 +14,7 @@ pub(crate) enum RecordingEntry<'a> {
     Input {
         /// The number of the input, starting at 1.
         number: u64,
-        /// The time of the input.
+        /// The monotonic time and wall time at which the host received the input.
         now: Now,
         input: HostInput<'a>,
         /// The low 32 bits of the host's digest after this input.

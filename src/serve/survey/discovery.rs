@@ -22,8 +22,10 @@ use winstorm_wire::{NetbiosName, Suffix, name_service};
 pub(super) const SURVEY_CLIENT_NAME: NetbiosName = NetbiosName::from_bytes(*b"WINSTORM       \0");
 /// Number of times an unanswered query is sent.
 const TRIES: u8 = 2;
-/// Maximum number of rounds: enough to get from a master to its workgroup, its members and their
-/// status, with retries to spare.
+/// The maximum number of query rounds in a survey.
+///
+/// Separate rounds are needed to find a master browser, its workgroup, the workgroup's members and
+/// their status. The remaining rounds allow for retries.
 const ROUNDS_MAX: usize = 8;
 /// Maximum number of queries. Follow-up queries beyond the limit are not sent.
 const QUESTIONS_MAX: usize = 1 << 16;

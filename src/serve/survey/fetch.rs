@@ -18,7 +18,8 @@ use winstorm_browser::wire::browse::ServerType;
 use winstorm_netbios::wins::StreamId;
 use winstorm_wire::Suffix;
 
-/// Timeout of a fetch, as a multiple of the timeout of one query round.
+/// The timeout for fetching browse lists, as a multiple of the survey's timeout for one round of
+/// queries.
 const FETCH_ROUNDS: u64 = 20;
 
 struct NoLists;

@@ -40,8 +40,8 @@ pub struct SurveyedBrowser {
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct SurveyedServer {
     pub name: String,
-    /// The address from which the server responded, or `None` if it is off or on a subnet that was
-    /// not queried.
+    /// The address from which the server responded, or `None` if the server is switched off or is
+    /// on a subnet that was not queried.
     pub address: Option<Ipv4Addr>,
     /// The server's comment in the browse lists.
     pub comment: String,
@@ -51,7 +51,8 @@ pub struct SurveyedServer {
     pub missing_from: Vec<String>,
 }
 
-/// A host that returned its name table. All names here have suffix `<00>`.
+/// A host that answered a node status request with its name table. The `name` and `workgroup`
+/// fields are stored with the suffix `<00>`.
 pub(super) struct SurveyedHost {
     pub address: Ipv4Addr,
     pub name: NetbiosName,
@@ -197,11 +198,14 @@ fn master_count_problem(
     }
 }
 
-/// Returns the workgroup's servers and appends incomplete lists to `problems`.
+/// Returns a workgroup's servers, and appends a sentence to `problems` for each browser whose list
+/// is incomplete.
 ///
-/// A list should contain every server that responded on its subnet or appears in a master's list
-/// there. With a domain master this applies across subnets; without one, a workgroup ends at the
-/// router (Q117633).
+/// A browser's list should contain every server on the browser's subnet that responded, and every
+/// server that a master browser on that subnet lists.
+///
+/// If the workgroup has a domain master browser, servers on other subnets are expected too. Without
+/// one, browse lists do not cross routers (Q117633).
 fn servers(
     page: CodePage,
     members: &[&SurveyedHost],
@@ -250,8 +254,10 @@ fn servers(
 mod tests {
     use super::*;
 
-    /// Returns a server with a one-letter name on subnet 1 or 2. It is a master browser if `lists`
-    /// gives the names in its list.
+    /// Returns a test server with the one-letter name `letter` on subnet 1 or 2.
+    ///
+    /// If `lists` is `Some`, the server is a master browser, and each character of the string is
+    /// the name of a server in its browse list.
     fn host(letter: u8, subnet: u8, lists: Option<&str>) -> SurveyedHost {
         let name = |letter| to_netbios_name(&[letter], Suffix::WORKSTATION);
         let servers = |all: &str| all.bytes().map(|one| (name(one), Default::default())).collect();

@@ -20,7 +20,8 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration};
 use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 
-/// Shortest prefix length for which every address of a subnet is queried (1,022 addresses).
+/// The shortest prefix length of a subnet that a survey queries address by address. A subnet of
+/// this size has 1,022 host addresses.
 const SWEEP_BITS_MIN: u8 = 22;
 
 /// The targets and timeout of a survey.
@@ -48,7 +49,8 @@ pub struct Survey {
     pub subnets: Vec<Prefix>,
     /// The workgroups found, sorted by name.
     pub workgroups: Vec<Workgroup>,
-    /// A sentence for each requested subnet or WINS server that did not respond.
+    /// The problems found, one sentence each. A problem is a requested subnet on which no host
+    /// responded, or a WINS server that did not respond.
     pub problems: Vec<String>,
 }
 

@@ -47,8 +47,10 @@ impl FileImage {
         &self.pages
     }
 
-    /// Returns an offset beyond which the file is all zeros. A database reserves far more space
-    /// than it writes.
+    /// Returns an offset beyond which the file contains only zeros.
+    ///
+    /// The offset can be far less than the file's length, because a database reserves much more
+    /// space than it writes.
     pub(super) fn written_len(&self) -> u64 {
         let pages = (self.pages.len() * PAGE_BYTES) as u64;
         if self.content.is_some() { self.len } else { self.len.min(pages) }
@@ -99,8 +101,11 @@ impl FileImage {
         }
     }
 
-    /// Writes within the file and returns the overwritten bytes. Whole pages, which is what a
-    /// database writes, are swapped without copying.
+    /// Overwrites the bytes at `offset` with `new` and returns the previous bytes. The file does
+    /// not grow.
+    ///
+    /// A write of exactly one whole page swaps the page without copying. This is the usual case for
+    /// a database.
     pub(super) fn exchange(&mut self, offset: u64, new: &Arc<[u8]>) -> Arc<[u8]> {
         if new.len() == PAGE_BYTES
             && (offset as usize).is_multiple_of(PAGE_BYTES)

@@ -24,7 +24,10 @@ impl DiskLease {
         file
     }
 
-    /// Calls [`Disk::submit`], or returns `None` if the lease has ended.
+    /// Queues the disk's new operations on the device and returns their completion time; see
+    /// [`Disk::submit`].
+    ///
+    /// Returns `None` if there are no new operations or if the lease has ended.
     pub fn submit(&self, now: SimTime) -> Option<SimTime> {
         if self.is_valid() { self.disk.submit(now) } else { None }
     }
@@ -73,7 +76,11 @@ impl Drive<'_> {
         }
     }
 
-    /// Calls [`Disk::submit`], or returns `None` if the lease has ended.
+    /// Queues the disk's new operations on the device and returns their completion time; see
+    /// [`Disk::submit`].
+    ///
+    /// Returns `None` if there are no new operations, or if the drive is a shared disk whose lease
+    /// has ended.
     pub fn submit(self, now: SimTime) -> Option<SimTime> {
         match self {
             Drive::Own(disk, _) => disk.submit(now),
@@ -81,7 +88,8 @@ impl Drive<'_> {
         }
     }
 
-    /// Calls [`Disk::settle`] on the underlying disk.
+    /// Frees the disk's undo information for all writes that are durable at `now`; see
+    /// [`Disk::settle`].
     pub fn settle(self, now: SimTime) {
         let (Drive::Own(disk, _) | Drive::Shared(DiskLease { disk, .. }, _)) = self;
         disk.settle(now);
@@ -170,8 +178,8 @@ impl Disk {
         bytes
     }
 
-    /// Writes bytes directly to the platter, bypassing the queue and the journal, to model a stray
-    /// write.
+    /// Simulates a stray write by storing `bytes` directly on the disk. The write bypasses the
+    /// device queue, takes no time and is durable immediately.
     pub(crate) fn write_raw(&self, name: &str, offset: u64, bytes: &[u8]) {
         let mut state = self.state();
         let file = state.file(name);
@@ -190,8 +198,10 @@ impl Disk {
 }
 
 impl DiskState {
-    /// Fails if `lease` has ended or its bus is unresponsive. `None`, for a local disk, always
-    /// succeeds.
+    /// Checks that a file opened under `lease` may still be used. Fails if the lease has ended or
+    /// the disk's bus is unresponsive.
+    ///
+    /// `lease` is `None` for a file on a local disk, and the check then always succeeds.
     pub(super) fn check_lease(&mut self, lease: Option<u32>) -> io::Result<()> {
         let Some(lease) = lease else { return Ok(()) };
         if !self.leases.0.contains(&lease) {

@@ -6,8 +6,8 @@
 use super::topology::SubnetId;
 use winstorm_base::{Prefix, prefetch};
 
-/// Maximum number of networks for which a vectorised linear scan is used instead of a binary
-/// search.
+/// The largest number of subnets for which an address lookup uses a vectorised linear scan. With
+/// more subnets, the lookup uses a binary search.
 const SCANNED_MAX: usize = 32;
 
 /// The sorted, non-overlapping prefixes of all subnets.
@@ -41,12 +41,19 @@ impl PrefixTable {
     }
 }
 
-/// The owners of the addresses in one subnet, as a map from host offset to an index.
+/// A table that records which interface or router holds each address of one subnet.
+///
+/// The table maps the offset of an address within the subnet to the index of its holder.
 #[derive(Clone, Default, Debug)]
 pub(super) struct AddressTable {
-    /// The page number plus one for each `offset / 256`; zero if the page is not allocated.
+    /// The position in `slots` of each block of 256 addresses.
+    ///
+    /// An entry holds the number of the block's page in `slots` plus one, or zero if no page has
+    /// been allocated for the block.
     pages: Vec<u32>,
-    /// The slots of all pages, each holding an index plus one; zero if the address is unassigned.
+    /// The holder of each address, stored in consecutive pages of 256 entries.
+    ///
+    /// An entry is the holder's index plus one, or zero if the address is unassigned.
     slots: Vec<u32>,
 }
 

@@ -10,8 +10,10 @@ use super::counters::{DropCause, MediumCounters};
 use super::topology::MediumConfig;
 use winstorm_base::{ChannelId, RngFactory, RngStream, SimDuration, SimTime};
 
-/// A subnet or one direction of a link. The first cache line holds everything that the fast path
-/// needs.
+/// A carrier of packets: either a subnet or one direction of a link.
+///
+/// The fields are ordered so that sending a packet without random effects or faults needs only the
+/// first cache line.
 #[derive(Clone, Debug)]
 #[repr(C, align(64))]
 pub(super) struct Medium {
@@ -19,8 +21,8 @@ pub(super) struct Medium {
     /// in flight and are lost.
     pub(super) epoch: u32,
     pub(super) up: bool,
-    /// Whether the medium has only a fixed delay, with no random effects, bandwidth limit or
-    /// jitter.
+    /// Whether the medium does nothing but delay every packet by a fixed time. Such a medium has no
+    /// random effects, bandwidth limit or jitter.
     pub(super) plain: bool,
     /// The event channel for the medium's fixed delay.
     pub(super) channel: Option<ChannelId>,
@@ -29,7 +31,8 @@ pub(super) struct Medium {
     pub(super) place: FrameLocation,
     /// The time at which the last queued packet finishes transmission.
     busy_until: SimTime,
-    /// The arrival time of the last packet, which keeps jitter from reordering packets.
+    /// The arrival time of the most recently sent packet. The next packet may not arrive earlier
+    /// than this, so that jitter cannot reorder packets.
     last_arrival: SimTime,
     rngs: Option<Box<MediumRngs>>,
 }
@@ -44,7 +47,8 @@ struct MediumRngs {
     jitter: RngStream,
 }
 
-/// The effect of a medium and the rules on one packet.
+/// The outcome of sending one packet: whether the packet is dropped, delayed or duplicated. The
+/// outcome depends on the medium's random effects and on the active fault rules.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) struct PacketFate {
     /// The reason for dropping the packet, or `None` if it is not dropped.
@@ -72,7 +76,8 @@ pub(super) enum Arrival {
 }
 
 impl Medium {
-    /// Creates a medium whose random streams are named under `path`, such as `link/wan/forward`.
+    /// Creates a medium. `path`, such as `link/wan/forward`, is the common prefix of the names of
+    /// the medium's random streams.
     pub(super) fn new(
         config: MediumConfig,
         place: FrameLocation,

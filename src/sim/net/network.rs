@@ -30,8 +30,11 @@ pub const NETWORK_EVENT: u32 = 1 << 31;
 /// The index of the medium that carries packets from a host to itself.
 const LOOPBACK: u32 = 0;
 
-/// Up to this many interfaces, the interface and address tables stay in the CPU cache, so
-/// prefetching costs more than it saves.
+/// The largest number of interfaces for which the interface and address tables are assumed to stay
+/// in the CPU cache.
+///
+/// Up to this number, the tables are not prefetched, because prefetching would cost more than it
+/// saves.
 const INTERFACES_CACHED: usize = 8192;
 
 /// A packet that has arrived. The world reads it with [`Network::packet`] and must free it with
@@ -86,8 +89,10 @@ pub struct Network {
     packet_events: PacketEventLog,
     /// The number of packets dropped for each host because its interface was down.
     missed: BTreeMap<ActorId, u64>,
-    /// Whether any host may have several interfaces. Stays `false` while interfaces are added in
-    /// strictly increasing host order.
+    /// Whether some host may have several interfaces.
+    ///
+    /// The flag is a conservative estimate. An interface sets it when its host's ID is not greater
+    /// than that of the previously added interface.
     multihomed: bool,
     started: bool,
     prefetch_history: PrefetchHistory,
@@ -237,8 +242,9 @@ impl Network {
 
     /// Adds an interface for `host` on `subnet`. A host may have several interfaces.
     ///
-    /// If `address` belongs to a router, the host becomes part of that router, which runs no
-    /// services itself. The address 0.0.0.0 means that none is assigned yet.
+    /// If a router has `address`, the host shares that address and receives the packets sent to it.
+    /// This lets a router, which cannot run services itself, offer services through the host. Pass
+    /// 0.0.0.0 for an interface that has no address yet.
     ///
     /// # Errors
     ///
@@ -311,10 +317,11 @@ impl Network {
         self.interfaces[interface.0 as usize].attached = was_attached;
     }
 
-    /// Creates the event channels and computes the routes.
+    /// Prepares the network for use: computes the routes and creates an event channel for each
+    /// fixed delay.
     ///
-    /// Call once, after building the network. Parts added later also work, but have no channels of
-    /// their own.
+    /// Call this once, after building the network. Subnets and links that are added later still
+    /// work, but their packets go through the slower general event queue.
     pub fn start<S: Scheduler>(&mut self, sched: &mut S) {
         self.started = true;
         // Skip the rarely used loopback, because each extra channel slows down the selection of the
@@ -447,8 +454,11 @@ impl Network {
         })
     }
 
-    /// Handles a broadcast that has reached a subnet or a relaying router. For a subnet, returns
-    /// the subnet and the sending interface.
+    /// Handles the arrival of the broadcast in packet slot `index` at a subnet or at a router that
+    /// forwards broadcasts.
+    ///
+    /// For a subnet, returns that subnet and the interface that sent the broadcast. For a router,
+    /// forwards the broadcast and returns `None`.
     #[inline(never)]
     fn on_broadcast<S: Scheduler>(
         &mut self,
@@ -487,10 +497,13 @@ impl Network {
         }
     }
 
-    /// Advances the prefetch pipeline for earlier packets, whose data has now been loaded: from
-    /// packet to address entry, and from address entry to interface.
+    /// Records that the packet in slot `index` has just been prefetched, and prefetches the
+    /// destinations of two earlier packets.
     ///
-    /// If a packet has been freed in the meantime, the hint is merely wasted.
+    /// Finding a destination takes three dependent reads: the packet, its entry in the address
+    /// table, and the interface. This method prefetches the address entry for one earlier packet,
+    /// and the interface for a still earlier one. If either packet has been freed in the meantime,
+    /// the hint is wasted but harmless.
     #[inline(never)]
     fn prefetch_addressees(&self, index: u32) {
         let [for_entry, for_interface] = self.prefetch_history.shift(index).map(|index| {
@@ -522,8 +535,10 @@ impl Network {
         self.packets.remove(handle.0);
     }
 
-    /// Returns `true` if `interface` receives the broadcast: it is up, on the subnet, not the
-    /// sender and not partitioned from the sender.
+    /// Returns `true` if `interface` receives the broadcast `handle`.
+    ///
+    /// The interface must be up and on the broadcast's subnet. The sender does not receive its own
+    /// broadcast, and neither does an interface that a partition separates from the sender.
     pub fn receives_broadcast(
         &mut self,
         handle: PacketHandle,
@@ -706,7 +721,10 @@ impl Network {
         self.transmit_slow_path(medium, index, actor, true, sched);
     }
 
-    /// Puts a packet on a medium that has random effects, a queue, an active fault or a capture.
+    /// Puts a packet on a medium in the general case.
+    ///
+    /// This path is needed when the medium is down or has random effects or a queue, when a fault
+    /// rule is active, or when frames are being captured.
     #[inline(never)]
     fn transmit_slow_path<S: Scheduler>(
         &mut self,
@@ -900,7 +918,8 @@ impl Network {
         std::mem::replace(&mut self.capture, capture)
     }
 
-    /// Enables or disables the recording of packet events for messages.
+    /// Enables or disables the recording of a `PacketEvent` whenever a message is sent, processed
+    /// or lost.
     pub fn set_packet_tracking(&mut self, on: bool) {
         self.packet_events.set_enabled(on);
     }
@@ -930,8 +949,10 @@ impl Network {
         self.links[link.0 as usize].media.map(|m| self.media[m as usize].counters)
     }
 
-    /// Returns the number of packets dropped because this link or router was down. Each packet is
-    /// attributed to only one carrier.
+    /// Returns the number of packets that were dropped because the link or router `carrier` was
+    /// down.
+    ///
+    /// If several links or routers are down, each dropped packet counts for only one of them.
     pub fn stopped_by(&self, carrier: Carrier) -> u64 {
         self.outages.stopped_by(carrier)
     }
@@ -951,7 +972,9 @@ impl Network {
     }
 
     /// Returns a counter that increases whenever a packet is lost in transit or affected by a
-    /// fault. Packets without a live recipient are not counted.
+    /// fault.
+    ///
+    /// A packet does not count if it was dropped only because no host was there to receive it.
     pub fn disturbance_count(&self) -> u64 {
         let totals = self.totals();
         let unwanted = [DropCause::NoHost, DropCause::InterfaceDown, DropCause::BroadcastRefused];
@@ -1010,8 +1033,8 @@ impl Network {
         self.prefixes.find(u32::from(address))
     }
 
-    /// Returns `true` if a route from `from` to `to` exists over the links and routers that are up.
-    /// Rules are ignored.
+    /// Returns `true` if there is a route from subnet `from` to subnet `to` that uses only links
+    /// and routers that are up. Fault rules, such as partitions, are ignored.
     pub fn is_reachable(&self, from: SubnetId, to: SubnetId) -> bool {
         from == to || self.routes.first(from.0, to.0).is_some()
     }

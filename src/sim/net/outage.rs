@@ -24,8 +24,11 @@ pub enum Carrier {
 pub(super) struct Outages {
     /// The failed links and routers, in order of failure.
     down: Vec<Carrier>,
-    /// Connected components after the first `n` failures, indexed by `n`. Each entry holds a
-    /// component label for every subnet, followed by one for every router.
+    /// The parts into which the network is split after each failure in `down`.
+    ///
+    /// Entry `n` describes the network with only the first `n` failures applied. The entry holds a
+    /// label for every subnet, followed by a label for every router. Subnets and routers with the
+    /// same label can reach each other.
     components: Vec<Vec<usize>>,
     stopped: BTreeMap<Carrier, u64>,
 }
@@ -83,8 +86,11 @@ impl Outages {
         *self.stopped.entry(carrier).or_default() += 1;
     }
 
-    /// Attributes a packet that has no route from `here` to subnet `to`. `here` is a subnet index,
-    /// or a router index plus the number of subnets.
+    /// Counts a packet that was dropped for lack of a route to subnet `to`. The drop is charged to
+    /// the failed link or router that cut the last route.
+    ///
+    /// `here` is the packet's location. For a subnet, this is the subnet's index. For a router,
+    /// this is the router's index plus the number of subnets.
     #[cold]
     pub(super) fn count_stranded(&mut self, here: usize, to: SubnetId) {
         let parted = |island: &Vec<usize>| island[here] != island[to.0 as usize];

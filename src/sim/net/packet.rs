@@ -19,7 +19,8 @@ pub const PAYLOAD_MAX: usize = 1472;
 /// The default time to live of NT 4.0 and later (`DefaultTTL`; NT 3.5x used 32).
 pub const TTL_DEFAULT: u8 = 128;
 
-/// The number of payload bytes stored inline in a slot, enough for a 68-byte registration.
+/// The maximum number of payload bytes that a packet slot stores directly, without a separate
+/// buffer. A 68-byte name registration fits.
 pub(super) const INLINE: usize = 72;
 
 /// A handle to a packet in the network, valid until the packet is released.
@@ -101,7 +102,8 @@ pub(super) enum HopTarget {
     Router,
     /// A broadcast to all hosts on a subnet.
     Subnet,
-    /// A broadcast to a subnet that a router has already forwarded.
+    /// A broadcast to all hosts on a subnet, which a router has forwarded from another subnet. Such
+    /// a broadcast is not forwarded again.
     SubnetRelayed,
     /// A router that is to forward the packet as a broadcast.
     Relay,
@@ -122,12 +124,14 @@ pub(super) struct PacketSlot {
     pub(super) target: u32,
     /// The index of the medium that carries the packet.
     pub(super) medium: u32,
-    /// The medium's epoch when the packet was put on it.
+    /// The value of the medium's outage counter when the packet was put on the medium. If the
+    /// counter has changed by the time of arrival, the medium went down and the packet is lost.
     pub(super) epoch: u32,
     /// The subnet of the destination.
     pub(super) subnet: u32,
     pub(super) from: InterfaceId,
-    /// The spill buffer's index plus one, or zero if the payload is inline.
+    /// The index plus one of the separate buffer that holds a long payload, or zero if the payload
+    /// is stored in `inline`.
     spill: u32,
     segment: Option<TcpSegment>,
     /// The inline payload as 8-byte words, padded with zeros.
@@ -159,8 +163,10 @@ impl PacketSlot {
             ^ tcp.wrapping_mul(0x8EBC_6AF0_9C88_C6E3).rotate_left(42)
     }
 
-    /// Hashes the inline payload. Each 16-byte block is multiplied with position-dependent keys,
-    /// independently of the other blocks.
+    /// Hashes the payload that is stored in the slot itself.
+    ///
+    /// Each 16-byte block is mixed with a key that depends on the block's position, and the results
+    /// are added. No block depends on the result for another block.
     #[inline(always)]
     fn hash_inline(&self) -> u64 {
         const STEP: u64 = 0x9E37_79B9_7F4A_7C15;
@@ -232,7 +238,7 @@ impl Packets {
         copy
     }
 
-    /// Frees the slot and its spill buffer.
+    /// Frees the packet in slot `index`, including the separate buffer of a long payload.
     #[inline]
     pub(super) fn remove(&mut self, index: u32) {
         let slot = &mut self.slots[index as usize];
@@ -327,9 +333,10 @@ impl Packets {
     }
 }
 
-/// A ring buffer of the most recently prefetched packets, initially all slot zero.
+/// A ring buffer with the slot indices of the most recently prefetched packets. Every entry is
+/// initially zero.
 ///
-/// Uses cells because prefetching takes a shared reference.
+/// The entries are `Cell`s because prefetching has only a shared reference to the network.
 #[derive(Default, Debug)]
 pub(super) struct PrefetchHistory {
     last: [Cell<u32>; 16],
@@ -337,10 +344,12 @@ pub(super) struct PrefetchHistory {
 }
 
 impl PrefetchHistory {
-    /// Records a packet and returns the packets recorded 6 and 11 calls ago.
+    /// Records the packet slot `index`, and returns the slots that were recorded 6 and 11 calls
+    /// ago.
     ///
-    /// The event loop prefetches 16 events ahead, which gives each of the three dependent reads a
-    /// third of that time.
+    /// The event loop prefetches a packet 16 events before the packet is needed. Delivery takes
+    /// three dependent reads: the packet, its address entry and its interface. Distances of 6 and
+    /// 11 give each read about a third of the available time.
     #[inline(always)]
     pub(super) fn shift(&self, index: u32) -> [u32; 2] {
         let count = self.count.replace(self.count.get().wrapping_add(1));

@@ -41,8 +41,8 @@ pub enum PacketEvent {
         message: u64,
         /// The reason for the drop.
         cause: DropCause,
-        /// The single host that missed a broadcast; `None` if the message was lost for all
-        /// receivers.
+        /// The host that missed a broadcast which other hosts may still have received. `None` if
+        /// the message was lost for all receivers.
         missed_by: Option<ActorId>,
     },
 }
@@ -94,10 +94,11 @@ impl PacketEventLog {
         }
     }
 
-    /// Records an event for the message in `slot`, if it is tracked.
+    /// Records the event that `mark` creates for the message in packet slot `slot`. Does nothing if
+    /// the message is not being tracked.
     ///
-    /// Recent duplicates are suppressed, because several services on a host may process the same
-    /// message.
+    /// The event is omitted if an identical one was recorded recently, because several services on
+    /// a host may process the same message.
     #[inline]
     pub(super) fn mark(&mut self, slot: u32, mark: impl FnOnce(u64) -> PacketEvent) {
         if let Some(&message @ 1..) = self.messages.get(slot as usize) {

@@ -27,9 +27,11 @@ pub(super) enum Hop {
 #[derive(Clone, Default, Debug)]
 pub(super) struct Routes {
     subnets: usize,
-    /// The next hop, indexed by router and then by destination subnet.
+    /// The next hop for each combination of router and destination subnet, at index
+    /// `router * subnets + destination`.
     next: Vec<Hop>,
-    /// The first router, indexed by source subnet and then by destination subnet.
+    /// The router to which hosts on a source subnet send their packets for a destination subnet, at
+    /// index `source * subnets + destination`. `None` if there is no route.
     first: Vec<Option<RouterId>>,
 }
 

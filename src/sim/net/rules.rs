@@ -98,8 +98,8 @@ pub enum Impairment {
     Delay(SimDuration, SimDuration),
     /// Duplicates a packet with this probability.
     Duplicate(Odds),
-    /// Delays a packet by the given duration with this probability, so that later packets overtake
-    /// it.
+    /// Holds a packet back so that later packets overtake it. The fields are the probability of
+    /// holding a packet back and the additional delay.
     Reorder(Odds, SimDuration),
     /// Corrupts a packet with this probability. The receiver's checksum detects the flipped bit,
     /// and the packet is dropped.
@@ -127,8 +127,10 @@ pub(super) struct PacketAttributes {
     /// The destination subnet and host. The host is `None` for a broadcast or an unassigned
     /// address.
     pub(super) destination: (Option<SubnetId>, Option<ActorId>),
-    /// The destination port and whether the packet is a broadcast; `None` in a query about packets
-    /// in general.
+    /// The destination port, and a flag that is `true` for a broadcast.
+    ///
+    /// `None` if these attributes describe no particular packet, as when checking whether two hosts
+    /// can reach each other.
     pub(super) port: Option<(u16, bool)>,
 }
 
@@ -143,17 +145,19 @@ struct RuleEntry {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Rules {
     entries: Vec<RuleEntry>,
-    /// The rules not yet known to have ended. Avoids scanning `entries`, which grows with every
-    /// occurrence of a fault.
+    /// The indices in `entries` of the rules that are not yet known to have ended.
+    ///
+    /// This list avoids scanning all of `entries`, which grows with every occurrence of a fault.
     unfinished: Vec<u32>,
-    /// The rules that are currently active.
+    /// The indices in `entries` of the rules that are currently active.
     active: Vec<u32>,
-    /// The time at which `alive` must next be recomputed.
+    /// The next time at which a rule begins or ends, and `active` must therefore be recomputed.
     next_change: SimTime,
 }
 
 impl PacketAttributes {
-    /// Describes a generic packet from `from` to `to`, located on the destination's subnet.
+    /// Returns attributes that stand for any packet from interface `from` to interface `to`,
+    /// regardless of port. The packet is taken to be on the subnet of `to`.
     pub(super) fn between(from: Interface, to: Interface) -> PacketAttributes {
         let destination = (Some(to.subnet), Some(to.host));
         PacketAttributes {
@@ -244,8 +248,9 @@ impl Rules {
         }
     }
 
-    /// Applies every active rule to a packet, on top of the medium's own random effects in
-    /// `verdict`.
+    /// Applies every active rule that matches `packet`, and records the effects in `verdict`.
+    ///
+    /// On entry, `verdict` holds the random effects of the subnet or link itself.
     pub(super) fn apply(
         &mut self,
         packet: &PacketAttributes,
@@ -260,16 +265,18 @@ impl Rules {
         }
     }
 
-    /// Returns `true` if a partition or filter keeps a broadcast from one listener, and counts the
-    /// drop for that rule.
+    /// Returns `true` if a partition or filter rule prevents a broadcast from reaching the host
+    /// that is the destination of `packet`. If so, the drop is added to that rule's counters.
     pub(super) fn blocks(&mut self, packet: &PacketAttributes, now: SimTime) -> bool {
         let parting = if self.any_active(now) { self.blocking_rule(packet, now) } else { None };
         parting.inspect(|&i| self.entries[i].counters.count(true, now)).is_some()
     }
 
-    /// Returns the index of the partition or filter that would drop `packet` now.
+    /// Returns the index of the first partition or filter rule that would drop `packet` at time
+    /// `now`.
     ///
-    /// A filter never separates hosts completely, so it is ignored if the packet has no port.
+    /// A `packet` without a port asks whether two hosts can communicate at all. Filters are ignored
+    /// in that case, because a filter never separates hosts completely.
     pub(super) fn blocking_rule(&self, packet: &PacketAttributes, now: SimTime) -> Option<usize> {
         let parts = |&i: &usize| match self.entries[i].rule.effect {
             RuleEffect::Partition { .. } => true,

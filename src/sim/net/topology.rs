@@ -103,7 +103,8 @@ pub enum TopologyError {
     NoBandwidth(String),
 }
 
-/// The default queue capacity of a slow link: 40 full packets, as in routers of the period.
+/// The default queue capacity in bytes of a bandwidth-limited link. The queue holds 40 full-sized
+/// packets, like the routers of the simulated era.
 const QUEUE_BYTES_DEFAULT: u64 = 60_000;
 
 impl Default for MediumConfig {
@@ -151,7 +152,8 @@ pub(super) struct Subnet {
     pub(super) relayed: bool,
     /// The owner of each address: an interface index, or a router index with [`ROUTER_BIT`] set.
     pub(super) addresses: AddressTable,
-    /// A bound below which all addresses are known to be taken.
+    /// An address, as a number, below which every address of the subnet is known to be taken. The
+    /// search for a free address starts here.
     pub(super) full_below: u32,
     pub(super) name: String,
 }

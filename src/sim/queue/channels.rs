@@ -9,20 +9,24 @@
 use super::fifo::EventFifo;
 use winstorm_base::{ChannelId, Event, SimDuration, prefetch};
 
-/// The prefetch distance from the head of a channel, in events; enough to hide main memory latency.
+/// The number of events by which prefetching runs ahead of the front of a channel. The distance is
+/// large enough to hide the latency of main memory.
 const AHEAD: usize = 16;
 
-/// The prefetch distance when few events are pending. Their data is already in the L2 cache, and
-/// must not be evicted from the small L1 cache before use.
+/// The number of events by which prefetching runs ahead of the front of a channel when few events
+/// are pending.
+///
+/// The data of so few events is already in the L2 cache. A short distance keeps prefetched data
+/// from being evicted from the small L1 cache before it is used.
 const AHEAD_CACHED: usize = 2;
 
-/// The maximum number of events that a new event may overtake.
+/// The maximum number of queued events that a new event may be inserted ahead of in its channel.
 const OVERTAKEN_MAX: usize = 16;
 
-/// The number of pending events up to which their data stays in the L2 cache.
+/// The largest number of pending events whose data is assumed to fit in the L2 cache.
 const CACHED: usize = 2048;
 
-/// The sort key of an event: `(time, id)`.
+/// The sort key of an event: its time in nanoseconds, then its ID.
 type OrderKey = (u64, u64);
 
 /// The key of an empty channel. No event has this key, because IDs never reach `u64::MAX`.
@@ -32,8 +36,11 @@ const EMPTY_KEY: OrderKey = (u64::MAX, u64::MAX);
 #[derive(Default, Debug)]
 pub(crate) struct Channels {
     channels: Vec<QueueChannel>,
-    /// The tournament tree of `(key, channel)` pairs. Index 1 holds the minimum, index `n` the
-    /// lesser of `2n` and `2n + 1`, and the upper half the leaves.
+    /// A tournament tree that finds the channel with the earliest event. Each node holds the sort
+    /// key of a channel's first event and the index of that channel.
+    ///
+    /// The second half of the vector holds one leaf per channel. Node `n` holds the smaller of
+    /// nodes `2n` and `2n + 1`, so node 1 holds the overall minimum.
     heads: Vec<(OrderKey, u32)>,
     events: usize,
 }
@@ -45,7 +52,7 @@ pub(super) enum PushOutcome {
     First,
     /// The event was queued after others.
     Behind,
-    /// The event was not added, because it would have to overtake more events than allowed.
+    /// The event was not added, because its sorted position is too far from the end of the channel.
     OutOfOrder,
 }
 
@@ -97,7 +104,11 @@ impl Channels {
         PushOutcome::First
     }
 
-    /// Inserts an event in sorted position, provided that is near the tail of the channel.
+    /// Inserts an event at its sorted position in a channel, ahead of any queued events that sort
+    /// after it.
+    ///
+    /// Returns `PushOutcome::OutOfOrder` without inserting if there are more than `OVERTAKEN_MAX`
+    /// such events.
     pub(super) fn overtake(&mut self, channel: ChannelId, event: Event) -> PushOutcome {
         let queue = &mut self.channels[channel.0 as usize].events;
         let near = (0..queue.len()).rev().take(OVERTAKEN_MAX + 1);
@@ -115,8 +126,8 @@ impl Channels {
         PushOutcome::First
     }
 
-    /// Returns the `(time, id)` of the earliest head, or [`u64::MAX`] for both if all channels are
-    /// empty.
+    /// Returns the time and ID of the earliest event in any channel. Both are [`u64::MAX`] if all
+    /// channels are empty.
     #[inline(always)]
     pub(super) fn first(&self) -> (u64, u64) {
         self.heads.get(1).map_or(EMPTY_KEY, |&(key, _)| key)
@@ -140,7 +151,8 @@ impl Channels {
         event
     }
 
-    /// Updates a channel's leaf and replays the tournament along its path to the root.
+    /// Records `key` as the sort key of the first event in `channel`, and updates the tree that
+    /// finds the channel with the earliest event.
     #[inline(always)]
     fn set_head(&mut self, channel: u32, key: OrderKey) {
         let heads = &mut self.heads[..];

@@ -15,15 +15,17 @@ const LOW: u32 = CHUNK as u32 - 1;
 const BITS: u32 = CHUNK.trailing_zeros();
 /// The null link, meaning no chunk or timer.
 pub(super) const NONE: u32 = u32::MAX;
-/// The exclusive upper bound of slot indices. Bit 31 distinguishes timers from events in a sorted
-/// run.
+/// The exclusive upper bound on the index of an event slot.
+///
+/// Indices must leave bit 31 clear, because the sorted list of due entries uses that bit to tell
+/// timers from events.
 pub(super) const SLOTS_MAX: usize = 1 << 31;
 
 /// The placeholder stored in unused slots.
 pub(super) const EMPTY: Event =
     Event { time: SimTime::ZERO, id: EventId(0), target: ActorId(0), payload: 0 };
 
-/// The pool of chunks of an event queue.
+/// The storage of an event queue: a pool of reusable chunks, each with room for sixteen events.
 #[derive(Debug)]
 pub(crate) struct Chunks {
     chunks: Vec<[Event; CHUNK]>,
@@ -44,7 +46,10 @@ impl Chunks {
         &self.chunks.as_flattened()[place as usize]
     }
 
-    /// Adds an event to a bag. An empty bag has `*bag == 0`.
+    /// Adds `event` to a bag, which is an unordered collection of events stored in linked chunks.
+    ///
+    /// `bag` holds the index of the bag's next free slot, or zero if the bag is empty, and is
+    /// updated.
     #[inline(always)]
     pub(super) fn push(&mut self, bag: &mut u32, event: Event) {
         let mut place = *bag;
@@ -66,8 +71,11 @@ impl Chunks {
         }
     }
 
-    /// Appends the range of used slots in each chunk of a bag to `parts`, and prefetches the
-    /// chunks. Walking the small link array is quick, so the events load from memory in parallel.
+    /// Locates the events of `bag`, an unordered collection stored in linked chunks. Appends one
+    /// range of slots to `parts` for each chunk.
+    ///
+    /// Each chunk is also prefetched. Following the links is quick, because they are kept in a
+    /// small separate array, so the chunks load from memory in parallel.
     pub(super) fn gather(&self, bag: u32, parts: &mut Vec<Range<u32>>) {
         let mut end = bag;
         while end != 0 {
@@ -92,8 +100,10 @@ impl Chunks {
         self.free = chunk;
     }
 
-    /// Writes an event field by field. A whole-struct copy would go through the stack, written as
-    /// words and read back as vectors, which stalls the processor.
+    /// Stores `event` in slot `place`.
+    ///
+    /// The fields are copied one at a time for speed. Copying the whole struct would write it to
+    /// the stack as words and read it back as vectors, which stalls the processor.
     #[inline(always)]
     fn put(&mut self, place: u32, event: Event) {
         let room = &mut self.chunks.as_flattened_mut()[place as usize];

@@ -12,7 +12,8 @@ use winstorm_base::{Event, reserve_in_large_pages};
 pub(crate) struct EventFifo {
     /// The ring buffer, whose length is a power of two.
     buffer: Vec<Event>,
-    /// The index of the first event, before wrapping.
+    /// The position of the first event. The value only counts upward, and must be reduced modulo
+    /// the buffer length to give an index.
     first: usize,
     len: usize,
 }
@@ -30,8 +31,9 @@ impl EventFifo {
         self.len
     }
 
-    /// Returns the event `behind` positions after the first. Past the last event, the result is
-    /// meaningless but safe to prefetch.
+    /// Returns the event at index `behind`, where index 0 is the front of the queue.
+    ///
+    /// An index past the last event yields a meaningless slot, which is still safe to prefetch.
     #[inline(always)]
     pub(super) fn at(&self, behind: usize) -> &Event {
         &self.buffer[self.slot_index(behind)]
@@ -50,7 +52,8 @@ impl EventFifo {
         self.len += 1;
     }
 
-    /// Inserts an event `behind` positions after the first, shifting later events back.
+    /// Inserts `event` at index `behind`, where index 0 is the front of the queue. Later events
+    /// move back by one position.
     pub(super) fn insert(&mut self, behind: usize, event: Event) {
         self.push(event);
         for at in (behind + 1..self.len).rev() {
@@ -79,8 +82,10 @@ impl EventFifo {
         self.first.wrapping_add(behind) & (self.buffer.len() - 1)
     }
 
-    /// Doubles the buffer by duplicating its contents, so that every event is also at the right
-    /// index under the wider mask.
+    /// Doubles the capacity of the ring buffer.
+    ///
+    /// The new half is filled with a copy of the old half. Every event is then at the right index
+    /// for the new length, whichever half its position maps to.
     #[cold]
     #[inline(never)]
     fn grow(&mut self) {

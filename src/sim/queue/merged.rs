@@ -26,59 +26,79 @@ use std::collections::BinaryHeap;
 use std::ops::Range;
 use winstorm_base::{ActorId, ChannelId, Event, EventId, SimDuration, SimTime, TimerId};
 
-/// The minimum target number of events per bucket: enough to sort in bulk and to prefetch ahead.
+/// The lowest number of events per bucket that the queue aims for when it tunes the bucket width.
+/// This many events are enough to sort in bulk and to prefetch ahead.
 const WANTED_MIN: u64 = 64;
-/// The maximum target number of events per bucket: few enough to fit in the L2 cache.
+/// The highest number of events per bucket that the queue aims for when it tunes the bucket width.
+/// This many events still fit in the L2 cache.
 const WANTED_MAX: u64 = 4096;
-/// The factor by which bucket occupancy may differ from the target before the width is changed.
+/// The factor by which the average number of events per bucket may differ from the target before
+/// the queue changes its bucket width.
 const TOLERANCE: u64 = 4;
-/// The size at which a bucket is considered for splitting before it is sorted.
+/// The number of entries at which a bucket counts as crowded. Before sorting a crowded bucket, the
+/// queue considers switching to narrower buckets.
 const CROWDED_LEN: usize = 1024;
-/// The minimum number of executed events, or late arrivals, between two changes of the width.
+/// The minimum number of events that must be executed before the bucket width may change again.
+///
+/// The same minimum applies to a change that is caused by events being scheduled into an already
+/// open bucket.
 const REVIEW_MIN: u64 = 1024;
 /// The base-2 logarithm of the initial bucket width: 2^20 ns, about a millisecond.
 const SHIFT_FIRST: u32 = 20;
-/// The prefetch distance in the run, in events: enough to hide memory latency, but no more loads
-/// than a processor can have outstanding.
+/// The number of events by which prefetching runs ahead of dispatch in the current bucket.
+///
+/// The distance is large enough to hide memory latency, but does not exceed the number of loads
+/// that a processor can have outstanding.
 const AHEAD: usize = 16;
 /// The number of new events that are batched before being put into their buckets.
 const FRESH_MAX: usize = 64;
-/// The bit that marks a key of the run as a timer rather than an event.
+/// The bit that is set in a sort key of the current bucket if the key refers to a timer rather than
+/// an event.
 const TIMER: u32 = 1 << 31;
 
-/// An event queue that merges rings of buckets, channels and timers into one order.
+/// The event queue that simulation runs use.
+///
+/// Events and timers are grouped into buckets by time, and a bucket is sorted only when its turn
+/// comes. Events on channels are kept separately. The queue merges all sources into one order.
 #[derive(Debug)]
 pub struct Merged {
-    /// The sorted keys of the open bucket. The high half is nanoseconds since `run_begin`; the low
-    /// half is a slot or timer index.
+    /// The sorted keys of the events and timers in the bucket that is being dispatched.
+    ///
+    /// The upper 32 bits of a key hold the time in nanoseconds since `run_begin`. The lower 32 bits
+    /// hold the index of the event's slot or of the timer.
     run: Vec<u64>,
     run_at: usize,
     /// The index in `run` up to which events have been prefetched.
     prefetched: usize,
     run_begin: u64,
-    /// A lower bound on the times of all entries in the rings, in nanoseconds.
+    /// A time in nanoseconds before which no entry of an unopened bucket is due.
     horizon: u64,
-    /// The earliest head among late events, late timers and channels.
+    /// The cached earliest entry among those that are not stored in buckets. These are events on
+    /// channels, and events and timers that were scheduled into an already open bucket.
     side: SideHead,
     rings: Rings,
     chunks: Chunks,
     timers: TimerWheel,
     channels: Channels,
     late: BinaryHeap<Reverse<(u64, u64, u32, u32)>>,
-    /// New events not yet put into the rings. An event's bucket is known only late in a dispatch,
-    /// and writing there immediately was measured to delay the next dispatch, whereas the tail of
+    /// Newly scheduled events that have not yet been put into their buckets.
+    ///
+    /// Batching the events here was measured to be faster. The address of an event's bucket is
+    /// known only late in a dispatch, so writing there at once delays the next dispatch. The end of
     /// this list is known early.
     fresh: EventFifo,
-    /// The number of events in `fresh`, the rings and the run.
+    /// The number of events that are in `fresh`, in an unopened bucket or still to be dispatched
+    /// from `run`.
     stored: usize,
-    /// The chunks of the run, released once it is exhausted.
+    /// The ranges of event slots that the current bucket occupies. The slots are freed once the
+    /// whole bucket has been dispatched.
     run_chunks: Vec<Range<u32>>,
     spill: Vec<BucketContents>,
     sorter: KeySorter,
     last: u64,
     pace: ExecutionStats,
-    /// The current cap on the target number of events per bucket. It only decreases, so that the
-    /// width does not oscillate.
+    /// The current upper limit on the number of events per bucket that the queue aims for. The
+    /// limit only decreases, so that the bucket width does not oscillate.
     wanted_most: u64,
     tuning: Tuning,
 }
@@ -88,15 +108,20 @@ pub struct Merged {
 pub struct Tuning {
     /// The width of the finest buckets, in nanoseconds.
     pub width_ns: u64,
-    /// The number of times that all entries were redistributed.
+    /// The number of times that the queue was rebuilt by redistributing all entries into new
+    /// buckets.
     pub rebuilds: u64,
     /// The total number of events and timers moved by rebuilds.
     pub moved: u64,
-    /// The peak combined size of the late heaps.
+    /// The highest number of late entries that were pending at one time. An event or timer is late
+    /// if it was scheduled into a bucket that had already been opened.
     pub late_most: usize,
 }
 
-/// The earliest entry outside the run and the rings.
+/// The time, ID and source of the earliest queue entry that is not stored in a bucket.
+///
+/// Such an entry is either on a channel or was scheduled into a bucket that had already been
+/// opened.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 struct SideHead {
     time: u64,
@@ -118,15 +143,18 @@ const NO_SIDE: SideHead = SideHead { time: u64::MAX, id: u64::MAX, source: Event
 #[derive(Copy, Clone, Default, Debug)]
 struct ExecutionStats {
     buckets: u64,
-    /// Events executed from the run and the late heaps.
+    /// The number of events executed, not counting events on channels.
     executed: u64,
     /// The number of distinct times among the executed events.
     times: u64,
-    /// The number of events executed from the late heaps. `late_together` sums the heaps' size at
-    /// each of them.
+    /// The number of late events executed. An event is late if it was scheduled into a bucket that
+    /// had already been opened.
+    ///
+    /// `late_together` adds up how many late entries were pending at each of these executions.
     late: u64,
     late_together: u64,
-    /// The number of events and timers added to the late heaps.
+    /// The number of events and timers that were scheduled into a bucket that had already been
+    /// opened.
     arrived_late: u64,
 }
 
@@ -322,10 +350,10 @@ impl Merged {
         self.record_late_arrival();
     }
 
-    /// Inserts an event that sorts before the tail of its channel.
+    /// Inserts an event that sorts before the last event in its channel.
     ///
-    /// The fields are passed separately. A whole event would be assembled on the stack for every
-    /// push and read back in wider pieces than it was written, which stalls the processor.
+    /// The event's fields are passed separately for speed. Passing a whole `Event` would make every
+    /// push assemble it on the stack, and reading it back in wider pieces stalls the processor.
     #[cold]
     #[inline(never)]
     fn push_out_of_order(
@@ -349,7 +377,8 @@ impl Merged {
         Tuning { width_ns: 1 << self.rings.shift(), ..self.tuning }
     }
 
-    /// Records a new head of a side queue if it is earlier than the cached one.
+    /// Updates `side`, the cached earliest entry outside the buckets, if the entry with this `time`
+    /// and `id` comes before it.
     #[inline(always)]
     fn offer(&mut self, time: u64, id: u64, source: EventSource) {
         if (time, id) < (self.side.time, self.side.id) {
@@ -357,7 +386,10 @@ impl Merged {
         }
     }
 
-    /// Recomputes the earliest head of the side queues.
+    /// Recomputes `side`, the cached earliest entry outside the buckets.
+    ///
+    /// The candidates are the first event on any channel, and the first event and first timer that
+    /// were scheduled into an already open bucket.
     #[inline(always)]
     fn refresh_side_head(&mut self) {
         let (time, id) = self.channels.first();
@@ -392,7 +424,8 @@ impl Merged {
         Some(Event { time, id, target, payload })
     }
 
-    /// Removes and returns the earliest late event or timer.
+    /// Removes and returns the earliest event or timer among those that were scheduled into an
+    /// already open bucket.
     #[inline(never)]
     fn pop_late(&mut self) -> Option<Event> {
         let together = self.late.len() + self.timers.late();
@@ -419,8 +452,8 @@ impl Merged {
         self.last = time;
     }
 
-    /// Returns `true` if a key of the run refers to a timer that was cancelled after the run was
-    /// sorted.
+    /// Returns `true` if `what` refers to a timer that was cancelled after the current bucket was
+    /// sorted. `what` is the lower half of one of that bucket's sort keys.
     #[inline(always)]
     fn is_stale(&self, what: u32) -> bool {
         what & TIMER != 0 && !self.timers.is_in_run(what & !TIMER)
@@ -431,7 +464,8 @@ impl Merged {
         if what & TIMER == 0 { self.chunks.get(what).id.0 } else { self.timers.id(what & !TIMER) }
     }
 
-    /// Passes the upcoming events of the run to the prefetch hint `touch`.
+    /// Calls `touch` with the next few events of the current bucket, so that the caller can
+    /// prefetch their data. Each event is passed only once.
     #[inline(always)]
     fn prefetch_run(&mut self, touch: &mut impl FnMut(&Event)) {
         let upto = (self.run_at + AHEAD).min(self.run.len());
@@ -446,8 +480,11 @@ impl Merged {
         }
     }
 
-    /// Makes the next bucket the run, if it begins at or before `end`. Returns `true` if a new run
-    /// was opened.
+    /// Opens the next non-empty bucket: sorts its events and timers into `run`, from which they are
+    /// dispatched.
+    ///
+    /// Returns `false` if no bucket was opened. This happens if the next bucket begins after `end`
+    /// or after the earliest entry outside the buckets.
     #[inline(never)]
     fn open_next(&mut self, end: SimTime) -> bool {
         self.close_run();
@@ -477,8 +514,10 @@ impl Merged {
         }
     }
 
-    /// Moves the batched new events into their buckets, none of which has been opened in the
-    /// meantime.
+    /// Moves the newly scheduled events from the `fresh` batch into their buckets.
+    ///
+    /// None of these buckets can be open, because the batch is always emptied before a bucket is
+    /// opened.
     #[inline(never)]
     fn place_fresh(&mut self) {
         while self.fresh.len() > 0 {
@@ -531,7 +570,10 @@ impl Merged {
         }
     }
 
-    /// Redistributes the contents of coarse buckets that are now within range of a finer ring.
+    /// Moves the events and timers in `spill` into the buckets where they now belong.
+    ///
+    /// `spill` holds the contents of wide buckets whose time has come close enough for a ring of
+    /// narrower buckets.
     fn place_spill(&mut self) {
         // There is no run at this point, so its chunk list can be used as scratch space.
         debug_assert!(self.run_chunks.is_empty());
@@ -564,13 +606,16 @@ impl Merged {
         (self.stored + self.timers.counts().1 + self.late.len()) as u64
     }
 
-    /// Returns the target number of events per bucket. The target lets the finest ring hold most
-    /// pending entries, because those in a coarser ring have to be moved again.
+    /// Returns the number of events per bucket that the queue aims for.
+    ///
+    /// The number is chosen so that most pending entries fit in the ring with the narrowest
+    /// buckets. Entries in any other ring have to be moved again later.
     fn target_bucket_len(&self) -> u64 {
         (self.pending_in_rings() / (BUCKETS / 2)).clamp(WANTED_MIN, self.wanted_most)
     }
 
-    /// Changes the bucket width if the observed occupancy is far from the target.
+    /// Changes the bucket width if the average number of events in recent buckets was far from the
+    /// target.
     fn review_width(&mut self) {
         let ExecutionStats { buckets, executed, times, late, late_together, .. } = self.pace;
         if executed < self.pending_in_rings() {
@@ -601,8 +646,11 @@ impl Merged {
         }
     }
 
-    /// Narrows the buckets if the run just loaded is crowded and a finer width would divide it.
-    /// Returns `true` if the queue was rebuilt, which empties the run.
+    /// Switches to narrower buckets if the bucket just loaded into `run` is crowded and narrower
+    /// buckets would split its entries.
+    ///
+    /// Returns `true` if the queue was rebuilt. `run` is then empty, and the caller must open a
+    /// bucket again.
     #[cold]
     fn split_crowded_run(&mut self) -> bool {
         let count = self.run.len() as u64;
@@ -621,8 +669,10 @@ impl Merged {
         true
     }
 
-    /// Records a late arrival. If the late heaps have grown large, rebuilds the queue at the
-    /// current time, with narrower buckets if the current bucket is itself crowded.
+    /// Counts an event or timer that was scheduled into a bucket that had already been opened.
+    ///
+    /// If many such entries are pending, the queue is rebuilt starting from the current time. The
+    /// rebuild uses narrower buckets if the entries all crowd into the current bucket.
     #[inline(always)]
     fn record_late_arrival(&mut self) {
         self.pace.arrived_late += 1;

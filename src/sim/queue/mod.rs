@@ -41,10 +41,11 @@ pub struct QueueMemory {
     pub fixed_bytes: usize,
 }
 
-/// A priority queue that merges directly scheduled events, channels and timers.
+/// A priority queue of events from three sources: events scheduled directly, events on channels,
+/// and timers.
 ///
-/// The engine guarantees that no event is earlier than the last one popped, that times never
-/// decrease within a channel, and that IDs are unique.
+/// Implementations can rely on three guarantees from the event loop. No new event is earlier than
+/// the last one popped. Times never decrease within a channel. Event IDs are unique.
 pub trait Queue: Default {
     /// Adds an event that belongs to no channel or timer.
     fn push(&mut self, event: Event);
@@ -62,10 +63,10 @@ pub trait Queue: Default {
     fn cancel(&mut self, timer: TimerId) -> bool;
     /// Returns the deadline of `timer`, or `None` if it is not armed.
     fn deadline(&self, timer: TimerId) -> Option<SimTime>;
-    /// Removes and returns the earliest event, unless it is later than `end`.
+    /// Removes and returns the earliest event, unless that event is later than `end`.
     ///
-    /// `touch` is a prefetch hint. It is called with upcoming events, at most once each and in no
-    /// particular order.
+    /// The queue may call `touch` with events that will be popped soon, so that the caller can
+    /// prefetch their data. Each event is passed at most once, in no particular order.
     fn pop(&mut self, end: SimTime, touch: impl FnMut(&Event)) -> Option<Event>;
     /// Returns the time of the earliest event, or `None` if the queue is empty.
     fn next_time(&mut self) -> Option<SimTime>;

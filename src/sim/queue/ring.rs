@@ -9,7 +9,7 @@
 
 use super::chunks::NONE;
 
-/// Buckets in a ring.
+/// The number of buckets in each ring of the timing wheel.
 pub(crate) const BUCKETS: u64 = 1 << 9;
 /// The base-2 logarithm of the ratio between the bucket widths of adjacent rings.
 const COARSER: u32 = 6;
@@ -19,18 +19,22 @@ const MASK: usize = BUCKETS as usize - 1;
 const LEVELS_MAX: usize = 10;
 /// The base-2 logarithm of the minimum bucket width, 4 ns.
 pub(crate) const SHIFT_MIN: u32 = 2;
-/// The base-2 logarithm of the maximum bucket width, 4.3 s, which lets an offset within a bucket
-/// fit in 32 bits.
+/// The base-2 logarithm of the maximum bucket width in nanoseconds, which is about 4.3 s.
+///
+/// The limit ensures that a time offset within a bucket fits in 32 bits.
 pub(super) const SHIFT_MAX: u32 = 32;
 
-/// The number of timer lists per bucket. Walking a linked list waits for each load in turn, so
-/// several lists are walked in parallel.
+/// The number of linked lists across which the timers of a bucket are spread.
+///
+/// Walking one linked list waits for each memory load in turn. With several lists, the loads
+/// overlap.
 pub(crate) const STRANDS: usize = 8;
 
-/// The first timer of each list of a bucket.
+/// The heads of a bucket's timer lists. Each element is the index of the first timer in a list, or
+/// `NONE` if the list is empty.
 pub(super) type Strands = [u32; STRANDS];
 
-/// A bucket without timers.
+/// The timer list heads of a bucket that has no timers: every list is empty.
 pub(crate) const NO_STRANDS: Strands = [NONE; STRANDS];
 
 /// A ring of buckets of equal width, with a bitmap of the non-empty ones.
@@ -40,11 +44,15 @@ pub(crate) struct RingLevel {
     lists: Box<[Strands; BUCKETS as usize]>,
     words: [u64; NAMES],
     summary: u64,
-    /// The first bucket number, counted from time zero, that this ring does not hold.
+    /// The exclusive end of the range of buckets that this ring currently covers. Buckets are
+    /// numbered consecutively from time zero.
     end: u64,
 }
 
-/// The rings, and how far they have been opened.
+/// A hierarchical timing wheel: rings of increasingly wide buckets that hold pending events and
+/// timers by time.
+///
+/// The wheel also tracks the time up to which buckets have been opened for dispatch.
 #[derive(Debug)]
 pub(super) struct Rings {
     /// The base-2 logarithm of the finest bucket width in nanoseconds.
@@ -61,7 +69,8 @@ pub(super) struct BucketPosition {
     pub index: usize,
 }
 
-/// The contents of a bucket: its bag of events and its timer lists.
+/// The contents of a bucket. The first element is the handle of the bucket's events in `Chunks`, or
+/// zero if there are none. The second holds the heads of the bucket's timer lists.
 pub(super) type BucketContents = (u32, Strands);
 
 impl RingLevel {
@@ -121,8 +130,10 @@ impl RingLevel {
     }
 }
 
-/// Returns the index of the list that a timer belongs to. A hash is used because the world numbers
-/// timers of one kind at a fixed stride.
+/// Returns which of a bucket's timer lists `timer` belongs to.
+///
+/// The timer number is hashed because timers of one kind are numbered at a fixed stride. A plain
+/// remainder could put them all in the same list.
 #[inline(always)]
 fn strand_of(timer: u32) -> usize {
     (timer.wrapping_mul(0x9E37_79B9) >> (32 - STRANDS.ilog2())) as usize
@@ -133,7 +144,8 @@ fn end_above(next: u64) -> u64 {
 }
 
 impl Rings {
-    /// Creates empty rings with buckets of 2^`shift` nanoseconds, opened up to `time`.
+    /// Creates empty rings whose narrowest buckets are 2^`shift` nanoseconds wide. The first bucket
+    /// to be opened is the one that contains `time`.
     pub(super) fn new(shift: u32, time: u64) -> Rings {
         let next = time >> shift;
         Rings { shift, next, levels: vec![RingLevel::new(end_above(next))] }
@@ -186,7 +198,8 @@ impl Rings {
         }
     }
 
-    /// Marks a bucket as non-empty and returns its bag, so that an event can be added.
+    /// Marks the bucket at `place` as non-empty and returns the handle of its events. The caller
+    /// passes the handle to `Chunks::push` to add an event.
     #[inline(always)]
     pub(super) fn bag(&mut self, place: BucketPosition) -> &mut u32 {
         let level = &mut self.levels[place.level];
@@ -205,7 +218,10 @@ impl Rings {
         std::mem::replace(&mut level.lists[place.index & MASK][strand_of(timer)], timer)
     }
 
-    /// Makes `timer` the head of a bucket's list after the previous head, `left`, has been removed.
+    /// Replaces the head of a timer list in the bucket at `place`.
+    ///
+    /// `left` is the timer that was just removed from the front of the list. `timer` is the new
+    /// head, or `NONE` if the list is now empty.
     #[inline(always)]
     pub(super) fn set_first(&mut self, place: BucketPosition, left: u32, timer: u32) {
         let level = &mut self.levels[place.level];
@@ -216,10 +232,11 @@ impl Rings {
         }
     }
 
-    /// Opens the next non-empty bucket, if it begins at or before `end`.
+    /// Opens the next non-empty bucket for dispatch, if that bucket begins at or before `end`.
     ///
-    /// The contents of coarser buckets that come within range of a finer ring are appended to
-    /// `spill`, and the caller must redistribute them.
+    /// As time advances, some wide buckets come within the range of a ring of narrower buckets.
+    /// Their contents are appended to `spill`, and the caller must put these entries back into the
+    /// rings.
     pub(super) fn open_next(&mut self, end: u64, spill: &mut Vec<BucketContents>) -> OpenOutcome {
         let levels = &mut self.levels;
         if let Some(number) = levels[0].next_used(self.next, levels[0].end) {
@@ -304,8 +321,8 @@ impl Rings {
 pub(super) enum OpenOutcome {
     /// No bucket begins early enough. The next one begins at this time or later.
     Nothing(u64),
-    /// Coarser buckets came within range. The caller must redistribute the spilled contents and try
-    /// again.
+    /// No bucket was opened, but the contents of some wide buckets were moved to `spill`. The
+    /// caller must put these entries back into the rings and call `open_next` again.
     Moved,
     /// A bucket was opened.
     Bucket {

@@ -4,11 +4,16 @@
 //! somewhat more bins than there are keys puts nearly all of them in order, without comparisons
 //! that the processor could mispredict.
 
-/// The key count below which a comparison sort is just as fast.
+/// The minimum number of keys for which the counting sort is used. For fewer keys, a comparison
+/// sort is just as fast.
 const KEYS_MIN: usize = 24;
-/// The key count above which the bins would not fit in the cache.
+/// The maximum number of keys for which the counting sort is used. For more keys, the bins would
+/// not fit in the CPU cache.
 const KEYS_MAX: usize = 1 << 14;
-/// The maximum number of keys in one bin, because the final insertion sort is quadratic.
+/// The maximum number of keys that may fall into one bin of the counting sort.
+///
+/// The keys within a bin are ordered by an insertion sort, which takes quadratic time. If any bin
+/// has more keys, a comparison sort is used instead.
 const CLUMP_MAX: u16 = 32;
 
 /// Scratch buffers for sorting, reused across buckets.

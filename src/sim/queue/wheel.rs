@@ -11,10 +11,13 @@ use winstorm_base::{ActorId, Event, EventId, SimTime, TimerId, prefetch, reserve
 const IDLE: u32 = u32::MAX;
 const IN_RUN: u32 = u32::MAX - 1;
 const LATE: u32 = u32::MAX - 2;
-/// The bit in `previous` that marks the head of a list. The other bits then identify the bucket.
+/// The bit that is set in a timer's `previous` link if the timer is the first in its list. The
+/// remaining bits then identify the list's bucket instead of a preceding timer.
 const FIRST: u32 = 1 << 31;
-/// The exclusive upper bound of timer numbers. Bit 31 is reserved as a tag, both here and in the
-/// run.
+/// The exclusive upper bound on timer numbers.
+///
+/// Timer numbers must leave bit 31 clear, because list links and the queue's sort keys use that bit
+/// as a tag.
 const TIMERS_MAX: usize = FIRST as usize;
 
 /// All timers of an event queue.
@@ -32,7 +35,10 @@ struct WheelSlot {
     target: ActorId,
     payload: u32,
     previous: u32,
-    /// The next timer in the list, or this timer's position in the late heap.
+    /// The next timer in the same bucket list.
+    ///
+    /// A timer that was armed for an already open bucket is in the `late` heap instead of a list.
+    /// This field then holds the timer's position in the heap.
     next: u32,
 }
 
@@ -64,7 +70,10 @@ impl TimerWheel {
         TimerId(count as u32)
     }
 
-    /// Arms an idle timer. Returns whether it went into the late heap.
+    /// Arms a timer that is not currently armed.
+    ///
+    /// Returns `true` if `time` falls in a bucket that is already open. The timer is then kept in
+    /// the `late` heap instead of a bucket.
     #[inline(always)]
     pub(super) fn arm(&mut self, timer: u32, time: u64, id: u64, rings: &mut Rings) -> bool {
         let slot = &mut self.slots[timer as usize];
@@ -81,7 +90,10 @@ impl TimerWheel {
         false
     }
 
-    /// Puts an armed but unlinked timer into its bucket's list, or into the late heap.
+    /// Reinserts an armed timer that has been taken out of its list.
+    ///
+    /// The timer goes into the bucket for its deadline, or into the `late` heap if that bucket is
+    /// already open.
     pub(super) fn relink(&mut self, timer: u32, rings: &mut Rings) {
         let slot = &mut self.slots[timer as usize];
         let time = slot.time;
@@ -141,8 +153,8 @@ impl TimerWheel {
         (slot.previous != IDLE).then_some(SimTime(slot.time))
     }
 
-    /// Marks the timers of an opened bucket as part of the run, and calls `each` with the number
-    /// and time of each.
+    /// Marks the timers in the lists `strands` as belonging to the bucket that is being dispatched.
+    /// Calls `each` with the number and deadline of every such timer.
     #[inline(always)]
     pub(super) fn enter_run(&mut self, strands: Strands, mut each: impl FnMut(u32, u64)) {
         self.walk(strands, |wheel, timer| {
@@ -152,7 +164,8 @@ impl TimerWheel {
         });
     }
 
-    /// Relinks the timers of a spilled bucket into their new buckets.
+    /// Moves each timer in the lists `strands`, which were taken from a bucket, into the bucket
+    /// where the timer now belongs.
     pub(super) fn redistribute(&mut self, strands: Strands, rings: &mut Rings) {
         self.walk(strands, |wheel, timer| wheel.relink(timer, rings));
     }
@@ -179,12 +192,14 @@ impl TimerWheel {
         }
     }
 
-    /// Moves every late timer from the heap to `into`. The caller must relink them.
+    /// Empties the heap of timers that were armed for an already open bucket, and appends their
+    /// numbers to `into`. The caller must reinsert these timers with `relink`.
     pub(super) fn take_late(&mut self, into: &mut Vec<u32>) {
         into.extend(self.late.drain(..).map(|late| late.timer));
     }
 
-    /// Returns `true` if a timer is still in the run, and so has not been cancelled.
+    /// Returns `true` if `timer` is still waiting to fire in the bucket that is being dispatched.
+    /// Returns `false` once the timer has been cancelled.
     #[inline(always)]
     pub(super) fn is_in_run(&self, timer: u32) -> bool {
         self.slots[timer as usize].previous == IN_RUN
@@ -204,7 +219,8 @@ impl TimerWheel {
         Event { time, id, target: slot.target, payload: slot.payload }
     }
 
-    /// Fires a timer of the run and returns its event, or `None` if it has been cancelled.
+    /// Fires a timer from the bucket that is being dispatched, and returns its event. Returns
+    /// `None` if the timer has been cancelled since the bucket was opened.
     #[inline(always)]
     pub(super) fn fire(&mut self, timer: u32) -> Option<Event> {
         let slot = &mut self.slots[timer as usize];
@@ -217,22 +233,23 @@ impl TimerWheel {
         Some(Event { time, id, target: slot.target, payload: slot.payload })
     }
 
-    /// Returns the `(time, id)` of the earliest late timer, if any.
+    /// Returns the deadline and event ID of the earliest timer that was armed for an already open
+    /// bucket, if any.
     #[inline(always)]
     pub(super) fn first_late(&self) -> Option<(u64, u64)> {
         self.late.first().map(|late| (late.time, late.id))
     }
 
-    /// Returns the number of late timers.
+    /// Returns the number of pending timers that were armed for an already open bucket.
     pub(super) fn late(&self) -> usize {
         self.late.len()
     }
 
-    /// Fires the earliest late timer.
+    /// Fires the earliest timer that was armed for an already open bucket, and returns its event.
     ///
     /// # Panics
     ///
-    /// Panics if there are no late timers.
+    /// Panics if there is no such timer.
     pub(super) fn pop_late(&mut self) -> Event {
         let timer = self.late[0].timer;
         self.remove_late(0);
@@ -287,7 +304,7 @@ impl TimerWheel {
         self.slots[late.timer as usize].next = at as u32;
     }
 
-    /// Returns the numbers of `(created, armed)` timers.
+    /// Returns the total number of timers, followed by the number of timers that are armed.
     pub(super) fn counts(&self) -> (usize, usize) {
         (self.slots.len(), self.armed)
     }
@@ -306,8 +323,9 @@ pub(super) enum PreviousTimerState {
     Idle,
     /// In the list of a bucket.
     Linked,
-    /// In the run, where its stale key remains until it is reached.
+    /// The timer was in the bucket that is being dispatched. The timer's sort key stays in that
+    /// bucket and is skipped when dispatch reaches it.
     InRun,
-    /// In the late heap.
+    /// The timer was in the heap of timers that were armed for an already open bucket.
     Late,
 }

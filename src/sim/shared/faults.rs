@@ -65,7 +65,7 @@ pub enum BusFault {
 /// Damage on a medium.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum MediaError {
-    /// The volume is marked dirty; a check finds nothing.
+    /// The volume is marked dirty, but `chkdsk` finds no damage.
     Dirty,
     /// Minor file system damage; `chkdsk` exits with status 2.
     Minor,

@@ -209,8 +209,12 @@ impl SharedBus {
         Ok(i)
     }
 
-    /// Checks that `node` may access the disk. A refusal ends the mount, unless the node breaks the
-    /// reservation and retries (Q289863).
+    /// Checks that `node` may access the disk at index `i`. If access is refused, the node loses
+    /// its mount of the volume.
+    ///
+    /// There is one exception, the `loser_breaks_reservation` quirk (Q289863). With this quirk, a
+    /// node that is refused because of another node's reservation breaks that reservation and gains
+    /// access.
     pub(super) fn access(
         &mut self,
         i: usize,
@@ -306,8 +310,11 @@ impl SharedBus {
         })
     }
 
-    /// Flushes the cache before another operation. Write errors are ignored unless the volume was
-    /// lost.
+    /// Writes the node's cached data to the disk at index `i`, in preparation for another
+    /// operation.
+    ///
+    /// Fails only if the node has lost the volume or does not have it mounted. Other write errors
+    /// are ignored.
     pub(super) fn drain(
         &mut self,
         i: usize,
@@ -346,8 +353,11 @@ impl SharedBus {
         outcome
     }
 
-    /// Applies a write to the disk after checking the two-writer invariant, and returns its
-    /// completion time.
+    /// Applies a write by `node` to the disk at index `i`, and returns the time at which the write
+    /// completes.
+    ///
+    /// If another node has mounted the volume more recently, the write still takes place, but
+    /// damages the volume and is reported as a violation.
     fn apply_write(
         &mut self,
         i: usize,
@@ -373,8 +383,10 @@ impl SharedBus {
         Ok(disk.platter.occupy(now, self.params.command))
     }
 
-    /// Checks the two-writer invariant. Returns `true` if `node` was the last to mount the volume;
-    /// otherwise damages the volume and emits a violation.
+    /// Returns `true` if `node` may safely write to the disk at index `i`, because no other node
+    /// has mounted the volume more recently.
+    ///
+    /// Otherwise marks the volume as damaged, emits `BusViolation::TwoWriters` and returns `false`.
     fn check_single_writer(&mut self, i: usize, node: Initiator, now: SimTime) -> bool {
         let disk = &mut self.disks[i];
         let Some(owner) = disk.last_mounter.filter(|&owner| owner != node) else { return true };

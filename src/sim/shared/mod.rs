@@ -80,7 +80,8 @@ pub struct SharedDiskSpec {
     pub platter: DiskParams,
     /// Whether the disk has a volume with a file system.
     pub formatted: bool,
-    /// Whether the driver treats the volume as raw (Q247065).
+    /// Whether the disk driver treats the volume as raw, that is, as having no recognised file
+    /// system (Q247065).
     pub raw: bool,
 }
 
@@ -97,7 +98,7 @@ struct BusHost {
     /// (Q169414).
     terminates: bool,
     cable: bool,
-    /// The sequence number of the node's last reset.
+    /// The value of the bus's `resets` counter at this node's most recent reset.
     last_reset: u64,
     counters: NodeCounters,
 }
@@ -117,8 +118,8 @@ struct SharedDisk {
     failed: bool,
     reserved_by: Option<Initiator>,
     volume: Volume,
-    /// The node that mounted the volume last, to which the pending operations on the platter
-    /// belong.
+    /// The node that mounted the volume most recently. Any writes still pending on the disk are
+    /// attributed to this node.
     last_mounter: Option<Initiator>,
     /// Each node's state for this disk, indexed by initiator.
     slots: Vec<NodeDiskState>,
@@ -127,10 +128,11 @@ struct SharedDisk {
 /// A node's state for one disk.
 #[derive(Debug, Default)]
 struct NodeDiskState {
-    /// The time of a reservation renewal; the driver repeats it every `renewal`. `None` if the
-    /// driver is not renewing.
+    /// The time of one renewal of the disk reservation. Later renewals follow at the interval
+    /// `BusParams::renewal`. `None` if the node's driver is not renewing a reservation.
     renewing_from: Option<SimTime>,
-    /// The time of the next renewal that may have an effect.
+    /// The time of the next reservation renewal that has to be simulated. Renewals that cannot
+    /// change anything are skipped.
     due: Option<SimTime>,
     mount: Option<Mount>,
     /// The number of boots at which the node found the disk reserved by another node.
@@ -217,8 +219,11 @@ impl SharedBus {
         self.events_missed
     }
 
-    /// Returns the time of the next background work, if any: a renewal that may have an effect, or
-    /// a cache write-back. Undisturbed renewals and clean caches need no deadline.
+    /// Returns the time at which the bus next has background work to do, if any.
+    ///
+    /// Background work is writing a node's cached data to disk, or renewing a reservation that
+    /// something has disturbed. Renewals of an undisturbed reservation change nothing and need no
+    /// deadline.
     pub fn next_deadline(&self) -> Option<SimTime> {
         self.first_due().map(|(at, ..)| at)
     }
@@ -239,7 +244,8 @@ impl SharedBus {
         self.next_due = self.next_deadline().unwrap_or(SimTime::MAX);
     }
 
-    /// Returns the earliest background work as `(time, node index, disk index)`.
+    /// Finds the earliest pending reservation renewal or cache write-back. Returns its time, the
+    /// index of the node and the index of the disk.
     fn first_due(&self) -> Option<(SimTime, usize, usize)> {
         let mut first = None;
         for (i, disk) in self.disks.iter().enumerate() {

@@ -32,8 +32,11 @@ impl SharedBus {
         report
     }
 
-    /// Counts the reservation conflicts during disk discovery, which the driver mishandles
-    /// (Q195636). Returns the disks that the node has now lost permanently.
+    /// Simulates a driver defect in which a booting node mishandles disks that another node has
+    /// reserved (Q195636).
+    ///
+    /// Counts one conflict for each such disk. After `boots_max` conflicts on a disk, the node
+    /// loses that disk permanently. Returns the disks lost at this boot.
     fn count_boot_conflicts(&mut self, node: Initiator, boots_max: u32) -> Vec<Signature> {
         let mut lost = Vec::new();
         for i in 0..self.disks.len() {
@@ -50,10 +53,11 @@ impl SharedBus {
         lost
     }
 
-    /// Stops a node. If it is already down, only its power state can change.
+    /// Stops a node in the way given by `how`. If the node is already down, the only possible
+    /// effect is that it loses power.
     ///
-    /// `rng` decides the fate of the node's writes that were not yet durable. Returns a report
-    /// for each disk that had such writes.
+    /// `rng` decides which of the node's writes that were not yet durable are kept, dropped or
+    /// torn. Returns a report for each disk that had such writes.
     pub fn stop(
         &mut self,
         node: Initiator,

@@ -2,8 +2,11 @@
 
 use winstorm_base::SimDuration;
 
-/// The number of cached bytes per node and disk above which the cache is flushed immediately. The
-/// real cache manager's limit depends on memory; this one bounds the simulator's memory use.
+/// The maximum number of bytes that a node caches for one disk. A write that exceeds the limit
+/// flushes the cache immediately.
+///
+/// The limit exists to bound the simulator's memory use. In Windows, the limit depends on the
+/// amount of memory.
 pub(crate) const CACHE_BYTES_MAX: usize = 4 << 20;
 
 /// The maximum number of events buffered for [`super::SharedBus::take_events`]. Further events are
@@ -19,25 +22,36 @@ pub struct BusParams {
     pub selection_timeout: SimDuration,
     /// How long the bus is unresponsive after a reset.
     pub reset: SimDuration,
-    /// The additional reset time per disk, which models the long stalls of NT 4.0 before service
-    /// pack 5 (Q234544).
+    /// The time that a reset takes for each affected disk, in addition to `reset`. This models the
+    /// long stalls of NT 4.0 before service pack 5 (Q234544).
     pub reset_per_disk: SimDuration,
     /// The interval at which a node's driver renews a reservation (KB 309186: 3 s).
     pub renewal: SimDuration,
-    /// How long a write stays in a node's cache before it is written back. Not documented; the real
-    /// cache manager wakes every second and writes part of its data.
+    /// The time for which a write stays in a node's cache before it is written to the disk.
+    ///
+    /// No source gives this time. The real cache manager wakes every second and writes part of its
+    /// data.
     pub lazy_write: SimDuration,
-    /// The time from unblocking the disk until the volume is mounted and has a drive letter,
-    /// excluding any check (steps 4 and 5 of KB 309186). Not documented.
+    /// The time from when the driver allows access to a disk until the volume is mounted and has a
+    /// drive letter (steps 4 and 5 of KB 309186). Any volume check takes additional time.
+    ///
+    /// No source gives this time, so the default is an estimate.
     pub mount: SimDuration,
-    /// The fixed part of the duration of a volume check. Not documented.
+    /// The part of a volume check's duration that does not depend on the size of the disk.
+    ///
+    /// No source gives this time, so the default is an estimate.
     pub check: SimDuration,
-    /// The additional check time per GiB of disk capacity, rounded up. Not documented.
+    /// The time that a volume check takes for each GiB of disk capacity, in addition to `check`.
+    /// The capacity is rounded up to whole GiB.
+    ///
+    /// No source gives this time, so the default is an estimate.
     pub check_per_gib: SimDuration,
     /// Whether a mount recovers from a node's crash by replaying the file system log, so that no
     /// check is needed.
     pub recovers_by_log: bool,
-    /// The quorum folder. A damaged file there or in the root folder makes the next mount check the
+    /// The name of the folder that holds the cluster's quorum files.
+    ///
+    /// An unreadable file in this folder or in the root folder makes the next mount check the
     /// volume (Q174617).
     pub quorum_folder: String,
     /// The documented defects to simulate.
@@ -47,23 +61,28 @@ pub struct BusParams {
 /// Documented defects of the shared bus and its drivers. All are off by default.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct BusQuirks {
-    /// Whether a node that encounters another node's reservation breaks it with a reset and writes
-    /// anyway (Q289863, NT 4.0). Only the quirks of Q289863 let two nodes write to one disk.
-    pub loser_breaks_reservation: bool,
-    /// Whether a node keeps using a volume after a reset although another node has mounted it in
-    /// the meantime.
+    /// Whether a node that encounters another node's reservation breaks the reservation with a
+    /// reset and writes anyway (Q289863, NT 4.0).
     ///
-    /// Without this quirk, the driver checks for that at its first command after another node's
-    /// reset. This is part of the behavior in Q289863; no article describes how later drivers
-    /// detect it.
+    /// Two nodes can write to the same disk only if this quirk or `stale_mounts_go_on` is enabled.
+    pub loser_breaks_reservation: bool,
+    /// Whether a node keeps using a volume even though another node has reset the bus and mounted
+    /// the volume in the meantime. This is part of the defect described in Q289863.
+    ///
+    /// Without this quirk, the driver notices the other node's mount at its first command after the
+    /// reset. No article describes how corrected drivers detect this.
     pub stale_mounts_go_on: bool,
     /// Whether the host adapter's BIOS resets the bus whenever its node boots (Q174795).
     pub bios_resets_bus: bool,
-    /// The number of boots with a reservation conflict after which a node loses the disk
-    /// permanently (Q195636, NT 4.0 before service pack 4: "several"). `None` disables the quirk.
+    /// The number of times that a node can boot while another node has a disk reserved, before the
+    /// booting node loses that disk permanently. `None` disables the quirk.
+    ///
+    /// The defect affects NT 4.0 before service pack 4. Q195636 gives the number only as "several".
     pub array_lost_after_boots: Option<u32>,
-    /// The maximum number of usable disks (Q256326: 26); disks at later positions are invisible.
-    /// `None` means no limit.
+    /// The maximum number of disks that a node can use, or `None` for no limit. Any further disks
+    /// on the bus are invisible.
+    ///
+    /// Q256326 gives a limit of 26.
     pub disks_max: Option<usize>,
     /// Whether volumes without a recognized file system are not dismounted, so that their cached
     /// writes are lost (Q247065, NT 4.0 service pack 6).

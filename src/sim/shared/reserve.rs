@@ -91,8 +91,10 @@ impl SharedBus {
         self.emit(now, disk, BusEventKind::Reset { by, dropped });
     }
 
-    /// Returns `true` if another node has reset the bus or a disk since `node` last did. A target
-    /// reports a reset to each initiator with a unit attention (SCSI-2 7.9).
+    /// Returns `true` if another node has sent a reset more recently than `node` has.
+    ///
+    /// A real node can know this because a SCSI device reports each reset to every node with a unit
+    /// attention condition (SCSI-2 7.9).
     pub fn is_disturbed(&self, node: Initiator) -> bool {
         let own = self.nodes[usize::from(node.0)].last_reset;
         self.nodes.iter().any(|other| other.last_reset > own)
@@ -175,7 +177,8 @@ impl SharedBus {
         if works { Ok(()) } else { Err(ScsiError::BusDown) }
     }
 
-    /// Checks that no other node has reserved the disk, and counts a conflict otherwise.
+    /// Checks that no other node has reserved the disk at index `i`. If another node has, adds a
+    /// conflict to the counters of `node` and fails.
     pub(super) fn check_reservation(&mut self, i: usize, node: Initiator) -> Result<(), ScsiError> {
         let disk = &self.disks[i];
         if disk.reserved_by.is_none_or(|holder| holder == node) {
@@ -191,10 +194,12 @@ impl SharedBus {
         disk.slots[usize::from(node.0)].mount.is_some() && disk.last_mounter != Some(node)
     }
 
-    /// Checks that `node` can reach the disk, has no reservation conflict and has no stale mount.
+    /// Checks that `node` may use the disk at index `i`.
     ///
-    /// The driver learns of each reset at its next command, and then checks which node mounted the
-    /// volume last.
+    /// Fails if the node cannot reach the disk or another node has reserved it. Also fails if
+    /// another node has mounted the volume since `node` did. The driver detects this because it
+    /// learns of each reset at its next command, and then checks which node mounted the volume
+    /// last.
     pub(super) fn admit(&mut self, i: usize, node: Initiator) -> Result<(), ScsiError> {
         let signature = self.disks[i].signature;
         self.reach(node, signature).and_then(|i| self.check_reservation(i, node))?;
@@ -219,7 +224,10 @@ impl SharedBus {
         Ok(())
     }
 
-    /// Handles a refused reservation: stops the node's renewals and normally ends its mount.
+    /// Handles the failure of an attempt by `node` to reserve the disk at index `i`.
+    ///
+    /// The node stops renewing its reservation and loses its mount of the volume. With the
+    /// `loser_breaks_reservation` quirk, the mount survives a reservation conflict.
     fn refused(&mut self, i: usize, node: Initiator, why: ScsiError, now: SimTime) {
         let slot = self.slot(i, node);
         let kept = slot.renewing_from.take().is_some();
@@ -244,8 +252,11 @@ impl SharedBus {
         }
     }
 
-    /// Schedules the next renewal of each node for which it may now have an effect, after a change
-    /// to the disk or its bus.
+    /// Schedules the next reservation renewal for each node whose reservation of disk `i` has been
+    /// cleared, or that can no longer reach the disk.
+    ///
+    /// Call this after any change to the disk or the bus. Renewals of an intact reservation change
+    /// nothing and are not scheduled.
     pub(super) fn schedule_renewals(&mut self, i: usize, now: SimTime) {
         for n in 0..self.nodes.len() {
             let node = Initiator(n as u8);
@@ -268,7 +279,8 @@ impl SharedBus {
         &mut self.nodes[usize::from(node.0)].counters
     }
 
-    /// Returns the response time of a command issued at `now`, given its error, if any.
+    /// Returns the time at which the response to a command issued at `now` arrives. `failed` is the
+    /// command's error, if any, which affects how long the response takes.
     pub(super) fn answer_at(&self, failed: Option<ScsiError>, now: SimTime) -> SimTime {
         match failed {
             Some(ScsiError::NodeDown) => now,

@@ -35,9 +35,10 @@ pub struct DiskSnapshot {
     pub reserved_by: Option<Initiator>,
     /// The node that mounted the volume last, if any.
     pub last_mounter: Option<Initiator>,
-    /// The mount phase on each node where the volume is not offline.
+    /// The nodes on which the volume is mounted or being mounted, each with its mount phase.
     pub phases: Vec<(Initiator, MountPhase)>,
-    /// The number of unwritten bytes for each node whose cache is not empty.
+    /// The nodes that have cached writes for this disk, each with the number of bytes not yet
+    /// written.
     pub unwritten: Vec<(Initiator, usize)>,
     /// Whether the next mount would check the volume.
     pub needs_check: bool,

@@ -104,7 +104,7 @@ pub enum Chkdsk {
     MinorFixed,
     /// 3: the check could not complete.
     Incomplete,
-    /// 3221225786: the check was terminated.
+    /// Exit status 3221225786: the check was terminated before it finished.
     Aborted,
 }
 
@@ -198,7 +198,8 @@ pub enum BusEventKind {
         /// The number of reservations that the reset cleared.
         dropped: u32,
     },
-    /// A node could not renew its reservation ("did not respond to a SCSI maintenance command").
+    /// A node could not renew its reservation of a disk. Windows reports this as "did not respond
+    /// to a SCSI maintenance command".
     ReservationLost {
         /// The node that lost its reservation.
         node: Initiator,
@@ -210,7 +211,8 @@ pub enum BusEventKind {
     LostDelayedWrite {
         /// The node whose cache held the data.
         node: Initiator,
-        /// The file's path; empty if a database wrote through its own handles.
+        /// The path of the file whose data was lost. Empty if the data was written under a
+        /// `DiskLease`, as a database's data is.
         file: String,
         /// The number of bytes lost.
         bytes: u32,
@@ -241,7 +243,7 @@ pub enum BusViolation {
 /// Counts of a node's commands on the bus.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct NodeCounters {
-    /// Reservations made or renewed by a command.
+    /// The number of commands with which the node tried to make or renew a reservation.
     pub reserves: u64,
     /// The number of commands that encountered another node's reservation.
     pub conflicts: u64,

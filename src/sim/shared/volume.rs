@@ -30,8 +30,11 @@ pub(super) struct Volume {
     pub(super) damage: VolumeDamage,
     /// The files with an unreadable sector, each with that sector's offset.
     pub(super) unreadable: BTreeMap<String, u64>,
-    /// The node that mounted the volume, and the time at which its dismount is durable, if it has
-    /// dismounted.
+    /// The node that mounted the volume most recently, or `None` if the volume has never been
+    /// mounted.
+    ///
+    /// The second element is the time at which that node's dismount becomes durable. `None` there
+    /// means that the node has not dismounted the volume.
     in_use: Option<(Initiator, Option<SimTime>)>,
 }
 
@@ -71,8 +74,9 @@ pub(super) struct CachedWrite {
 impl SharedBus {
     /// Begins mounting the volume on a node that has reserved the disk.
     ///
-    /// Call [`SharedBus::finish_mount`] at the time of the response. Until then the disk may be lost,
-    /// and [`SharedBus::abandon_mount`] can abort the check.
+    /// To complete the mount, call [`SharedBus::finish_mount`] at the time given in the returned
+    /// answer. Until then, the node can still lose the disk, and [`SharedBus::abandon_mount`] can
+    /// abort a running volume check.
     pub fn mount(
         &mut self,
         node: Initiator,
@@ -256,7 +260,10 @@ impl SharedBus {
         }
     }
 
-    /// Ends the leases on disk `i`, and reports their unsubmitted writes as lost by `node`.
+    /// Ends all leases on the disk at index `i`.
+    ///
+    /// Writes made under those leases that were not yet queued on the device are discarded, and are
+    /// reported as lost writes of `node`.
     pub(super) fn end_leases(&mut self, i: usize, node: Initiator, now: SimTime) {
         let bytes = self.disks[i].platter.end_leases();
         if bytes > 0 {

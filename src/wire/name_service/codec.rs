@@ -30,8 +30,9 @@ pub fn peek_name(bytes: &[u8]) -> Option<NetbiosName> {
 
 /// Returns `true` if the packet is a registration, refresh or release request for a group name.
 ///
-/// Such a request ends with its only address entry (RFC 1002 4.2.2, 4.2.4, 4.2.9). Other layouts
-/// are not recognised.
+/// The packet is not decoded. The group bit is read from the end of the packet, where such a
+/// request has its only address entry (RFC 1002 4.2.2, 4.2.4, 4.2.9). A request with any other
+/// layout yields `false`.
 pub fn peek_is_group_claim(bytes: &[u8]) -> bool {
     let is_request = peek(bytes).is_some_and(|(_, flags)| !flags.is_response());
     let has_claim = is_request && bytes[4..HEADER_LEN] == [0, 1, 0, 0, 0, 0, 0, 1];
@@ -137,8 +138,8 @@ impl BinaryFormatError for DecodeError {
     }
 }
 
-/// Reads a negative response whose counts are all zero, but which may still carry an uncounted
-/// record.
+/// Decodes the body of a negative response whose section counts are all zero. Despite the counts, a
+/// record may follow the header, and is then returned as the answer.
 #[cold]
 fn negative_response<'a>(
     mut reader: ByteReader<'a, DecodeError>,

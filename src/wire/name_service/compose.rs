@@ -14,7 +14,7 @@ use std::net::Ipv4Addr;
 /// The contents of a registration, refresh or release request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Claim<'a> {
-    /// Transaction id.
+    /// The transaction id of the request, which the response echoes.
     pub id: u16,
     /// The name to register, refresh or release.
     pub name: &'a NetbiosName,
@@ -32,9 +32,10 @@ pub struct Claim<'a> {
 /// The kind of node that answers a query.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Responder {
-    /// A name server: RA is set.
+    /// A name server, which sets the recursion available (RA) bit in its responses.
     Server,
-    /// The holder of the name: RA is clear.
+    /// The host that holds the name, which leaves the recursion available (RA) bit clear in its
+    /// responses.
     EndNode,
 }
 
@@ -110,7 +111,8 @@ pub fn registration_response(
 
 /// Appends an end-node challenge registration response (RFC 1002 4.2.7), with flags 0xAD00.
 ///
-/// The response instructs the claimant to challenge the holder in `entry` itself.
+/// With this response, a name server tells the registering host to ask the current holder directly
+/// whether the name is still in use. `entry` holds the address of that holder.
 pub fn end_node_challenge(
     id: u16,
     name: &NetbiosName,
@@ -166,10 +168,11 @@ pub fn wack(
     out.extend_from_slice(&request.0.to_be_bytes());
 }
 
-/// Appends the positive response to `question`, given the query's transaction id and flags.
+/// Appends a positive response to `question`. `id` and `asked` are the transaction id and flags of
+/// the query.
 ///
-/// RD is copied from the query. TC is set if the entries do not all fit in 576 bytes (RFC 1002
-/// 4.2.1.1).
+/// The recursion desired (RD) bit is copied from the query. The truncation (TC) bit is set if not
+/// all `entries` fit in 576 bytes (RFC 1002 4.2.1.1).
 pub fn query_answer(
     question: &Question,
     (id, asked): (u16, Flags),
@@ -189,9 +192,10 @@ pub fn query_answer(
     push_nb_answer(id, flags, &question.name, &question.scope, ttl, entries, out);
 }
 
-/// Appends a positive response to a query that had RD set, as almost all do (RFC 1002 4.2.13).
+/// Appends a positive query response (RFC 1002 4.2.13).
 ///
-/// The flags are 0x8580 from a server and 0x8500 from the name's holder.
+/// The query is assumed to have had the recursion desired (RD) bit set, as almost all queries do.
+/// The flags are 0x8580 from a name server and 0x8500 from the name's holder.
 pub fn positive_query_response(
     id: u16,
     responder: Responder,
@@ -209,9 +213,12 @@ pub fn positive_query_response(
 
 /// Appends a negative query response (RFC 1002 4.2.14).
 ///
-/// The flags are 0x8400 plus `rcode`, with RD copied from `request` and RA set by a server; a WINS
-/// server answers a plain query with 0x8583. The record is present but not counted, as in the RFC's
-/// diagram and from Microsoft's servers.
+/// The flags are 0x8400 plus `rcode`. The recursion desired (RD) bit is copied from `request`, and
+/// a name server also sets the recursion available (RA) bit. For example, a WINS server answers a
+/// plain query with 0x8583.
+///
+/// A record follows the header, but the header's answer count is zero. This matches both the RFC's
+/// diagram and Microsoft's servers.
 pub fn negative_query_response(
     id: u16,
     responder: Responder,
@@ -229,7 +236,8 @@ pub fn negative_query_response(
     AnswerHead { id, flags, name, scope, rr_type: TYPE_NULL, ttl: 0 }.push_record(0, out);
 }
 
-/// Appends a redirect response (RFC 1002 4.2.15), with flags 0x8100, which WINS never sends.
+/// Appends a redirect response (RFC 1002 4.2.15), with flags 0x8100. WINS never sends this kind of
+/// response.
 ///
 /// `server` and `address` identify the server to query instead.
 pub fn redirect(

@@ -23,7 +23,8 @@ pub struct NodeStatusName {
 pub struct NodeStatistics {
     /// UNIT_ID: the hardware address.
     pub unit_id: [u8; 6],
-    /// The raw fields from JUMPERS to SESSION_DATA_PACKET_SIZE.
+    /// The undecoded bytes of the statistics fields that RFC 1002 4.2.18 lists from JUMPERS to
+    /// SESSION_DATA_PACKET_SIZE.
     pub counters: [u8; 40],
 }
 
@@ -47,17 +48,18 @@ impl NameFlags {
         NameFlags(group | (node_type.bits() as u16) << 13 | NameFlags::ACTIVE)
     }
 
-    /// Returns these flags with the CNF bit set to `on`.
+    /// Returns these flags with the conflict (CNF) bit set to `on`.
     pub const fn with_conflict(self, on: bool) -> NameFlags {
         self.with(NameFlags::CONFLICT, on)
     }
 
-    /// Returns these flags with the DRG bit set to `on`.
+    /// Returns these flags with the deregistration (DRG) bit set to `on`. The bit marks a name that
+    /// is being released.
     pub const fn with_deregistering(self, on: bool) -> NameFlags {
         self.with(NameFlags::DEREGISTERING, on)
     }
 
-    /// Returns these flags with the PRM bit set to `on`.
+    /// Returns these flags with the PRM bit set to `on`. The bit marks the node's permanent name.
     pub const fn with_permanent(self, on: bool) -> NameFlags {
         self.with(NameFlags::PERMANENT, on)
     }

@@ -16,15 +16,17 @@ use winstorm_wire::NetbiosName;
 
 const PERIODS_MIN: u64 = 2;
 const PERIODS_MAX: u64 = 4;
-/// The shortest period that is checked. nmbd needs several idle iterations of ten seconds to show a
-/// change, so a shorter period leaves too little slack.
+/// The shortest announcement period for which the expiry of list entries is checked. The check
+/// tolerates an error of one period. With a shorter period, that tolerance would not cover the
+/// several ten-second loop iterations that nmbd needs to publish a change.
 const PERIOD_MIN: SimDuration = SimDuration::from_mins(1);
 
 #[derive(Default)]
 pub(super) struct ListAges {
     /// The time and period of the last announcement, keyed by master and server.
     last_announced: BTreeMap<BrowserId, BTreeMap<NetbiosName, (SimTime, SimDuration)>>,
-    /// A lower bound on the time at which an entry becomes overdue.
+    /// The time of the next check for list entries that should have expired. No entry becomes
+    /// overdue earlier.
     due: Option<SimTime>,
 }
 

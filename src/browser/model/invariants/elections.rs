@@ -17,10 +17,12 @@ use winstorm_wire::NetbiosName;
 /// The duration after which an election is overdue: twice the time a candidate takes to give up
 /// (thirty frames, three seconds apart).
 const OVERDUE_AFTER: SimDuration = SimDuration::from_mins(3);
-/// The silence after which a candidate has either won or withdrawn: five times the longest delay.
+/// The time without election activity after which every candidate has either won or withdrawn. The
+/// value is five times the longest delay before an election frame.
 const ROUND_GAP: SimDuration = SimDuration::from_secs(15);
-/// The time within which a new round counts as the same election after all candidates have given
-/// up. Chosen because backups without a master call again within a minute.
+/// If candidates compete again within this time after all of them gave up, the new round counts as
+/// part of the same election. The value is chosen because backup browsers without a master call a
+/// new election within a minute.
 const RESUMED_WITHIN: SimDuration = SimDuration::from_mins(2);
 /// The maximum number of rival pairs recorded per election.
 const PAIRS_MAX: usize = 4096;
@@ -33,8 +35,9 @@ struct OpenElection {
     began: SimTime,
     /// The last time that a candidate ranked itself above a rival.
     latest: Option<SimTime>,
-    /// The hosts that ranked themselves above a rival in this round, keyed by their own name and
-    /// the rival's. Recorded only once the election is overdue.
+    /// The candidates that considered themselves better than a rival in the current round. The key
+    /// is `[candidate's name, rival's name]`, and the value is the candidate's host. Entries are
+    /// recorded only once the election is overdue.
     outranks: BTreeMap<[NetbiosName; 2], HostRef>,
     is_reported: bool,
 }

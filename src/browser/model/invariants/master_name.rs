@@ -66,8 +66,9 @@ impl PastWinners {
         None
     }
 
-    /// Returns the host that stepped down on `interface`, and when. Returns `None` if another of
-    /// its adapters may hold the name.
+    /// Returns the host whose browser on `interface` gave up the master role, and the time at which
+    /// it did so. Returns `None` if there is no such browser, or if another adapter of the same
+    /// host may still hold the `<1D>` name.
     fn stepped_down(&self, interface: InterfaceId) -> Option<(HostRef, SimTime)> {
         let (host, since) = self.0.iter().find_map(|(id, tenure)| match *tenure {
             Tenure::SteppedDown(since, on) if on == interface => Some((id.0, since)),

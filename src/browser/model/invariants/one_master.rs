@@ -20,22 +20,25 @@ use winstorm_scenario::{ExpectKind, HostRef, Plan};
 use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{HostId, World};
 
-/// The time without election frames after which an election counts as settled. The slowest winner,
-/// nmbd, holds its names eight seconds after its last frame.
+/// The time without election frames after which an election counts as settled. This leaves room for
+/// nmbd, the slowest implementation, which finishes registering the master names eight seconds
+/// after its last frame.
 const SETTLED_AFTER: SimDuration = SimDuration::from_mins(1);
 
-/// Records that a condition expects several masters in these electorates, so that the violation is
-/// intended.
+/// Marks the subnets and domains in which a scenario's condition expects several master browsers. A
+/// violation of the one-master invariant there is intended and does not fail the run.
 pub(in crate::model) struct SeveralMasters(pub ElectorateFilter);
 
 #[derive(Default)]
 pub(super) struct RivalMasters {
     masters: BTreeMap<BrowserId, BrowserStatus>,
-    /// Pairs of masters that have met, with the deadline by which one must step down.
+    /// Pairs of master browsers that have learned of each other from a received frame. The value is
+    /// the deadline by which one of the two must step down.
     met: BTreeMap<[BrowserId; 2], SimTime>,
     /// Pairs of domain masters in which the first has received an election frame from the second.
     canvassed: BTreeSet<[BrowserId; 2]>,
-    /// Pairs that were already reported, so that each counts once.
+    /// Pairs of master browsers that have already been reported for both staying master. Each pair
+    /// is reported only once.
     stayed: BTreeSet<[BrowserId; 2]>,
 }
 

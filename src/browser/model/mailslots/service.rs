@@ -21,13 +21,15 @@ use winstorm_wire::name_notices::NetbiosSwitched;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// The program's mailslot. The name is short enough to leave the 424 message bytes that Windows
-/// documents for a datagram.
+/// The name of the mailslot that the simulated program reads and writes. The name shares a datagram
+/// with the message, so it is kept short enough to leave room for the 424-byte message that Windows
+/// documents as the maximum.
 const MAILSLOT: &[u8] = b"\\MAILSLOT\\NOTICE";
-/// The single topic used for all destination names, because fragments after the first carry no
-/// name.
+/// The broadcast topic to which every mailslot program subscribes. A single topic covers all
+/// destination names, because only the first fragment of a datagram contains the name.
 const TOPIC: Topic = *b"\0mailslot reader";
-/// The lookup request ID for the first adapter. A browser on the same host uses lower IDs.
+/// The ID of the NetBT lookup requests made for the first adapter. Other adapters add their index
+/// to it. A browser on the same host uses lower IDs, so the replies cannot be confused.
 const FIRST_REQUEST: u32 = u32::MAX - u8::MAX as u32;
 
 #[derive(Debug)]
@@ -41,9 +43,11 @@ pub(super) struct MailslotProgram {
     arrived: Option<DatagramProtocolEvent>,
 }
 
-/// Returns the receivers of a packet on port 138, or `None` if it is not for this program.
+/// Returns the hosts that should receive a broadcast to port 138, or `None` if the packet is not
+/// for the mailslot program.
 ///
-/// Writes to the program's mailslot qualify, and so do fragments, whose mailslot is unknown.
+/// A packet is for the program if it writes to the program's mailslot. Fragments are also accepted,
+/// because their mailslot cannot be determined.
 pub(crate) fn addressees(payload: &[u8]) -> Option<Addressees> {
     let write = peek_destination(payload).and_then(|(_, data)| MailslotWrite::decode(data).ok());
     write.is_none_or(|write| write.name == MAILSLOT).then_some(Addressees::All(TOPIC))

@@ -11,12 +11,13 @@ use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
-/// The collector's state for one electorate.
+/// The statistics collected for one electorate: the hosts of a domain or workgroup on one subnet,
+/// which elect one master browser.
 #[derive(Debug)]
 pub(in crate::model) struct ElectorateState {
     pub electorate: Electorate,
-    /// Whether the lists should also cover other subnets. Only a domain master merges them
-    /// (Q117633).
+    /// Whether the browse lists should also include servers on other subnets. This is the case only
+    /// if the domain can have a domain master browser, which merges the subnets' lists (Q117633).
     pub spans_subnets: bool,
     pub mastership: Mastership,
     pub lists: ListAudit,
@@ -25,8 +26,8 @@ pub(in crate::model) struct ElectorateState {
 #[derive(Debug)]
 pub(in crate::model) struct BrowserCensus {
     run: SimDuration,
-    /// The sorted computer names of all hosts with the service. A server's number is its index
-    /// here.
+    /// The computer names of all hosts that run the browser service, sorted. Elsewhere in the
+    /// metrics, a server is identified by its index in this vector.
     pub names: Vec<NetbiosName>,
     server_of: BTreeMap<HostId, usize>,
     /// The groups that have, or can get, a domain master.
@@ -40,8 +41,9 @@ pub(in crate::model) struct BrowserCensus {
 }
 
 impl ElectorateState {
-    /// Records that a server starts or stops announcing itself in `there`. Returns `true` if its
-    /// stale entries thereby stop being stale.
+    /// Records that `server` starts (if `begins` is `true`) or stops announcing itself in the
+    /// electorate `there`. Returns `true` if this electorate's lists held stale entries for the
+    /// server that are now valid again.
     fn announced(&mut self, server: usize, there: &Electorate, begins: bool) -> bool {
         let in_reach = self.spans_subnets || there.subnet == self.electorate.subnet;
         (there.group, &there.scope) == (self.electorate.group, &self.electorate.scope)
@@ -79,8 +81,8 @@ impl BrowserCensus {
         &mut self.electorates[place]
     }
 
-    /// Records a browser's new status, or its departure. A browser leaves one electorate before it
-    /// joins another.
+    /// Records a browser's new status, or that the browser is gone if `new` is `None`. A browser
+    /// that moves to another electorate (subnet and workgroup) must first be reported as gone.
     pub(super) fn on_status(&mut self, at: SimTime, id: BrowserId, new: Option<&BrowserStatus>) {
         let Some(there) = new.or(self.status_of(id)).map(|post| post.electorate.clone()) else {
             return;

@@ -3,7 +3,8 @@
 
 use winstorm_base::{SimDuration, SimTime};
 
-/// The approximate number of points in a series per run, which is more than a chart can show.
+/// The approximate maximum number of points that a gauge records during a run. The value exceeds
+/// the number that a chart can show.
 const POINTS: u64 = 2_000;
 
 #[derive(Debug)]
@@ -12,7 +13,8 @@ pub(super) struct ShareGauge {
     /// The time of the last change and the current percentage, which is `None` while the
     /// denominator is zero.
     now: (SimTime, Option<f64>),
-    /// The integral of the percentage over seconds, and the seconds covered, up to the last change.
+    /// The accumulated values from which the mean is computed, up to the last change: the sum of
+    /// percentage multiplied by seconds, and the total number of seconds.
     sum: (f64, f64),
     pub points: Vec<(f64, f64)>,
 }
@@ -40,8 +42,8 @@ impl ShareGauge {
         self.now.1.map_or(self.sum, |share| (self.sum.0 + share * seconds, self.sum.1 + seconds))
     }
 
-    /// Returns the combined mean percentage of several gauges over the time in which each had a
-    /// value, or `None` if none had one.
+    /// Returns the time-weighted mean percentage of all the gauges up to `end`. Periods in which a
+    /// gauge had no value are excluded. Returns `None` if no gauge ever had a value.
     pub(super) fn mean<'a>(all: impl Iterator<Item = &'a ShareGauge>, end: SimTime) -> Option<f64> {
         let sums = all.map(|gauge| gauge.sum_until(end));
         let (sum, seconds) = sums.fold((0.0, 0.0), |a, b| (a.0 + b.0, a.1 + b.1));

@@ -18,7 +18,8 @@ pub(in crate::model) struct ListAudit {
     wanted: u64,
     /// The total number of entries in all lists.
     entries: u64,
-    /// The number of entries that belong in their list.
+    /// The number of entries, summed over all browse lists, that name a server which should be
+    /// listed there.
     right: u64,
     /// The number of entries for servers that are gone.
     stale: u64,
@@ -32,13 +33,17 @@ struct AuditedServer {
     copies: u32,
     /// The number of the server's adapters that announce it on any subnet.
     anywhere: u16,
-    /// The number of the server's adapters whose announcements should reach this electorate.
+    /// The number of the server's adapters whose announcements should put the server into the
+    /// audited browse lists.
     in_reach: u16,
 }
 
 impl AuditedServer {
-    /// Returns this server's contribution to `wanted`, `entries`, `right` and `stale`, in that
-    /// order.
+    /// Returns the four amounts that this server adds to the totals of its `ListAudit`.
+    ///
+    /// The first is 1 if the server belongs in the browse lists, and the second is the number of
+    /// lists that contain it. The third is the number of those entries that are correct. The fourth
+    /// is the number that are stale because the server no longer announces itself.
     fn counts(self) -> [u64; 4] {
         let (copies, wanted) = (u64::from(self.copies), u64::from(self.in_reach > 0));
         [wanted, copies, copies * wanted, copies * u64::from(self.anywhere == 0)]
@@ -59,8 +64,8 @@ impl ListAudit {
         }
     }
 
-    /// Returns the number of missing entries. If there is no list, every server counts as missing
-    /// once.
+    /// Returns the number of entries that are missing, summed over all browse lists. If no browser
+    /// keeps a list, each server that should be listed counts as one missing entry.
     pub(crate) fn missing(&self) -> u64 {
         self.whole() - self.right
     }
@@ -69,7 +74,8 @@ impl ListAudit {
         self.wanted * self.lists.len().max(1) as u64
     }
 
-    /// Returns a missing server, and a browser whose list lacks it if any list exists.
+    /// Returns the index of a server that is missing from a browse list, together with a browser
+    /// whose list lacks the server. The browser is `None` if no browser keeps a list.
     pub(crate) fn first_missing(&self) -> Option<(usize, Option<BrowserId>)> {
         let lists = self.lists.len().max(1) as u32;
         let server = self.servers.iter().position(|it| it.in_reach > 0 && it.copies < lists)?;
@@ -82,8 +88,9 @@ impl ListAudit {
         all.filter(|(_, it)| it.copies > 0 && it.anywhere == 0).map(|(server, _)| server)
     }
 
-    /// Records that an adapter starts or stops announcing a server. Returns `true` if its stale
-    /// entries thereby stop being stale.
+    /// Records that one of a server's adapters starts (if `begins` is `true`) or stops sending
+    /// announcements. Returns `true` if the lists held stale entries for the server that are now
+    /// valid again.
     pub(super) fn announced(&mut self, server: usize, in_reach: bool, begins: bool) -> bool {
         let step = if begins { 1 } else { -1 };
         self.change(server, |it| {
@@ -97,15 +104,17 @@ impl ListAudit {
         self.lists.entry(id).or_insert_with(|| vec![false; self.servers.len()]);
     }
 
-    /// Stops tracking a browser's list. Returns the servers whose last stale entry was in it.
+    /// Stops tracking a browser's list. Returns the departed servers that were still in this list
+    /// and are now in none.
     pub(super) fn close(&mut self, id: BrowserId) -> Vec<usize> {
         let gone = self.listed(id, (0..self.servers.len()).map(|server| (server, false)));
         self.lists.remove(&id);
         gone
     }
 
-    /// Records additions to and removals from a list. Returns the servers whose last stale entry
-    /// was removed.
+    /// Records that servers were added to (`true`) or removed from (`false`) a browser's list.
+    /// Returns the departed servers that these changes removed from the last list that contained
+    /// them.
     pub(super) fn listed(
         &mut self,
         id: BrowserId,
@@ -138,7 +147,9 @@ impl ListAudit {
         matches!((before, after), ([.., stale], [.., 0]) if stale > 0)
     }
 
-    /// Samples both gauges. Completeness is undefined while the electorate has no running host.
+    /// Records the current completeness and staleness of the browse lists. Completeness has no
+    /// value if `has_members` is `false`, which means that no host of the workgroup is running on
+    /// the subnet.
     pub(super) fn sample(&mut self, at: SimTime, has_members: bool) {
         self.completeness.set(at, self.right, if has_members { self.whole() } else { 0 });
         self.staleness.set(at, self.stale, self.entries);

@@ -109,7 +109,8 @@ pub(super) struct BrowserCollector {
     sent: BTreeMap<FrameKind, (u64, u64)>,
     fetch_bytes: u64,
     failed_fetches: u64,
-    /// Pairs of browser and source whose last fetch failed and has been reported in the timeline.
+    /// The failed list fetches that the timeline has already reported, as pairs of the fetching
+    /// browser and the name it tried to fetch from. A successful fetch removes the pair.
     failing: BTreeSet<(BrowserId, NetbiosName)>,
     violations: u64,
 }

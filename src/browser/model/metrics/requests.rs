@@ -31,8 +31,8 @@ pub(in crate::model) struct ExpectedServers(pub Vec<NetbiosName>);
 
 #[derive(Default)]
 pub(in crate::model) struct BrowseRequests {
-    /// The only names that are kept from a result, because thousands of hosts can each see
-    /// thousands of names.
+    /// The server names that the scenario's conditions look for in browse results. Only these names
+    /// are stored from each result, because thousands of hosts can each see thousands of names.
     looked_for: BTreeSet<NetbiosName>,
     open: BTreeMap<(HostId, u32), SimTime>,
     /// For each host, the names from `looked_for` in its latest result, or the reason for failure.

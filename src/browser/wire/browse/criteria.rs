@@ -24,8 +24,9 @@ impl Criteria {
     /// Role bit: the primary domain controller.
     pub const PDC: u8 = 0x80;
 
-    /// Creates criteria from their components. `browser_version` is major and minor, as in
-    /// announcements: 15.1 yields `..010F..`.
+    /// Creates election criteria from an operating system level, a browser version and role bits.
+    /// `browser_version` is `[major, minor]`, as in announcements. For example, version 15.1 makes
+    /// the two middle bytes `0x010F`.
     pub const fn new(os_level: u8, browser_version: [u8; 2], roles: u8) -> Criteria {
         Criteria(u32::from_le_bytes([roles, browser_version[0], browser_version[1], os_level]))
     }

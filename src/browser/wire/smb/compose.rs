@@ -14,7 +14,8 @@ const PIPE: &[u8] = b"\\PIPE\\LANMAN\0";
 /// The NativeOS and NativeLanMan strings.
 const NATIVE_NAMES: &[u8] = b"winstorm\0winstorm\0";
 
-/// Returns the offset of the data bytes in a first block that has `words` parameter words.
+/// Returns the offset from the start of an SMB message to its data bytes, given that the message
+/// has `words` parameter words.
 const fn data_offset(words: usize) -> usize {
     HEADER_LEN + 1 + 2 * words + 2
 }

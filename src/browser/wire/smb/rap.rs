@@ -12,7 +12,8 @@ pub(crate) const CALL_NOT_SUPPORTED: u16 = 50;
 pub const NOT_ACCEPTED: u16 = 71;
 /// ERROR_MORE_DATA: the list was truncated.
 pub(crate) const MORE_DATA: u16 = 234;
-/// NERR_InternalError.
+/// NERR_InternalError: the server failed internally. A browser returns this code if its list
+/// contains a name that is too long.
 pub(crate) const INTERNAL_ERROR: u16 = 2140;
 /// ERROR_NO_BROWSER_SERVERS_FOUND: the host has no list for the requested domain.
 pub(crate) const NO_BROWSERS: u16 = 6118;

@@ -184,8 +184,11 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
     }
 }
 
-/// Checks that a WINS or DHCP resource keeps its database on a disk of its group and has an address
-/// to serve on. `has` holds whether the address and the name requirements are met.
+/// Checks the dependencies and paths of a WINS or DHCP resource. The resource must depend on a
+/// disk, and its database and backup paths must be on such a disk.
+///
+/// `has[0]` states whether the resource has the IP Address dependency that it needs. `has[1]`
+/// states the same for a Network Name.
 fn check_database(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
@@ -288,8 +291,8 @@ fn check_singletons(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     }
 }
 
-/// Checks that some node can run all resources of each group, and that the group prefers only such
-/// nodes.
+/// Checks that each group has at least one node that can run all of the group's resources. Also
+/// checks that every preferred owner of the group is such a node.
 fn check_groups(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let config = draft.config();
     for (place, group) in config.groups.iter().enumerate() {

@@ -8,7 +8,8 @@ use winstorm_scenario::document::{Span, Table};
 /// The scenario key and the display name of the group that every cluster has.
 pub(super) const CLUSTER_GROUP: (&str, &str) = ("cluster-group", "Cluster Group");
 
-/// A cluster that is being lowered.
+/// A cluster definition that is still being read from the scenario file. The draft keeps the file's
+/// tables so that errors can point to their source.
 pub(super) struct Draft<'a> {
     /// The default settings of the WINS resource, if the cluster has one.
     pub(super) wins: Option<WinsPlan>,

@@ -10,8 +10,8 @@ use winstorm_scenario::document::{Entry, Item};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{PlanBuilder, values};
 
-/// The maximum number of groups, and likewise of resources, in one cluster. The limit is far beyond
-/// any product's and well within the range of the IDs.
+/// The maximum number of groups in one cluster, and also the maximum number of resources. The limit
+/// is far above that of any real product, and small enough for the 16-bit IDs.
 const OBJECTS_MAX: usize = 20_000;
 /// The keys of the resources that the setup program creates in the Cluster Group.
 pub(super) const CLUSTER_IP: &str = "cluster-ip";
@@ -134,8 +134,9 @@ fn read_failback(builder: &mut PlanBuilder<'_>, node: &Item) -> Failback {
     Failback::Prevent
 }
 
-/// Adds the resources that the setup program puts in the Cluster Group: the quorum disk, unless a
-/// group already has it, and the cluster's address and name.
+/// Adds the resources that Cluster Setup creates in the Cluster Group. The quorum disk is added
+/// unless the scenario already puts it in a group. The cluster's IP address and network name are
+/// added if the scenario gives the cluster an address.
 fn add_setup_resources(draft: &mut Draft<'_>) {
     let quorum = draft.table.text("quorum").unwrap_or_default();
     let disk = draft.disk(quorum);
@@ -159,8 +160,8 @@ fn add_setup_resources(draft: &mut Draft<'_>) {
 }
 
 impl Draft<'_> {
-    /// Returns a resource's name: its key, prefixed with its group's key if several groups use the
-    /// same one.
+    /// Returns a resource's unique name. This is its key in the scenario file, or `GROUP/KEY` if
+    /// resources in several groups have the same key.
     pub(super) fn full_name(&self, id: ResourceId) -> String {
         let own = &self.resources[usize::from(id.0)];
         let shared = self.resources.iter().filter(|r| r.key == own.key).count() > 1;

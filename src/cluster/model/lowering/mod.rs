@@ -37,7 +37,8 @@ use winstorm_wire::{NetbiosName, Suffix};
 
 /// The default delay between a node's boot and the start of its cluster service.
 const STARTS_AFTER: DurationRange = DurationRange::fixed(SimDuration::from_secs(5));
-/// The first of the consecutive signatures that are generated for disks without one.
+/// The signature generated for the first shared disk if the scenario gives it none. The generated
+/// signature of any other disk is this value plus the disk's index.
 const FIRST_SIGNATURE: u32 = 0x5743_0001;
 pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
     for entry in builder.named("cluster") {
@@ -174,7 +175,8 @@ fn check_node_count(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     }
 }
 
-/// Reads the networks. Each is a subnet, on which a node has an address if it has an adapter there.
+/// Reads the cluster's networks, each of which names a subnet. Also records each node's address on
+/// each network where the node has an adapter.
 fn read_networks(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let Some(node) = draft.table.get("networks") else { return };
     let Some(table) = node.table() else { return };

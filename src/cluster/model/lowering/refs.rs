@@ -23,7 +23,8 @@ const LISTED: usize = 24;
 /// A function that lists a cluster's objects of one kind, each with the names that refer to it.
 type Listing<T> = fn(&ClusterPlan) -> Vec<(T, Vec<String>)>;
 
-/// An object together with its cluster. `None` if an error has been reported.
+/// The result of looking up a named object, such as a group or a disk: the object with the cluster
+/// that contains it, or `None` if the lookup failed and an error has been reported.
 type InCluster<T> = Option<(ClusterRef, T)>;
 
 /// Resolves the cluster that a value names. `true` or an absent value selects the only cluster.
@@ -121,7 +122,8 @@ pub(crate) fn network_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InClu
     })
 }
 
-/// Resolves each name in `list` with `one`, and checks that all belong to the same cluster.
+/// Looks up each name in `list` with the function `one`, and checks that all the objects belong to
+/// the same cluster. `what` names the kind of object in error messages.
 pub(crate) fn all_named<T>(
     builder: &mut PlanBuilder<'_>,
     what: &str,
@@ -202,8 +204,9 @@ pub(crate) fn read_member(
     node_of(builder, &plan, host, node.span)
 }
 
-/// Resolves a dynamic target: `quorum-owner`, `owner-of files` or `both-nodes`. The prefix
-/// `all but` selects the other nodes. Returns `None` if `text` is none of these.
+/// Parses a host selector that refers to cluster nodes by role, such as `quorum-owner`,
+/// `owner-of files` or `both-nodes`. The prefix `all but` before an owner selects every node except
+/// that owner. Returns `None` if `text` is not such a selector.
 pub(crate) fn dynamic_node_target(
     builder: &mut PlanBuilder<'_>,
     text: &str,

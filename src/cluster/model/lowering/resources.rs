@@ -17,7 +17,7 @@ use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::{HostProfile, PlanBuilder, netbios_uppercase, values};
 use winstorm_wire::CodePage;
 
-/// A resource type with its required keys and its optional keys.
+/// The scenario keys of one resource type, as `(type name, required keys, optional keys)`.
 type Properties = (&'static str, &'static [&'static str], &'static [&'static str]);
 
 pub(crate) const PROPERTIES: [Properties; 9] = [
@@ -100,8 +100,8 @@ fn resource_kind(
     }
 }
 
-/// Reports an error with the historical reason, and returns `true`, if this version lacks the
-/// resource type.
+/// Returns `true` if the cluster's Windows version does not support the resource type `word`. In
+/// that case, also reports an error that explains why the type was not available.
 fn reject_unsupported_type(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
@@ -354,8 +354,8 @@ fn read_dependencies(
     found
 }
 
-/// Returns the unconfigured server of a WINS resource. It is configured later, once all servers are
-/// known.
+/// Returns the default WINS server settings for the cluster's Windows version. The scenario's own
+/// settings are applied later, once all servers are known.
 fn clustered_wins(draft: &Draft<'_>) -> WinsPlan {
     default_wins_plan(match draft.plan.config.profile.version {
         ClusterVersion::Nt40 => HostProfile::Nt40 { sp: draft.plan.config.profile.service_pack },
@@ -374,8 +374,9 @@ fn setup_dependencies(draft: &Draft<'_>, id: ResourceId) -> Vec<ResourceId> {
     ip.map(|place| ResourceId(place as u16)).into_iter().collect()
 }
 
-/// Adds a DHCP or WINS server's own keys to its checkpoints. They follow the server without being
-/// listed, as KB 816913 shows for DHCP.
+/// Adds the registry keys of the DHCP or WINS service to the checkpoints of a resource of that
+/// type. These keys move with the resource even if the administrator does not list them, as KB
+/// 816913 shows for DHCP.
 fn with_own_keys(mut config: ResourceConfig) -> ResourceConfig {
     let keys = match config.kind {
         ResourceKind::Dhcp { .. } => &dhcp::CHECKPOINT_KEYS[..],
@@ -406,7 +407,8 @@ fn physical_disk(disk: DiskId, table: &Table) -> ResourceKind {
     ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount }
 }
 
-/// Reads a resource whose type refers to nothing else in its cluster. Returns `None` for other
+/// Reads the type-specific properties of a resource whose type is named by `word`. Returns `None`
+/// for physical disks and IP addresses, which need the cluster's disks or networks, and for unknown
 /// types.
 pub(crate) fn plain_kind(word: &str, table: &Table, page: CodePage) -> Option<ResourceKind> {
     let text = |key| table.text(key).unwrap_or_default().to_string();

@@ -76,8 +76,11 @@ pub(crate) fn wins_tables<'a>(builder: &PlanBuilder<'a>) -> Vec<(usize, &'a Tabl
     found
 }
 
-/// Resolves a clustered WINS server by its address, a network name in its group, its group or its
-/// resource. A group or resource may be prefixed with the cluster.
+/// Finds the clustered WINS server that `text` refers to, and returns the first node of its
+/// cluster.
+///
+/// `text` may be the server's address, a network name in its group, the group's name or the
+/// resource's name. A group or resource name may be prefixed with the cluster's name.
 pub(crate) fn clustered_server(plan: &WorldPlan, text: &str) -> Option<HostRef> {
     let text = text.trim();
     let address = text.parse::<Ipv4Addr>().ok();

@@ -16,7 +16,7 @@ use winstorm_base::{SimDuration, SimTime};
 
 /// The maximum number of saved digests kept per key.
 const SAVES_MAX: usize = 4096;
-/// The maximum number of in-doubt writes kept per node and file.
+/// The maximum number of unfinished writes that are remembered per node and checkpoint file.
 const OPEN_MAX: usize = 64;
 /// The longest delay with which a busy node may start a save that is due.
 const SAVE_TOLERANCE: SimDuration = SimDuration::from_millis(100);
@@ -30,8 +30,11 @@ struct TrackedFile {
     open: BTreeMap<NodeId, Vec<u64>>,
     /// Whether the file's key is no longer watched.
     closed: bool,
-    /// The node and digest of a save completed after the key was unwatched. The next owner must
-    /// find this content, or one that the same node had started to write when it died.
+    /// The node that completed a save after it stopped watching the key, and the digest of the
+    /// saved content.
+    ///
+    /// The resource's next owner must restore either this content or content that the saving node
+    /// had started to write when it died.
     given_up: Option<(NodeId, u64)>,
 }
 
@@ -56,8 +59,8 @@ pub(super) struct CheckpointChecker {
     content: BTreeMap<(NodeId, u64), u64>,
     /// The deadline by which each changed key must be read for its save.
     unsaved: BTreeMap<(NodeId, u64), SimTime>,
-    /// Changed keys that were unwatched before being saved. They must be saved before their
-    /// resource is offline.
+    /// The keys that a node stopped watching while they had unsaved changes. Each key must be saved
+    /// before its resource is offline.
     owed: BTreeSet<(NodeId, u64)>,
     /// Failed resources, whose keys need not be saved.
     failed: BTreeSet<(NodeId, ResourceId)>,
@@ -223,8 +226,8 @@ impl CheckpointChecker {
         }
     }
 
-    /// Checks that a resource's changed keys were saved before it went offline, unless it had
-    /// failed.
+    /// Checks that a resource's changed keys were saved before the resource went offline. A
+    /// resource that has failed is exempt.
     fn went_offline(&mut self, scene: &mut CheckContext, resource: ResourceId) {
         let CheckContext { at, node, look, .. } = *scene;
         if self.owed.is_empty() {
@@ -325,8 +328,8 @@ impl CheckpointChecker {
         }
     }
 
-    /// Checks at the end of the run that deletions left nothing behind. `holder` is the quorum
-    /// owner.
+    /// Checks at the end of the run that no deleted resource still has a checkpoint, and that every
+    /// checkpoint file belongs to a checkpoint. `holder` is the node that owns the quorum.
     pub(super) fn end(
         at: SimTime,
         holder: NodeId,
@@ -349,7 +352,8 @@ impl CheckpointChecker {
     }
 }
 
-/// Returns the article that explains a torn file in versions that load files unchecked (Q216064).
+/// Returns the Knowledge Base article Q216064 if this version loads checkpoint files without
+/// checking them. The article explains why such a version may restore a partly written file.
 fn torn(profile: &ClusterProfile) -> Option<&'static str> {
     (!profile.checkpoint_atomic).then_some("Q216064")
 }

@@ -20,7 +20,8 @@ pub(crate) fn describe_halt(why: HaltReason) -> &'static str {
     }
 }
 
-/// Describes a write to a disk that the node `last` has mounted since.
+/// Describes a write to `disk` by a node whose mount is out of date. `last` is the name of the node
+/// that mounted the disk more recently.
 pub(crate) fn describe_overwrite(disk: Signature, last: &str) -> String {
     format!("writes on disk {:08X}, which {last} has mounted since", disk.0)
 }

@@ -19,7 +19,8 @@ use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Rout
 use winstorm_scenario::{Annotation, EventFormatter, Plan};
 use winstorm_sim::{HostEvent, HostId, World};
 
-/// The subject of trace lines about arbitration and quorum reservations, whatever the disk's name.
+/// The subject under which trace lines about arbitration and quorum reservations are filed. The
+/// subject does not depend on the name of the quorum disk.
 const QUORUM: &str = "quorum";
 
 struct ClusterFormatter {

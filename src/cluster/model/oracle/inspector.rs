@@ -27,10 +27,11 @@ pub(super) struct SeenCheckpoint {
 
 /// Read access to the state of a cluster from outside.
 pub(super) trait ClusterInspector {
-    /// Returns `true` if a node's service is running unhindered, and has been for long enough to
-    /// know the membership.
+    /// Returns `true` if a node's cluster service is running and is neither paused nor hung. A
+    /// service that has resumed counts only once it has had time to learn whether it is still a
+    /// member.
     fn is_up(&self, node: NodeId, at: SimTime) -> bool;
-    /// Returns the group and name of a resource whose code runs on `node`.
+    /// Returns the group and name of `resource`, or `None` if its code is not running on `node`.
     fn running(&self, node: NodeId, resource: ResourceId) -> Option<(GroupId, String)>;
     /// Returns a resource of `group` whose code runs on `node`.
     fn running_resource_of(&self, node: NodeId, group: GroupId) -> Option<ResourceId>;
@@ -98,7 +99,8 @@ impl<'a> CheckContext<'a> {
         self.found.push(ClusterViolation { at: self.at, name, quirk, detail });
     }
 
-    /// Records a violation by the current node, where `action` describes its action.
+    /// Records that the node being checked violated the invariant `name`. The message is the node's
+    /// name followed by `action`.
     pub(super) fn blame(&mut self, name: &'static str, quirk: Option<&'static str>, action: &str) {
         self.violation(name, quirk, format!("{} {action}", self.look.node(self.node)));
     }
@@ -204,8 +206,9 @@ impl ClusterInspector for ClusterStateView<'_> {
     }
 }
 
-/// Returns the longest time that a node needs to learn that the others have continued without it:
-/// the heartbeat timeout, the stages of two regroups, and an arbitration.
+/// Returns the longest time that a node needs to learn that it has been removed from the cluster.
+///
+/// This is the sum of the heartbeat timeout, the stages of two regroups, and one arbitration.
 pub(super) fn removal_detection_time(profile: &ClusterProfile) -> SimDuration {
     profile.heartbeat * u64::from(profile.node_lost_after + 2)
         + profile.regroup_stage_timeout * 4

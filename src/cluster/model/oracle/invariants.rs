@@ -38,14 +38,16 @@ pub(super) struct Invariants {
     /// Nothing is logged while all nodes are up. The loss of such changes when all nodes lose power
     /// at once is documented for every version (Q216064, Q217147).
     committed: BTreeMap<u64, u64>,
-    /// The log contents that each forming node replayed: the checkpoint's sequence number and the
-    /// digests of the later changes.
+    /// The quorum log that each node replayed when it formed the cluster.
+    ///
+    /// Each value holds the sequence number at which the replay began, and the digests of the
+    /// replayed changes by sequence number.
     replayed: BTreeMap<NodeId, (u64, BTreeMap<u64, u64>)>,
     members: BTreeMap<NodeId, NodeSet>,
     /// Whether a node was down when each update was first applied.
     logged: BTreeMap<u64, bool>,
-    /// Deadlines for removed nodes to release a group: the deadline, the group, its new owner and
-    /// its former owner.
+    /// The deadlines by which nodes that were removed from the cluster must stop running a group.
+    /// Each entry is `(deadline, group, new owner, former owner)`.
     release_deadlines: Vec<(SimTime, GroupId, NodeId, NodeId)>,
     /// The nodes that believe they hold the quorum disk.
     ///
@@ -53,22 +55,26 @@ pub(super) struct Invariants {
     /// node that has not. The reservation then stops the latter from writing, which `one-writer`
     /// checks.
     holders: NodeSet,
-    /// The number of bus resets since each node started its challenge, including its own. Any
-    /// further reset may have broken a live holder's reservation without its knowledge.
-    resets: BTreeMap<NodeId, u32>,
-    /// The time until which a holder may be unaware that a bus reset broke its reservation, keyed
-    /// by the resetting node (`None` for a fault).
+    /// The number of bus resets since each node began to challenge for the quorum disk.
     ///
-    /// The holder finds out at its next renewal. Until then, a designated owner can take the disk
-    /// without a challenge.
+    /// The count includes the challenger's own reset. A second reset may have broken the
+    /// reservation of a live holder without the holder noticing.
+    resets: BTreeMap<NodeId, u32>,
+    /// The time until which the holder of the quorum disk may be unaware that a bus reset broke its
+    /// reservation. The key is the node that reset the bus, or `None` if a fault did.
+    ///
+    /// The holder finds out when it next renews the reservation. Until then, a node designated as
+    /// the owner can take the disk without a challenge.
     unaware_until: BTreeMap<Option<NodeId>, SimTime>,
-    /// Nodes that reused a confirmed sequence number, possibly unaware that they are no longer
-    /// members: the time to check, the node and the sequence number.
+    /// Pending checks on nodes that gave a new update the sequence number of an already confirmed
+    /// update. Such a node may not yet know that it is no longer a member.
+    ///
+    /// Each entry is `(time of the check, node, sequence number)`.
     reused: Vec<(SimTime, NodeId, u64)>,
     /// The nodes that have formed or joined since their service started.
     in_cluster: NodeSet,
-    /// Whether any node has challenged for or defended the quorum since all nodes last shared one
-    /// membership. Unsafe arbitration can explain a violation only after that.
+    /// Whether any node has challenged for or defended the quorum since all nodes last agreed on
+    /// the membership. A violation is attributed to unsafe arbitration only while this is `true`.
     disputed: bool,
     watchers: BTreeMap<(ResourceId, u32), NodeSet>,
     oracles: CheckpointChecker,
@@ -136,7 +142,7 @@ impl Invariants {
         is_unsafe.then_some("Q289863")
     }
 
-    /// Clears `disputed` once all nodes share one membership that includes them all.
+    /// Clears the `disputed` flag once every node is in the cluster and sees all nodes as members.
     fn settle(&mut self, plan: &ClusterPlan) {
         let all: NodeSet = plan.config.node_ids().collect();
         self.disputed &=
@@ -246,8 +252,8 @@ impl Invariants {
         }
     }
 
-    /// Reports nodes that reused a confirmed sequence number and are still members after they must
-    /// have learned of their removal.
+    /// Reports each node that reused the sequence number of a confirmed update. A node is reported
+    /// only if it is still up after it has had time to learn of its removal from the cluster.
     fn check_reused_sequences(&mut self, scene: &mut CheckContext) {
         let CheckContext { at, plan, look, .. } = *scene;
         let due: Vec<_> = self.reused.extract_if(.., |(from, ..)| *from <= at).collect();

@@ -6,7 +6,8 @@ use winstorm_scenario::data_of;
 /// The maximum number of characters shown of a value's data.
 const DATA_MAX: usize = 60;
 
-/// The path of a part, relative to the checkpointed key.
+/// The location of one part of a checkpointed registry key, relative to that key. A part is a
+/// value, a key's access rights, or the existence of a key.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct PartPath {
     pub(super) key: KeyPath,
@@ -21,7 +22,8 @@ pub(super) enum KeyPart {
     Value(String),
 }
 
-/// The content of a part of a key.
+/// The content of one part of a registry key. A part is a value, a key's access rights, or the
+/// existence of a key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum PartContent {
     Nothing,

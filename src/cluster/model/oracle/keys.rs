@@ -25,8 +25,10 @@ use winstorm_sim::HostEventKind;
 use super::key_parts::{KeyPart, PartContent, PartPath, content_at, differences, display_value};
 use crate::model::current::{name_of, owner_of};
 
-/// The maximum number of unsaved changes tracked individually per key and node. Beyond it, a write
-/// is merged into the previous write of the same value, and both are counted.
+/// The maximum number of unsaved changes tracked individually per key and node.
+///
+/// Once the limit is reached, a new write is merged into the entry for the previous write of the
+/// same value. The merged entry counts both writes.
 const CHANGES_MAX: usize = 16_384;
 /// The maximum number of saves of a constantly changing key that the timeline shows. Further saves
 /// are only counted.
@@ -41,14 +43,14 @@ type CheckpointId = (ResourceId, u32);
 #[derive(Clone, Debug)]
 struct PartChange {
     place: PartPath,
-    /// The time of the first write that this entry represents. `at` is that of the last, and
-    /// `count` is their number.
+    /// The time of the first write that this entry represents. An entry can represent several
+    /// writes: `count` is their number, and `at` is the time of the last.
     from: SimTime,
     at: SimTime,
     count: u64,
     after: PartContent,
-    /// The checkpoints whose resource the node owned at the time. The next owner continues from
-    /// their saved state.
+    /// The key's checkpoints whose resources this node owned when it made the change. The next
+    /// owner of such a resource continues from the content saved in the checkpoint.
     owned: Vec<CheckpointId>,
     saved: bool,
 }
@@ -57,8 +59,8 @@ struct PartChange {
 #[derive(Debug, Default)]
 struct KeyCopy {
     content: Option<RegKey>,
-    /// The changes since the key was last restored. Of the saved ones, only the last change to each
-    /// part is kept.
+    /// The changes since the key was last restored. Among the changes that have been saved, only
+    /// the latest change to each part of the key is kept.
     changes: Vec<PartChange>,
 }
 
@@ -78,7 +80,7 @@ pub struct KeyLoss {
     key: KeyPath,
     place: PartPath,
     lost_content: PartContent,
-    /// The content that the part has instead.
+    /// The content that this part of the key has in place of the lost content.
     current_content: PartContent,
     /// The time at which the checkpoint was last saved.
     saved: Option<SimTime>,
@@ -98,7 +100,8 @@ pub(super) struct KeyTracker {
     /// the save.
     saving: BTreeMap<(NodeId, CheckpointId), (SimTime, SaveCause)>,
     saved: BTreeMap<CheckpointId, SimTime>,
-    /// The number of saves of each changing key since its last other timeline line.
+    /// The number of times each checkpoint has been saved because its key changed. The count
+    /// restarts when the timeline shows a restore, or a save with another cause.
     saves: BTreeMap<CheckpointId, u32>,
     /// The nodes whose registry has changed at the current instant.
     touched: BTreeSet<NodeId>,
@@ -247,8 +250,11 @@ impl KeyTracker {
         keys
     }
 
-    /// Takes a node's current content as the baseline for all checkpointed keys at, below or above
-    /// `at`, without recording any edits.
+    /// Takes a node's current registry content as the baseline against which later changes are
+    /// detected. No change is recorded.
+    ///
+    /// This affects each checkpointed key that is the path `at`, or an ancestor or descendant of
+    /// it.
     fn reset_baseline(&mut self, node: NodeId, at: &KeyPath, now: &ClusterStateView) {
         for key in self.keys() {
             if key.is_within(at) || at.is_within(&key) {
@@ -287,8 +293,8 @@ impl KeyTracker {
         }
     }
 
-    /// Marks the changes read for a completed save as safe. Returns the timeline line, or `None` if
-    /// it is suppressed.
+    /// Handles a completed save by marking the changes made up to the time `read` as saved. Returns
+    /// the timeline line about the save, or `None` if the line is omitted.
     fn saved(
         &mut self,
         node: NodeId,
@@ -328,11 +334,11 @@ impl KeyTracker {
         }
     }
 
-    /// Records the losses when a node continues with its content of a checkpointed key, after
-    /// restoring it or saving its own copy.
+    /// Records the changes that are lost when `node` restores a checkpointed key or saves its own
+    /// copy of the key.
     ///
-    /// Changes that previous owners made are lost if that content lacks them. After a restore, the
-    /// same applies to the node's own changes.
+    /// A change made by a previous owner is lost if the copy on `node` lacks it. After a restore, a
+    /// change made by `node` itself is also lost if the copy lacks it.
     fn record_losses(
         &mut self,
         node: NodeId,
@@ -385,8 +391,8 @@ impl KeyTracker {
         }
     }
 
-    /// Records, at the end of the run, the losses of changes that former owners made after another
-    /// node took over.
+    /// Records the remaining losses at the end of the run. These are changes that a resource's
+    /// former owner made after another node had taken over.
     pub(super) fn end(&mut self, now: &ClusterStateView) {
         for (node, id) in self.watched.clone() {
             self.record_losses(node, id, false, now);
@@ -395,8 +401,8 @@ impl KeyTracker {
 }
 
 impl KeyCopy {
-    /// Records a change to one part. `filled` means that the part is a key whose contents are
-    /// reported next.
+    /// Records a change to one part of the key. `filled` is `true` if the part is a new key whose
+    /// contents the following calls record.
     fn changed(
         &mut self,
         at: SimTime,

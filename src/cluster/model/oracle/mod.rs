@@ -54,7 +54,8 @@ pub(crate) struct GroupOutage {
     until: SimTime,
     /// The event that started the outage.
     pub why: String,
-    /// A description of the resource that a node gave up on during the outage, and why.
+    /// A description of the resource that a node stopped restarting during the outage, with the
+    /// reason. `None` if no node did so.
     pub gave_up: Option<String>,
 }
 
@@ -216,8 +217,8 @@ impl ObservedCluster {
         }
     }
 
-    /// Returns a group's longest continuous outage within an interval, together with its length in
-    /// that interval.
+    /// Returns the outage of a group that overlaps the interval `stretch` for the longest time,
+    /// together with the length of that overlap.
     pub(crate) fn longest_outage(
         &self,
         group: GroupId,
@@ -244,8 +245,8 @@ impl ObservedCluster {
         all.filter(move |violation| violation.at >= from && violation.at <= until)
     }
 
-    /// Returns the losses of checkpointed key changes within an interval, for the resource `of` or
-    /// for all resources.
+    /// Returns the records of checkpointed registry changes that were lost within a time interval.
+    /// If `of` is given, only the losses of that resource are returned.
     pub fn lost(
         &self,
         of: Option<ResourceId>,

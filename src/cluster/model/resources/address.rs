@@ -15,8 +15,8 @@ const ADDRESS_IN_USE: ResourceFailure = ResourceFailure::number(5057);
 /// `ERROR_CLUSTER_INVALID_NETWORK` (event 1048): the node has no adapter with its configured
 /// address on the resource's network.
 const NO_NETWORK: ResourceFailure = ResourceFailure::with(5054, FailureCause::AdapterParameter);
-/// `ERROR_CLUSTER_NETINTERFACE_NOT_FOUND` (event 1045): no interface can be created on a dead
-/// adapter.
+/// The `ERROR_CLUSTER_NETINTERFACE_NOT_FOUND` failure (event 1045): the address's interface cannot
+/// be created because the adapter's link is down.
 const NO_LINK: ResourceFailure = ResourceFailure::with(5047, FailureCause::TcpIpInterface);
 /// The maximum number of NetBIOS-enabled addresses on a node (Q248605).
 const NETBIOS_MAX: usize = 64;
@@ -24,8 +24,9 @@ const NETBIOS_MAX: usize = 64;
 const NETBIOS_LIMIT: ResourceFailure = ResourceFailure::with(1450, FailureCause::NetbiosInterface);
 
 impl ClusterHost {
-    /// Returns the cluster addresses that this node holds: the resource, the interface and whether
-    /// NetBIOS is enabled.
+    /// Returns the cluster addresses that this node holds. Each item consists of the IP Address
+    /// resource, its network interface, and a flag that is `true` if NetBIOS is enabled on the
+    /// address.
     pub(in crate::model) fn attached(
         &self,
     ) -> impl Iterator<Item = (ResourceId, InterfaceId, bool)> {
@@ -96,8 +97,10 @@ impl ClusterHost {
         }
     }
 
-    /// Propagates the failure or repair of an adapter to the addresses on it and, in versions that
-    /// detect link failures (Q257925), to their resources.
+    /// Propagates the failure or repair of an adapter to the cluster addresses on that adapter.
+    ///
+    /// In versions that detect link failures (Q257925), the IP Address resources also report the
+    /// change in health.
     pub(in crate::model) fn addresses_follow_adapter(
         &mut self,
         network: NetworkId,

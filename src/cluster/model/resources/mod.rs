@@ -30,8 +30,8 @@ use winstorm_registry::services::{dhcp, wins};
 use winstorm_sim::HostContext;
 use winstorm_sim::net::InterfaceId;
 
-/// The time that types without a program take to go online or offline. The real value is
-/// undocumented ("a moment").
+/// The time that a resource takes to go online or offline if it does not run a program. The real
+/// value is undocumented ("a moment").
 const TRANSITION_DELAY: SimDuration = SimDuration::from_millis(200);
 /// The time from the first ARP probe for an address to its use. Windows TCP/IP sends three probes,
 /// one second apart (Q168567: "several times").
@@ -39,8 +39,11 @@ const ARP_PROBES: SimDuration = SimDuration::from_secs(2);
 
 /// `ERROR_MOD_NOT_FOUND`: the resource DLL cannot be found.
 const NO_MODULE: ResourceFailure = ResourceFailure::with(126, FailureCause::DllNotLoaded);
-/// `ERROR_PATH_NOT_FOUND`: the disk of a share's folder is required when the share is created
-/// (event 1068). The share does not notice what happens to the disk later (Q174940).
+/// The `ERROR_PATH_NOT_FOUND` failure of a file share whose folder is on a disk that is not
+/// available (event 1068).
+///
+/// The disk is checked only when the share is created. The share does not notice what happens to
+/// the disk later (Q174940).
 const NO_FOLDER: ResourceFailure = ResourceFailure::with(3, FailureCause::ShareNotMade);
 /// The registry key, value name and default of a node's Windows folder.
 const SYSTEM_ROOT: (&str, &str, &str) =
@@ -60,7 +63,8 @@ enum DllPhase {
 #[derive(Debug)]
 pub(super) struct Dll {
     phase: DllPhase,
-    /// The number of the latest call. Work scheduled by an earlier call is discarded.
+    /// The sequence number of the latest call into the DLL. Work that an earlier call scheduled is
+    /// discarded.
     call: u32,
     code: DllBehavior,
     /// The resource's configuration when it was last brought online. Property changes take effect
@@ -71,7 +75,7 @@ pub(super) struct Dll {
 /// The simulated behaviour of a resource type.
 #[derive(Debug)]
 enum DllBehavior {
-    /// Only a short delay.
+    /// The resource goes online or offline after a short delay and does nothing else.
     Delay,
     Address(AddressState),
     Name,
@@ -80,8 +84,8 @@ enum DllBehavior {
     Program {
         /// The name of the service or program.
         name: Arc<str>,
-        /// Whether an exit is noticed immediately (a process) rather than at the next poll (a
-        /// service).
+        /// Whether the program's exit is noticed immediately. This is `true` for a process and
+        /// `false` for a service, whose exit is noticed at the next poll.
         watched: bool,
     },
 }
@@ -89,7 +93,8 @@ enum DllBehavior {
 /// The state of an IP Address resource.
 #[derive(Copy, Clone, Debug, Default)]
 struct AddressState {
-    /// The address's network interface, once it has had one.
+    /// The network interface created for the address, or `None` if this node has never held the
+    /// address.
     interface: Option<InterfaceId>,
     /// Whether the node currently holds the address.
     attached: bool,
@@ -102,7 +107,7 @@ struct AddressState {
 struct ResourceFailure {
     /// The Windows error code, or 0 if there is none.
     error: u32,
-    /// The cause, if it has its own event log entry.
+    /// The cause of the failure, or `None` if the cause has no event log entry of its own.
     cause: Option<FailureCause>,
 }
 
@@ -123,7 +128,8 @@ impl Dll {
         Dll { phase: DllPhase::Stopped, call: 0, code, config }
     }
 
-    /// Adopts the current configuration from the database. An address keeps its network interface.
+    /// Replaces the resource's configuration with `config`, its current configuration in the
+    /// cluster database. An IP Address resource keeps its network interface.
     fn reread(&mut self, config: ResourceConfig) {
         if config == self.config {
             return;
@@ -180,8 +186,9 @@ impl ClusterHost {
 
     /// Returns `true` if the resource monitor can find the DLL for a resource's type.
     ///
-    /// A bare file name is found wherever the system folder is. A full path must be the same on
-    /// this node as on the node where the type was installed (Q176522).
+    /// A DLL registered by its bare file name is always found. A DLL registered by its full path is
+    /// found only if that path is the same on this node as on the node where the type was installed
+    /// (Q176522).
     fn dll_loads(&self, resource: ResourceId, cx: &HostContext<'_>) -> bool {
         let (Some(service), Some(dll)) = (&self.machine, self.dll(resource)) else { return true };
         let Some(file) = service.database().dll_of_type(&dll.config.kind) else { return true };
@@ -205,7 +212,8 @@ impl ClusterHost {
         self.answers.push_back(ClusterInput::Resource { resource, event });
     }
 
-    /// Reports to the service what its next polls will find.
+    /// Tells the cluster service whether its next `LooksAlive` and `IsAlive` polls of a resource
+    /// will succeed.
     fn report_health(&mut self, resource: ResourceId, well: bool) {
         self.report_to_service(
             resource,
@@ -320,7 +328,7 @@ impl ClusterHost {
         self.report_to_service(resource, event);
     }
 
-    /// Removes everything that a resource has on this node.
+    /// Stops a resource immediately, and removes its address, name or program from this node.
     fn end_resource(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
         let Some(dll) = self.dlls.get_mut(usize::from(resource.0)) else { return };
         dll.call += 1;

@@ -46,13 +46,16 @@ impl ClusterHost {
         self.check_name(resource, cx);
     }
 
-    /// Drops the name immediately, releasing it if an address remains to send the release from.
+    /// Drops a Network Name resource's names immediately. A name release is sent only if the node
+    /// still holds an address to send it from.
     pub(super) fn drop_name(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
         self.request_names(resource, false, cx);
     }
 
-    /// Asks the addresses that a name depends on to register (`wanted`) or release it. Returns
-    /// `false` if there are no names or no addresses.
+    /// Asks the addresses that a Network Name resource depends on to register its names, or to
+    /// release them if `wanted` is `false`.
+    ///
+    /// Returns `false` if the resource has no names or no addresses.
     fn request_names(&self, resource: ResourceId, wanted: bool, cx: &mut HostContext<'_>) -> bool {
         let (names, addresses) = (self.names_of(resource), self.addresses_below(resource));
         for address in &addresses {

@@ -61,7 +61,7 @@ impl ClusterHost {
         }
     }
 
-    /// Handles the start (`runs`) or exit of a service or program.
+    /// Handles the start or exit of a service or program. `runs` is `true` for a start.
     pub(in crate::model) fn on_program_state(
         &mut self,
         name: &str,

@@ -27,7 +27,8 @@ pub(super) struct SimulatedEffects<'a, 'd> {
 /// The actions to perform after the state machines have returned.
 #[derive(Default)]
 pub(super) struct FollowUps {
-    /// The immediate results of the server's requests, to be passed back to it.
+    /// Inputs to pass to the WINS server afterwards. They report the results of the server's
+    /// requests that completed immediately, such as a refused connection.
     pub(super) inputs: Vec<WinsInput<'static>>,
     /// Whether the server has crashed.
     pub(super) failed: bool,
@@ -36,8 +37,9 @@ pub(super) struct FollowUps {
 }
 
 impl SimulatedEffects<'_, '_> {
-    /// Returns the adapter to send from. An additional address has only one; otherwise `choose`
-    /// selects one of the host's own.
+    /// Returns the adapter to send from. When acting for an additional address, this is the adapter
+    /// of that address. When acting for the host itself, `choose` selects one of the host's
+    /// adapters.
     #[inline]
     fn outgoing_adapter(&self, choose: impl FnOnce(&HostContext<'_>) -> Adapter) -> Adapter {
         self.extra_address.map_or_else(|| choose(self.cx), |(_, at)| self.cx.adapter_of(at))

@@ -46,8 +46,8 @@ pub(crate) struct NetbiosNameService {
     install: Option<Box<NbtInstall>>,
     /// NetBT's registry values at the time the host was set up.
     keys: Option<Box<NetBtKeys>>,
-    /// The name servers, node type and scope supplied by the network. They apply where the host has
-    /// no settings of its own.
+    /// The name servers, node type and scope from the host's DHCP lease. Each applies only if the
+    /// host has no such setting of its own.
     from_lease: Option<Box<(Arc<[Ipv4Addr]>, Option<NodeType>, ScopeId)>>,
     switch: switching::NetbiosSwitch,
     own: NameHost,
@@ -55,8 +55,8 @@ pub(crate) struct NetbiosNameService {
     wins: Option<Box<WinsPart>>,
 }
 
-/// A cache of `(installed, derived)` configurations, so that hosts with the same lease options
-/// share one derived configuration.
+/// A cache that lets hosts with the same DHCP options share one NetBT configuration. Each entry
+/// pairs an installed configuration with the result of applying a lease's options to it.
 #[derive(Default)]
 struct LeaseConfigCache(Vec<(Arc<NbtConfig>, Arc<NbtConfig>)>);
 
@@ -122,7 +122,9 @@ impl NetbiosNameService {
         seat.map_or(AddressSlot::Own, AddressSlot::Extra)
     }
 
-    /// Runs `input` on the state machines at one address, then performs the follow-up actions.
+    /// Calls `input` with the NetBT client and WINS server at the address `at`. Then handles the
+    /// consequences, such as passing results back to the server, scheduling a commit, or dealing
+    /// with a crash or shutdown.
     fn act(
         &mut self,
         at: AddressSlot,
@@ -179,14 +181,15 @@ impl NetbiosNameService {
         }
     }
 
-    /// Returns the configured name servers or, if there are none, those supplied by the network.
+    /// Returns the manually configured name servers `set`. If `set` is empty, returns the name
+    /// servers from the DHCP lease.
     fn servers(&self, set: &Arc<[Ipv4Addr]>) -> Arc<[Ipv4Addr]> {
         let learnt = self.from_lease.as_ref().filter(|_| set.is_empty());
         learnt.map_or_else(|| set.clone(), |learnt| learnt.0.clone())
     }
 
-    /// Returns `set` with the node type and scope supplied by the network, except where the host
-    /// has its own.
+    /// Returns the configuration `set` with the node type and scope from the DHCP lease applied. A
+    /// node type or scope that is configured on the host itself is kept.
     fn config(&self, set: Arc<NbtConfig>, cx: &mut HostContext<'_>) -> Arc<NbtConfig> {
         let Some((_, node_type, scope)) = self.from_lease.as_deref() else { return set };
         let node_type = if set.keeps_node_type { set.node_type } else { *node_type };
@@ -235,11 +238,10 @@ impl NetbiosNameService {
         }
     }
 
-    /// Returns whether `bytes` is a query that the host's WINS server would answer if it were
-    /// running.
+    /// Returns whether `bytes` is a query meant for the host's WINS server while that server is
+    /// stopped. Queries for the host's own names do not count.
     ///
-    /// NetBT ignores such a query unless the name is its own, so a stopped service costs clients
-    /// their full timeout.
+    /// Such a query gets no response at all, so the client waits for its full timeout.
     fn is_for_stopped_server(&self, bytes: &[u8]) -> bool {
         let is_stopped = self.wins.is_some() && !self.is_clustered() && self.wins().is_none();
         let is_own = |name| self.netbt().is_some_and(|netbt| netbt.holds_on(&name, None));
@@ -256,7 +258,8 @@ impl NetbiosNameService {
     }
 }
 
-/// Starts or stops listening for all names held at an address.
+/// Subscribes to, or unsubscribes from, the broadcasts on the subnet `on` about each name in the
+/// NetBT name table of `host`.
 fn listen(host: &NameHost, on: SubnetId, listens: bool, cx: &mut HostContext<'_>) {
     for own in host.netbt().into_iter().flat_map(NbtClient::owned_names) {
         ports::listen(cx, on, &own.name, own.kind, listens);

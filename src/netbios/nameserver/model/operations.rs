@@ -52,7 +52,6 @@ pub fn install_clustered_wins(
     });
 }
 
-/// What a host is to those who watch names.
 /// Gives read access to the NetBIOS name services that run on a [`Host`].
 pub trait NetbiosHostExt {
     /// Returns the host's NetBT client if it is running.
@@ -87,8 +86,9 @@ impl NetbiosHostExt for Host {
     }
 }
 
-/// What people do with names. Nothing comes of it at a host that is not on.
 /// Operates the NetBIOS name services of the hosts in a [`World`], as a program or user would.
+///
+/// An operation has no effect on the services of a host that is not running.
 pub trait NetbiosWorldExt {
     /// Passes an input from a program, service or user to a host's NetBT client.
     fn send_netbt_input(&mut self, id: HostId, input: NbtInput<'_>, sched: &mut Kernel);

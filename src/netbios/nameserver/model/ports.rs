@@ -7,7 +7,8 @@ use winstorm_sim::{Addressees, HostContext, Subscription, World};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_service::{PORT, peek_is_group_claim, peek_name};
 
-/// The key under which all WINS servers subscribe to the announcement port.
+/// The subscription key for WINS server announcements. Broadcasts are delivered by key, and all
+/// WINS servers subscribe with this one, so each receives every announcement on its subnet.
 const SERVERS: [u8; 16] = [0; 16];
 
 /// Registers the broadcast routing of the name service ports with `world`.

@@ -295,7 +295,8 @@ impl Setup for NameSetup {
     }
 }
 
-/// Returns a constructor for the clients of a group, which share everything except their identity.
+/// Returns a function that creates the NetBT installation for one host of a host group, given the
+/// host's identity. All installations that it creates share their configuration and name servers.
 fn shared_client(nbt: &NbtPlan) -> impl Fn(Identity) -> NbtInstall {
     let plain = (Arc::new(nbt.plain_config()), Arc::<[_]>::from(&nbt.plain.servers[..]));
     let set_up = (Arc::new(nbt.config()), Arc::<[_]>::from(&nbt.server_addresses[..]));

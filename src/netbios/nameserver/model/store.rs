@@ -11,10 +11,12 @@ use winstorm_sim::disk::DiskFile;
 /// A server's database, which may be open or closed.
 #[derive(Debug)]
 pub enum SimulatedStore {
-    /// The name table with an undo log.
+    /// A lightweight model of the database: the name table in memory, with a log for undoing
+    /// changes that a crash loses.
     Table(Box<TableStore>),
-    /// The `redb` file that `serve` uses, or `None` while it is closed. Used when another host
-    /// reads the bytes or a fault corrupts them.
+    /// A real `redb` database file, in the format that `winstorm serve` uses, or `None` while the
+    /// file is closed. This representation is needed when another host reads the file or a fault
+    /// corrupts it.
     File(Option<Box<WinsStore>>),
 }
 
@@ -73,8 +75,8 @@ impl SimulatedStore {
         }
     }
 
-    /// Closes the store after the server has ended, taking its final name table. Uncommitted
-    /// changes are lost.
+    /// Closes the store after the server has stopped. `names` is the server's final name table.
+    /// Uncommitted changes are lost.
     pub fn close(&mut self, names: NameTable) {
         match self {
             SimulatedStore::Table(table) => table.close(names),

@@ -26,7 +26,8 @@ impl NetbiosNameService {
         (self.switch.manually || self.switch.by_lease) && self.wins.is_none()
     }
 
-    /// Starts or stops NetBT to match the switch.
+    /// Stops NetBT if NetBIOS has been switched off, or starts it if NetBIOS has been switched on
+    /// again.
     pub(super) fn follow_switch(&mut self, cx: &mut HostContext<'_>) {
         match (self.is_switched_off(), self.netbt()) {
             _ if self.switch.is_stopping || cx.host_state() != HostState::On => {}

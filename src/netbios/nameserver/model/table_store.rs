@@ -16,16 +16,18 @@ use std::collections::{BTreeMap, VecDeque};
 use winstorm_base::Outbox;
 use winstorm_sim::disk::{DiskFile, PAGE_BYTES};
 
-/// Number of places in the file that hold the number of the last commit.
+/// The number of pages to which each commit writes its commit number.
 ///
-/// All of them must have it, just as `redb` needs every page that its checksums cover, so a commit
-/// interrupted by a crash rarely survives by accident.
+/// After a crash, a commit counts as complete only if all these pages have its number. An
+/// interrupted commit therefore rarely survives by accident. This imitates `redb`, which needs
+/// every page that its checksums cover.
 const MARKS: u64 = 4;
-/// Number of recently rewritten names that are remembered, to distinguish one record that changes
-/// repeatedly from many that change once.
+/// The number of recently rewritten names that the store remembers. A remembered name that changes
+/// again before the commit is counted only once in the estimate of disk writes.
 const REWRITTEN_MAX: usize = 16;
 
-/// The state of the database that outlives the service.
+/// A lightweight model of a WINS database, which stores the name table in memory instead of in a
+/// real file. The contents persist while the service is stopped.
 #[derive(Debug, Default)]
 pub struct TableStore {
     /// The name table while the server is not running.
@@ -101,8 +103,8 @@ impl TableStore {
         }
     }
 
-    /// Applies an operation on the owner maxima or the version reserve and returns its inverse.
-    /// Returns `None` for an operation on a record.
+    /// Applies an operation that changes an owner's highest version or the reserved version IDs,
+    /// and returns the operation that undoes it. Returns `None` for an operation on a name record.
     fn apply_metadata(&mut self, op: &StoreOp) -> Option<StoreOp> {
         let (owner, old) = match *op {
             StoreOp::Put { .. } | StoreOp::Delete { .. } => return None,
@@ -180,7 +182,8 @@ impl TableStore {
         self.in_flight.clear();
     }
 
-    /// Closes the database after the server has ended, taking its final name table.
+    /// Closes the database after the server has stopped. `table` is the server's final name table,
+    /// which is kept until the database is opened again.
     pub fn close(&mut self, table: NameTable) {
         self.closed_table = table;
         // Unless its host has died, `redb` shrinks the file on close, and its next commit often
@@ -191,8 +194,9 @@ impl TableStore {
     }
 }
 
-/// A model of the `redb` file for the given number of records, measured with names in random order.
-/// A test compares the model with the real file.
+/// An estimate of the size and disk I/O of a `redb` file that holds the given number of records.
+/// The constants were measured with names inserted in random order. A test compares the estimate
+/// with a real file.
 #[derive(Copy, Clone)]
 struct FileShape(u64);
 
@@ -201,7 +205,8 @@ impl FileShape {
     const LEAF: u64 = 15;
     /// Number of children of a branch page.
     const BRANCH: u64 = 64;
-    /// Number of pages that every commit writes: the table of tables and the table of free pages.
+    /// The number of bookkeeping pages that every commit writes. They hold `redb`'s list of tables
+    /// and its list of free pages.
     const PAGES_ALWAYS: u64 = 4;
     /// The largest number of leaves for which the tree stays in the cache.
     const LEAVES_CACHED: u64 = 8;

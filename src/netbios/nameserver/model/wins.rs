@@ -38,7 +38,8 @@ pub(crate) enum ServiceStop {
     Fault,
 }
 
-/// The state of the WINS service that outlives its process or lies outside it.
+/// The state of a host's WINS service other than the server process itself, such as its
+/// installation, database, timers and connections.
 #[derive(Debug)]
 pub(super) struct WinsPart {
     pub(super) install: WinsInstall,
@@ -54,11 +55,11 @@ pub(super) struct WinsPart {
     commit_at: SimTime,
     /// When a service with a start delay starts.
     start_at: SimTime,
-    /// The outgoing streams, by the server's stream ID. Accepted streams use the same ID as the TCP
-    /// stack.
+    /// Maps the server's ID for each stream that it opened to the TCP stack's ID for that stream.
+    /// Accepted streams need no entry, because both use the same ID for them.
     pub(super) outgoing: BTreeMap<StreamId, TcpStreamId>,
-    /// The clients whose last request went to an adapter other than the first, with that adapter's
-    /// address.
+    /// Maps a client to the local address that received its last request. Only clients that used an
+    /// adapter other than the first have an entry.
     reply_adapters: BTreeMap<SocketAddrV4, Ipv4Addr>,
     pub(super) prints: FingerprintTracker,
     /// The names whose records may have changed, each with whether the record is new.
@@ -99,8 +100,9 @@ impl WinsPart {
         self.place.is_some() || at == first || !self.profile.serves_first_adapter
     }
 
-    /// Remembers which adapter a client sent its request to, if not the first, because the client
-    /// expects the response from there.
+    /// Records that the client `from` sent a request to the local address `to`, so that the
+    /// response can be sent from the same address. Nothing needs to be stored if `to` is `first`,
+    /// the address of the first adapter.
     pub(super) fn note_asked_adapter(&mut self, from: SocketAddrV4, to: Ipv4Addr, first: Ipv4Addr) {
         if to != first && self.place.is_none() {
             self.reply_adapters.insert(from, to);
@@ -218,10 +220,11 @@ impl NetbiosNameService {
         self.commit_soon(cx);
     }
 
-    /// Commits pending changes now or after the lazy commit interval.
+    /// Commits pending database changes, either immediately or after the lazy commit interval.
     ///
-    /// The commit is immediate in strict mode, and when no version IDs are available, because
-    /// nothing can be registered until the reserve is durable.
+    /// The commit is immediate in strict mode. It is also immediate when the server has run out of
+    /// version IDs, because it cannot register names until the reservation of further IDs is on
+    /// disk.
     fn commit_soon(&mut self, cx: &mut HostContext<'_>) {
         let host = self.wins_name_host();
         let Some(wins) = host.wins().filter(|_| host.is_dirty() && !host.is_committing()) else {

@@ -30,8 +30,9 @@ impl NbtClient {
         self.lmhosts()?.preloaded(name, &self.config.profile, &was_read)
     }
 
-    /// Determines which remote files contribute `#PRE` lines, by trying the next server that is not
-    /// yet in `tried`.
+    /// Continues preloading the `#PRE` lines of included LMHOSTS files. Contacts the next file
+    /// server that is not yet in `tried`, which lists the servers contacted so far and whether each
+    /// answered.
     pub(in crate::nbt) fn preload(&mut self, tried: Vec<(FileServer, bool)>, now: SimTime) {
         let Some(file) = self.lmhosts() else { return };
         let reading = LmhostsScan { query: None, tried };
@@ -45,8 +46,8 @@ impl NbtClient {
         }
     }
 
-    /// Continues in LMHOSTS a query that the network could not answer. Returns `false` if the
-    /// client uses no LMHOSTS file.
+    /// Searches the LMHOSTS file for the query at `index`, after the network failed to resolve it.
+    /// Returns `false` if the client uses no LMHOSTS file.
     pub(in crate::nbt) fn consult_file(
         &mut self,
         index: usize,
@@ -65,7 +66,8 @@ impl NbtClient {
         true
     }
 
-    /// Continues searching LMHOSTS until there is a result or an untried server is reached.
+    /// Continues searching LMHOSTS. The search either completes the query, or pauses to contact the
+    /// server of an included file that has not been tried yet.
     pub(in crate::nbt) fn continue_lmhosts_scan(
         &mut self,
         reading: LmhostsScan,

@@ -7,14 +7,15 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
-/// Maximum number of attempts to open a file for one table. Chosen: real sites have only a handful
-/// of files.
+/// The maximum number of files that loading one LMHOSTS table may try to open. The limit is
+/// generous, since real sites have only a handful of files.
 const FILES_MAX: usize = 64;
 
 /// The name and contents of an LMHOSTS file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LmhostsFile {
-    /// The file's name, which must not depend on the path by which it is included.
+    /// The file's name. The same file must always have the same name, whichever path is used to
+    /// include it, so that include cycles can be detected.
     pub name: String,
     /// The file's contents.
     pub text: Vec<u8>,
@@ -89,8 +90,10 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
         Lmhosts(parts)
     }
 
-    /// Adds a line to `parts`. `block` is the open block of alternates, as
-    /// `(line number, index in parts)`.
+    /// Adds the parsed line `read` to `parts`.
+    ///
+    /// `block` is `Some` while a `#BEGIN_ALTERNATE` block is open. It then holds the line number at
+    /// which the block began, and the block's index in `parts`.
     fn add(
         &mut self,
         line: u32,

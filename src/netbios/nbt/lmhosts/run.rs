@@ -4,14 +4,17 @@ use crate::wire::lmhosts::LmhostsMapping;
 use std::collections::BTreeSet;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The mappings between two includes.
+/// A sequence of name-to-address lines in an LMHOSTS file that is not interrupted by an `#INCLUDE`
+/// or a block of alternates.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct MappingRun {
-    /// Each mapping with the number of `#PRE` lines above it in this run.
+    /// The mapping lines in file order. Each is paired with the number of `#PRE` lines that precede
+    /// it in this sequence.
     pub lines: Vec<(LmhostsMapping, u32)>,
     /// Total number of `#PRE` lines.
     pub preloads: u32,
-    /// Every name in a line, normalized to suffix `<20>`, with the index of the line.
+    /// An index for finding the lines that mention a name. Each entry is a name, with its suffix
+    /// replaced by `<20>`, and a position in `lines`.
     index: BTreeSet<(NetbiosName, usize)>,
 }
 

@@ -16,8 +16,9 @@ pub struct Lmhosts(pub(super) Vec<LmhostsPart>);
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum LmhostsPart {
     Mappings(MappingRun),
-    /// A list of files of which the first readable one is used, each with its server or `None` if
-    /// it is local. A plain `#INCLUDE` is a list of one.
+    /// Included files that are alternatives to each other, of which the first readable one is used.
+    /// Each file is paired with the server that holds it, or `None` if it is local. A plain
+    /// `#INCLUDE` is represented as a list with a single file.
     Alternates(Vec<(Option<FileServer>, Lmhosts)>),
 }
 
@@ -28,8 +29,9 @@ pub(in crate::nbt) type FileServer = (NetbiosName, Ipv4Addr);
 /// tried yet.
 type Reachability<'a> = &'a dyn Fn(FileServer) -> Option<bool>;
 
-/// The outcome of a walk, which breaks with `None` when enough has been found, or with a server
-/// that must be tried first.
+/// Controls a traversal of an LMHOSTS table. `Break(None)` ends the traversal because the answer is
+/// complete. `Break(Some(server))` interrupts it because `server` holds an included file and has
+/// not been contacted yet.
 type WalkFlow = ControlFlow<Option<FileServer>>;
 
 impl Lmhosts {
@@ -43,7 +45,8 @@ impl Lmhosts {
         all
     }
 
-    /// Returns the first server that must be tried before the whole file can be read.
+    /// Returns the first server that holds an included file and has not been contacted yet, or
+    /// `None` if there is no such server.
     pub(super) fn first_untried_server(
         &self,
         profile: &NbtProfile,
@@ -77,7 +80,8 @@ impl Lmhosts {
     ///
     /// # Errors
     ///
-    /// Returns the server that must be tried before the search can continue.
+    /// If the search reaches an included file whose server has not been contacted yet, returns that
+    /// server. The caller must contact it and search again.
     pub(super) fn search(
         &self,
         name: NetbiosName,

@@ -39,8 +39,9 @@ pub fn read_domain(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<DomainR
     builder.one_of(node, "domain", &names, none).map(DomainRef)
 }
 
-/// Gives a new host the default client of its version, unless NetBT is disabled, and records its
-/// additional names.
+/// Sets up NetBT for a newly declared host. Unless NetBT is disabled, the host gets the default
+/// client configuration of its Windows version. Also records the user name and any extra names that
+/// the host registers.
 pub(crate) fn new_client(
     builder: &mut PlanBuilder<'_>,
     host: HostRef,
@@ -174,8 +175,8 @@ pub(super) fn client_from_registry(
     (node_type, servers)
 }
 
-/// Warns about values that a step writes to the registries of `hosts` and that NetBT would reject
-/// or ignore.
+/// Checks the registry values that a step writes to `hosts`, and warns about any value that NetBT
+/// would reject or ignore.
 pub(crate) fn check_client_edit(
     builder: &mut PlanBuilder<'_>,
     hosts: &[HostRef],
@@ -213,8 +214,8 @@ fn read_suffix(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Suffix> {
     suffix
 }
 
-/// Reads the `scope` key of `table`. Returns the scope and the phrase that follows the name in a
-/// description.
+/// Reads the `scope` key of `table`. Returns the NetBIOS scope, and a phrase such as ` in scope X`
+/// to append to a name in a description. The phrase is empty if there is no scope.
 pub(crate) fn scope_of_name(builder: &mut PlanBuilder<'_>, table: &Table) -> (ScopeId, String) {
     let scope =
         table.get("scope").and_then(|node| builder.netbios_scope(node, false)).unwrap_or_default();
@@ -237,8 +238,10 @@ pub fn netbt_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
     hosts
 }
 
-/// Returns the hosts of a condition. The default is every client that can resolve names or, if
-/// there is none, every other host that can.
+/// Returns the hosts that a condition applies to, as given by its `hosts` key.
+///
+/// If the key is absent, returns all clients that can resolve names. If there are no such clients,
+/// returns all servers that can resolve names.
 pub(crate) fn querying_hosts(builder: &mut PlanBuilder<'_>, table: &Table) -> Vec<HostRef> {
     if let Some(node) = table.get("hosts") {
         return builder.host_set(node);

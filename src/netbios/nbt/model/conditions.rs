@@ -24,7 +24,8 @@ use winstorm_scenario::{
 use winstorm_sim::HostEventKind;
 use winstorm_wire::NetbiosName;
 
-/// The shortest allowed window, because each window is counted separately.
+/// The shortest `window` allowed in a `lookup_success` condition. A minimum is needed because each
+/// window is counted separately.
 const SECOND: SimDuration = SimDuration::from_secs(1);
 
 /// The NetBT conditions, most frequently used first.

@@ -17,7 +17,7 @@ pub const EVENTS: [LogEntry; 2] = [
 /// An event that concerns a host's names or lookups.
 #[derive(Copy, Clone, PartialEq, Debug)]
 pub enum NbtProtocolEvent {
-    /// A lookup with this request number has started.
+    /// A lookup has started. The fields are its request number and the name to look up.
     LookupStarted(u32, LookupTarget),
     /// A lookup has completed.
     Resolved {
@@ -25,8 +25,8 @@ pub enum NbtProtocolEvent {
         request: u32,
         /// When the lookup started.
         started: SimTime,
-        /// A range of [`winstorm_sim::HostEvents::addresses`], which is empty if the name was not
-        /// found.
+        /// The start and end index of the addresses found, within
+        /// [`winstorm_sim::HostEvents::addresses`]. The range is empty if the name was not found.
         addresses: (u32, u32),
         /// The source of the answer.
         way: LookupOutcome,

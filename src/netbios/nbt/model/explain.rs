@@ -32,8 +32,8 @@ pub fn domains(plan: &WorldPlan) -> Vec<Cells> {
     .collect()
 }
 
-/// Describes the configuration of a host's client, line by line. `whose` prefixes the changed
-/// parameters.
+/// Returns the lines that describe the configuration of a host's NetBT client. `whose` is the text
+/// that introduces the list of parameters that the scenario overrides.
 pub(crate) fn client_lines(describer: &Describer<'_>, host: HostRef, whose: &str) -> Vec<String> {
     match describer.plan.nbt_of(host) {
         Some(nbt) => {
@@ -83,7 +83,9 @@ fn client(describer: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
     text
 }
 
-/// Describes the additional names of the first host of an entry, or returns `None` if it has none.
+/// Describes the user name and extra names that `host` registers, or returns `None` if it has none.
+/// `count` is the number of hosts in the same scenario entry. If there are several, the description
+/// names `host`.
 pub fn more_names(describer: &Describer<'_>, host: HostRef, count: usize) -> Option<String> {
     let more = describer.plan.identity(host).ok()?;
     let mut names = Vec::from_iter(more.user.map(|user| format!("user {user}")));

@@ -33,8 +33,9 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// The ground truth against which lookups are classified.
 pub(super) struct NameGroundTruth {
     plan: Arc<Plan>,
-    /// The looked-up names that belong to no computer, or to one that never runs, in sorted order
-    /// and with their possible holders.
+    /// The looked-up names that cannot be checked against a single host, each with its possible
+    /// holders, sorted by name. Such a name is either not a computer name, or the name of a
+    /// computer that never runs.
     named: Vec<(NetbiosName, Holders)>,
     /// The current address of each host, by host index.
     address: Vec<Ipv4Addr>,
@@ -68,8 +69,9 @@ impl NameGroundTruth {
         }
     }
 
-    /// Returns a numeric ID for a target. Hosts are numbered first, then Network Name resources;
-    /// all other names count down from `u32::MAX`.
+    /// Returns a numeric ID for a lookup target. A host's ID is its index, and the IDs of Network
+    /// Name resources follow those of the hosts. The IDs of all other names count down from
+    /// `u32::MAX`.
     pub(super) fn number(&self, target: &LookupTarget) -> u32 {
         if let Some(place) = self.index_of(&target.name) {
             return u32::MAX - place as u32;
@@ -217,7 +219,8 @@ impl NameGroundTruth {
         }
     }
 
-    /// Returns whether the name currently has a holder that is relevant to the client's scope.
+    /// Returns whether the looked-up name currently has a live holder. If any possible holder
+    /// shares the client's NetBIOS scope, hosts in other scopes are ignored.
     fn is_currently_held(&self, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
         let scope = asked.world.host(asked.client.id()).netbios_scope();
         let shares_scope = |host: HostRef| match asked.world.host(host.id()).nbt() {
@@ -273,7 +276,7 @@ fn is_manually_assigned(holders: &Holders, address: Ipv4Addr, now: SimTime) -> b
         && given.any(|&(own, from, until)| own == address && from <= now && now < until)
 }
 
-/// Returns whether both hosts run NetBT in different scopes.
+/// Returns whether `client` and `host` both run NetBT and have different NetBIOS scopes.
 fn is_in_other_scope(client: HostRef, host: HostRef, world: &World) -> bool {
     let scope = |host: HostRef| Some(&world.host(host.id()).nbt()?.config().scope);
     scope(client).zip(scope(host)).is_some_and(|(one, other)| one != other)
@@ -286,8 +289,8 @@ pub(super) fn connects(client: HostRef, address: Ipv4Addr, now: SimTime, world: 
     })
 }
 
-/// Returns whether `address` is as good as any other address of `host`: either the client can reach
-/// it, or the client can reach none of the others.
+/// Returns whether `address` is an acceptable choice among the addresses of `host`. The choice is
+/// bad only if `client` cannot reach `address` but can reach another address of `host`.
 fn is_best_address(
     client: HostRef,
     host: HostRef,
@@ -300,8 +303,9 @@ fn is_best_address(
         || connects(client, address, now, world)
 }
 
-/// Returns whether `selected_address` is another virtual address of the host that currently has the cluster
-/// address `address`. A network name may have several addresses.
+/// Returns whether `used` is a cluster address that is currently on the same host as the cluster
+/// address `address`. A Network Name resource may have several addresses, so such an address is
+/// also a correct answer.
 fn is_sibling_virtual_address(used: Ipv4Addr, address: Ipv4Addr, world: &World) -> bool {
     let holder = |address| {
         let interface = world.net.interface_at(address)?;
@@ -319,8 +323,11 @@ fn is_up(host: HostRef, world: &World) -> bool {
     world.host(HostId(host.0)).is_up()
 }
 
-/// Returns whether `host` is running and has the name, whether in its name table, as an alias, or
-/// only nominally because NetBIOS is switched off.
+/// Returns whether `host` is running and holds the looked-up name.
+///
+/// Normally the name must be in the host's name table. If the name is an alias for the host, or the
+/// host's NetBIOS is switched off, it is enough that the host is up, has an address, and is listed
+/// in `holders`.
 fn holds(host: HostRef, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
     let live = asked.world.host(host.id());
     let Some(nbt) = live.nbt().filter(|_| !holders.aliased.contains(&host)) else {

@@ -18,7 +18,7 @@ pub(crate) struct UniqueNameHolders {
     first: Vec<Option<HostRef>>,
     /// All holders of the names that have more than one.
     several: BTreeMap<NetbiosName, Vec<HostRef>>,
-    /// The numbers of the names that each host holds, by host index.
+    /// For each host index, the names that the host holds, as IDs from the `numbers` interner.
     by_host: Vec<Vec<u32>>,
 }
 

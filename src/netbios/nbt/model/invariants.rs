@@ -20,17 +20,19 @@ use winstorm_sim::{HostEvent, HostEventKind, HostId, HostState};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// RFC 1002 5.1.1.5.
+/// The invariant that a broadcast claim fails if a host on the same subnet holds the name (RFC 1002
+/// 5.1.1.5).
 const UNIQUE_ON_SUBNET: Invariant = Invariant {
     name: "unique-on-subnet",
     description: "no host wins a name by broadcast that a neighbour holds",
 };
-/// Q155501.
+/// The invariant that an H-node tries its WINS servers before it claims a name by broadcast
+/// (Q155501).
 const SERVERS_FIRST: Invariant = Invariant {
     name: "servers-first",
     description: "no H-node starts with broadcasts while one of its WINS servers would answer",
 };
-/// RFC 1002 5.1.2.1.
+/// The invariant that a host does not use a name that its WINS server refused (RFC 1002 5.1.2.1).
 const GRANTED_ONLY: Invariant = Invariant {
     name: "granted-only",
     description: "no host uses a name that its WINS server has denied it",
@@ -48,7 +50,8 @@ struct ClaimChecker {
     claims: BTreeMap<NetbiosName, BTreeMap<HostId, OpenClaim>>,
     /// The time since which each host has held each name. Released names are not removed.
     holders: BTreeMap<NetbiosName, BTreeMap<HostId, SimTime>>,
-    /// The time when each host last started listening or may have missed a packet.
+    /// For each host, the time since which it has been listening without interruption. The time is
+    /// reset by any event that may have made the host miss a packet, such as a boot, pause or move.
     steady_since: BTreeMap<HostId, SimTime>,
     /// When each host's first claim since its boot began.
     first_claims: BTreeMap<HostId, SimTime>,
@@ -134,8 +137,9 @@ impl ClaimChecker {
         }
     }
 
-    /// Returns the invariant that a successful claim violates, with the end of a sentence that
-    /// explains why.
+    /// Checks a successful claim against the invariants. If one is violated, returns that invariant
+    /// and a clause that explains the violation. The clause is appended to "HOST holds NAME" in the
+    /// report.
     fn violation(
         &self,
         won: &WonClaim<'_>,
@@ -191,10 +195,12 @@ impl ClaimChecker {
         })
     }
 
-    /// Returns a server of the claimant that was ready but received no request.
+    /// Returns one of the claimant's WINS servers that was able to answer but received no request
+    /// for the name.
     ///
-    /// Only a host's first claims are checked, because later ones may fall into the pause after all
-    /// servers failed to respond.
+    /// Only the first claims after a host boots are checked. A later claim may legitimately skip
+    /// the servers, because a client stops contacting them for a while after all have failed to
+    /// respond.
     fn idle_server(&self, won: &WonClaim<'_>, run: &InvariantContext<'_>) -> Option<HostId> {
         let must_ask = won.nbt.node_type() == NodeType::H
             && !won.nbt.config().profile.claims_on_subnet_too

@@ -171,8 +171,9 @@ fn program(
     Some(by)
 }
 
-/// Returns whether the target's short domain name refers to the host's own DNS domain. For any
-/// other domain, the host knows only the short name.
+/// Returns whether the NetBIOS domain name in `target` denotes the domain that `host` belongs to. A
+/// host can look up only its own domain through DNS, because it knows other domains only by their
+/// NetBIOS names.
 fn is_own_domain(plan: &WorldPlan, world: &World, host: HostRef, target: LookupTarget) -> bool {
     let (asked, own) =
         (target.name.text_in(plan.code_page), plan.nbt_of(host).and_then(|nbt| nbt.domain));

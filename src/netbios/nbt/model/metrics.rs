@@ -27,8 +27,8 @@ fn has_nbt(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
     (!plan.has_nbt()).then_some("no host has NetBIOS over TCP/IP")
 }
 
-/// The event that ends a host's wait for its names: either all are registered, or the run has
-/// ended.
+/// The event that ends the measurement of a host's name registration time. Emitted when all the
+/// host's names are registered, or when the run ends before they are.
 #[derive(Clone, Debug)]
 pub(super) struct RegistrationWaitEnded;
 

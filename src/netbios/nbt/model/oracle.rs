@@ -174,8 +174,9 @@ impl NbtOracle {
         }
     }
 
-    /// Emits an event when there is a change in whether any running server knows a live host's
-    /// `<20>` name. See [`winstorm_scenario::metrics::losses`].
+    /// Checks whether any running WINS server has a correct record for `name`, and emits an event
+    /// if the result has changed. Only the `<20>` names of live hosts are tracked. See
+    /// [`winstorm_scenario::metrics::losses`].
     fn update_known(&mut self, name: &NetbiosName, world: &World, out: &mut dyn OracleSink) {
         let (Suffix::SERVER, Some(&first)) = (name.suffix(), self.servers.first()) else { return };
         let holder = self.held.of(name).iter().copied().find(|host| {

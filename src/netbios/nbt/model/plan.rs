@@ -42,15 +42,17 @@ pub struct NbtPlan {
     pub role: Role,
     /// Whether the host is the master browser of its subnet (domain `<1D>` and MSBROWSE).
     pub local_master: bool,
-    /// Whether the registry sets the node type, so that a DHCP lease cannot.
+    /// Whether the host's registry sets the node type. If so, a node type from a DHCP lease is
+    /// ignored.
     pub registry_sets_type: bool,
-    /// The scope, possibly empty, if a scenario key or the registry sets one.
+    /// The NetBIOS scope set by a scenario key or the registry, or `None` if neither sets one. An
+    /// empty scope means that the host is explicitly configured to have no scope.
     pub scope: Option<ScopeId>,
     /// The host's LMHOSTS file.
     pub lmhosts: Option<Arc<Lmhosts>>,
     /// Suffixes of the computer name to claim instead of the usual names.
     pub suffixes: Option<Vec<Suffix>>,
-    /// Services with names of their own.
+    /// The services on the host that register additional NetBIOS names, such as IIS or Exchange.
     pub services: Vec<NamedService>,
     /// The version's profile with the scenario's overrides applied.
     pub profile: NbtProfile,

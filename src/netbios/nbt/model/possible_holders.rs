@@ -26,13 +26,13 @@ pub struct LookupTarget {
     pub resource: Option<VirtualServerRef>,
 }
 
-/// A plan fact: the names that a step, workload or probe looks up.
+/// The names that a step, workload or probe looks up. Attached to that entry of the plan as a fact.
 pub(crate) struct LookedUpNames(pub Vec<LookupTarget>);
 
-/// A plan fact that assigns a name to a holder.
+/// A declaration that a host or address receives a name during the run.
 ///
-/// Steps declare this as a fact. Services that claim names while running add it to the parts of the
-/// plan.
+/// A step that assigns a name attaches this value to itself as a fact. A service that claims names
+/// while running adds the value to the plan's `parts` instead.
 #[derive(Copy, Clone, Debug)]
 pub struct NameAssignment {
     /// The assigned name.
@@ -52,12 +52,13 @@ pub enum Assignee {
     Address(Ipv4Addr),
 }
 
-/// A plan part that makes a name refer to a host, at whatever address, without being in that host's
-/// name table.
+/// A declaration in the plan that a name is an alias for a host. The name refers to the host,
+/// whatever its current address, although the name is not in the host's name table.
 #[derive(Debug)]
 pub struct NetbiosAlias(pub NetbiosName, pub HostRef);
 
-/// A plan fact: a step deletes the record of this name or releases the name.
+/// A declaration that a step releases this name or deletes its WINS record. Attached to the step as
+/// a fact.
 pub(crate) struct NameWithdrawal(pub NetbiosName);
 
 /// The possible holders of one name.
@@ -67,8 +68,9 @@ pub struct Holders {
     pub hosts: Vec<HostRef>,
     /// The hosts for which the name is only an alias.
     pub aliased: Vec<HostRef>,
-    /// Manually assigned addresses as `(address, from, until)`. They stand for hosts outside the
-    /// scenario, or for software that registers its own names.
+    /// The addresses to which the name is assigned manually, each with the start and end time of
+    /// the assignment. Such an address represents a host outside the scenario, or software that
+    /// registers its own names.
     pub addresses: Vec<(Ipv4Addr, SimTime, SimTime)>,
     /// Whether the name is a group name.
     pub group: bool,
@@ -102,8 +104,8 @@ pub(crate) trait NameHoldersExt {
     /// Returns the possible holders of each of `names`.
     fn holders(&self, names: &BTreeSet<NetbiosName>) -> BTreeMap<NetbiosName, Holders>;
 
-    /// Returns all names that may be held, for suggesting the nearest match to a name that never
-    /// is.
+    /// Returns every name that may be held during the run. Used to suggest a correction when the
+    /// scenario refers to a name that is never held.
     fn held_names(&self) -> BTreeSet<NetbiosName>;
 
     /// Calls `tell` with every assignment of a name in the scenario.

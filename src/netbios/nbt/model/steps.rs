@@ -21,7 +21,7 @@ use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{NbFlags, NodeType, PORT, compose};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// A header that announces one question but has nothing after it.
+/// A malformed name service packet. Its header announces one question, but no question follows.
 const TRUNCATED_PACKET: &[u8] = &[0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
 
 /// The NetBT steps, most frequently used first.

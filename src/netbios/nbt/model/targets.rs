@@ -17,8 +17,8 @@ struct NameReference {
     is_looked_up: bool,
 }
 
-/// Resolves `text` to lookup targets. The text is either a NetBIOS name such as `CORP#1C`, or
-/// selects hosts and then stands for their server names.
+/// Resolves `text` to the names to look up. `text` is either a NetBIOS name such as `CORP#1C`, or a
+/// host selector. A host selector yields the `<20>` name of each selected host.
 pub(crate) fn lookup_targets(
     builder: &mut PlanBuilder<'_>,
     text: &str,
@@ -35,7 +35,8 @@ pub(crate) fn lookup_targets(
     targets
 }
 
-/// Resolves `node` to a single name whose holders are checked but which is not looked up.
+/// Resolves `node` to a single NetBIOS name, for a condition that checks who holds the name without
+/// looking it up.
 pub(crate) fn held_name(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<NetbiosName> {
     let targets = targets_of(builder, node.text()?, node.span);
     let target = only_one(builder, targets, node.span)?;

@@ -57,7 +57,8 @@ pub(crate) fn warn_about_clients(builder: &mut PlanBuilder<'_>) {
     warn_too_many_domains(builder);
 }
 
-/// Warns if there are more primary controllers than fit in the answer to `*<1B>`.
+/// Warns if the scenario has more primary domain controllers than fit in a WINS server's response
+/// to `*<1B>`, the query that lists all domains.
 fn warn_too_many_domains(builder: &mut PlanBuilder<'_>) {
     let is_primary = |host: &HostRef| {
         builder.plan.nbt_of(*host).is_some_and(|nbt| nbt.role == Role::PrimaryController)
@@ -68,7 +69,7 @@ fn warn_too_many_domains(builder: &mut PlanBuilder<'_>) {
     builder.out.warn(Diagnostic::new(builder.span_of(host), message).hint(hint));
 }
 
-/// Warns about users assigned to hosts that are not part of the entry.
+/// Warns if the `user` table of a host entry names a host that the entry does not define.
 fn warn_misplaced_users(builder: &mut PlanBuilder<'_>) {
     for (first, table) in builder.first_hosts() {
         let users = table.inner("user");
@@ -94,8 +95,9 @@ fn warn_names_without_netbios(builder: &mut PlanBuilder<'_>) {
     }
 }
 
-/// Warns about lookup workloads whose hosts never run, or whose only target is the host's own name,
-/// which a host never looks up.
+/// Warns about name lookup workloads that do nothing. This is the case if none of the workload's
+/// hosts ever runs. It is also the case for a host whose only target is its own name, because a
+/// host never looks itself up.
 fn warn_idle_lookups(builder: &mut PlanBuilder<'_>) {
     for (entry, workload) in builder.named("workload").iter().zip(&builder.plan.workloads) {
         let Some(LookedUpNames(targets)) = workload.workload.facts.of().next() else { continue };
@@ -136,7 +138,8 @@ fn warn_unused_node_settings(builder: &mut PlanBuilder<'_>, host: HostRef, table
     keys.iter().for_each(|key| builder.warn_no_effect(table, key, why));
 }
 
-/// Warns about switches for features that the client does not have.
+/// Warns about NetBT settings that have no effect because the client lacks the feature that they
+/// control, such as LMHOSTS settings without an LMHOSTS file.
 fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let Some(nbt) = builder.plan.nbt_of(host) else { return };
     let has_lease = builder.plan.hosts[host.index()].address.is_unspecified();
@@ -159,8 +162,8 @@ fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Ta
     }
 }
 
-/// Warns if two hosts claim a domain's `<1D>` name on one subnet. An election would have left only
-/// one (Q102878).
+/// Warns if two hosts on one subnet are both configured as a domain's master browser, and so both
+/// claim its `<1D>` name. On a real network, an election would have left only one master (Q102878).
 fn warn_rival_masters(builder: &mut PlanBuilder<'_>) {
     let mut masters: Vec<(SubnetId, _, &str)> = Vec::new();
     // Warn at most once per entry.

@@ -35,8 +35,9 @@ pub fn lmhosts_warnings(text: &[u8], page: CodePage) -> Vec<LmhostsWarning> {
     found
 }
 
-/// Returns a message, by line number, for each unique name that appears again later with another
-/// address. The last line wins (Q142061).
+/// Finds the LMHOSTS lines whose unique name appears again on a later line with a different
+/// address. The later line overrides the earlier one (Q142061). Returns a warning message for each
+/// overridden line, keyed by line number.
 fn replaced(entries: &[LmhostsEntry]) -> BTreeMap<u32, String> {
     let mut last = BTreeMap::new();
     let mut found = BTreeMap::new();

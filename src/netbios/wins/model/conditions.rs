@@ -235,9 +235,10 @@ fn record_condition(
     })
 }
 
-/// Builds a condition that holds if `count` is in the range `within` for every server.
+/// Builds a condition that holds if, for every server, the number that `count` returns is in the
+/// range `within`.
 ///
-/// The condition is undecided while any of the servers is not running.
+/// The condition is neither true nor false while any of the servers is not running.
 fn count_condition(
     builder: &PlanBuilder<'_>,
     description: String,
@@ -313,8 +314,9 @@ fn record_at<'a>(
     wins_at(server, plan, world)?.core().names.get(name, scope)
 }
 
-/// Describes the first record, in name order, on which the first server differs from one of the
-/// others.
+/// Compares the database of the first server in `servers` with each other server's database, and
+/// describes the first record that differs, in name order. Returns `None` if all the databases
+/// agree.
 fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
     // A released record is compared in its active form, which is what partners still see.
     let looks = |server: HostRef| -> BTreeMap<(NetbiosName, ScopeId), u64> {

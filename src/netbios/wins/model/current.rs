@@ -42,8 +42,8 @@ pub fn record_count(
     wins.core().names.unsorted().filter(|record| fits(record)).count() as u64
 }
 
-/// Returns the number of name changes waiting for the host's processor, or NaN while the host is
-/// off.
+/// Returns the number of requests to change a name record that are queued for the host's processor.
+/// Returns NaN while the host is off.
 pub(crate) fn queue_length(host: &Host) -> f64 {
     let server = host.hardware().filter(|_| host.is_up());
     server.map_or(f64::NAN, |server| server.cpu().waiting(NAME_CHANGES) as f64)

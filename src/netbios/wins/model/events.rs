@@ -24,7 +24,8 @@ pub enum WinsProtocolEvent {
         /// Whether no such record existed before.
         is_new: bool,
     },
-    /// The client-visible contents of the database have changed by this difference.
+    /// The database has changed in a way that clients can see. The value is the difference between
+    /// the old and the new fingerprint (hash) of the database.
     Changed(DatabaseFingerprint),
     /// A commit became durable.
     Committed,
@@ -32,8 +33,8 @@ pub enum WinsProtocolEvent {
 
 impl ProtocolEvent for WinsProtocolEvent {}
 
-/// Returns the event log entries that WINS can write. If an event id differs in meaning between
-/// versions, NT 4.0 takes precedence.
+/// Returns the event log entries that WINS can write. If an event ID has different meanings in
+/// different versions, the NT 4.0 meaning is used.
 pub(super) fn events() -> Vec<LogEntry> {
     let mut all: Vec<LogEntry> = Vec::new();
     for version in [WinsVersion::Nt40, WinsVersion::Nt351, WinsVersion::Nt35, WinsVersion::W2k3] {
@@ -51,8 +52,9 @@ pub(super) fn events() -> Vec<LogEntry> {
 pub(super) enum RecordView {
     /// Queries for the record are answered. The fingerprint covers its name, kind and addresses.
     Active(u64),
-    /// The owner has released the record, which partners cannot know (MS-WINSRA 3.2.5.1). The
-    /// fingerprint is that of the active record.
+    /// The owner has released the record. Releases do not replicate, so partners still see the
+    /// record as active (MS-WINSRA 3.2.5.1). The value is therefore the fingerprint of the record
+    /// in its active state.
     Released(u64),
     /// The record is absent or a tombstone.
     Gone,
@@ -83,7 +85,8 @@ impl RecordView {
 pub struct DatabaseFingerprint {
     /// The XOR of the fingerprints of all records.
     pub hash: u64,
-    /// The number of records that have a fingerprint.
+    /// The number of records that contribute to `hash`, which excludes tombstones. In a difference
+    /// between two fingerprints, this is the change in that number.
     pub active: i64,
 }
 
@@ -103,15 +106,18 @@ impl DatabaseFingerprint {
     }
 }
 
-/// Tracks a database's fingerprint incrementally from the changes that its server emits.
+/// Keeps a database's fingerprint (hash) up to date by following the write operations that its
+/// server emits.
 ///
-/// Looking each record up again would cost as much as storing it.
+/// The tracker reads records from the operations, because looking each one up in the database would
+/// cost as much as storing it.
 #[derive(Debug, Default)]
 pub(crate) struct FingerprintTracker {
     /// The previous view of the record that is about to change.
     before: Option<RecordView>,
-    /// For released records that partners see differently: the fingerprint that partners know, if
-    /// any, keyed by the local one.
+    /// The released records whose contents differ from the version that partners know. The key is
+    /// the fingerprint of the local record. The value is the fingerprint of the partners' version,
+    /// or `None` if partners have no such record.
     known_as: BTreeMap<u64, Option<u64>>,
     difference: DatabaseFingerprint,
 }

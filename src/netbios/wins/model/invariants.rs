@@ -28,12 +28,14 @@ const GRANT_KEPT: Invariant = Invariant {
     name: "grant-kept",
     description: "a WINS server with strict commits starts with every name that it has granted",
 };
-/// Source: RFC 1002 section 5.1.4.1; MS-WINSRA figures 4 to 8.
+/// WINS must not give a name to another host without challenging a holder that is still running
+/// (RFC 1002 section 5.1.4.1; MS-WINSRA figures 4 to 8).
 const HOLDER_KEEPS_NAME: Invariant = Invariant {
     name: "holder-keeps-name",
     description: "WINS gives no name to another behind the back of its live holder",
 };
-/// Source: RFC 1002 section 5.1.4.1.
+/// A release request must not deactivate the record of a name that a host still holds (RFC 1002
+/// section 5.1.4.1).
 const HELD_NAME_ACTIVE: Invariant = Invariant {
     name: "held-name-active",
     description: "no release ends the record of a name that is still held",
@@ -66,7 +68,8 @@ fn has_strict_server(plan: &Plan) -> bool {
     all.any(|wins| wins.profile.commit == CommitMode::Strict)
 }
 
-/// Returns the server whose database this event wipes, if any. Its history no longer constrains it.
+/// Returns the server whose database is erased by this event, if any. The invariant checkers then
+/// discard what they have recorded about that server.
 fn wiped(host_event: &HostEvent<'_>, plan: &Plan) -> Option<Owner> {
     host_event.kind.protocol_event::<DiskWiped>()?;
     let server = plan.server_on(HostRef(host_event.host.0))?;
@@ -104,8 +107,9 @@ impl InvariantChecker for VersionChecker {
     }
 }
 
-/// A checker that tracks, per server, the registrations acknowledged to clients, for as long as
-/// their records exist.
+/// Checks that a server with strict commits does not lose acknowledged registrations when it
+/// restarts. For each server and name, the map holds the client, its address and the time of the
+/// acknowledgement. An entry is removed when its record goes away.
 #[derive(Default)]
 struct GrantChecker(BTreeMap<Owner, BTreeMap<NetbiosName, (HostId, Ipv4Addr, SimTime)>>);
 
@@ -153,7 +157,8 @@ fn resolves_to(core: &Core, name: &NetbiosName, address: Ipv4Addr) -> bool {
     registered(core, name).is_some_and(|record| record.has_address(address))
 }
 
-/// A checker that tracks, per server host, the records as they were before the current event.
+/// Checks that a running host does not lose a name that it holds. For each server host, the map
+/// holds the records as they were before the current event.
 #[derive(Default)]
 struct HolderChecker(BTreeMap<HostId, BTreeMap<NetbiosName, NameRecord>>);
 
@@ -199,7 +204,9 @@ impl InvariantChecker for HolderChecker {
     }
 }
 
-/// Describes the violation if a live holder has lost its record contrary to `rule`.
+/// Checks whether the change to the record `before` has taken the name from a running host that
+/// still holds it. Returns a description of the violation of `rule`, or `None` if there is no
+/// violation.
 fn describe_violation(
     rule: Invariant,
     before: &NameRecord,

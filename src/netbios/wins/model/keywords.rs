@@ -34,7 +34,8 @@ keyword_enum! { WinsInjectedBug {
     "release-by-stranger" => ReleaseByStranger,
 } }
 
-/// If any entry is not a valid mask, the whole list is ignored.
+/// Reads a list of special group masks. If any entry is not a valid mask, the whole list is
+/// ignored.
 impl ListItem for GroupMask {
     const LIST: Kind = List(&Text);
     fn read_item(node: &Item) -> Option<GroupMask> {

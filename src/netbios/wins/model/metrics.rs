@@ -52,25 +52,28 @@ metrics! {
         "Entries in the event log of the server's host.";
 }
 
-/// The time after start-up during which waiting for the first commit is not counted.
+/// The period after a server starts during which waits for version IDs are not counted in the
+/// metrics. Such waits are normal until the first commit has reserved some IDs.
 const STARTUP_GRACE: SimDuration = SimDuration::from_secs(1);
 
-/// An observation of a server, made by the oracle.
+/// A fact about a WINS server that the oracle has read directly from the simulated world.
 #[derive(Clone, Debug)]
 pub(super) enum ServerFinding {
     /// The server has started with this database.
     Opened(DatabaseFingerprint),
-    /// The number of name changes waiting for the server's processor, or NaN while the host is off.
+    /// The number of requests to change a name record that are queued for the server's processor,
+    /// or NaN while the host is off.
     Waiting(f64),
     /// The peak queue length, reported at the end of the run.
     LongestQueue(u64),
-    /// A record of another owner that the server should have received, directly or indirectly, but
-    /// lacks at the end of the run.
+    /// At the end of the run, the server lacks the record with this owner and version, although
+    /// replication should have delivered it, directly or through other partners.
     Lacks(Owner, VersionId),
 }
 
-/// A name, and `true` if a running server has it as its holder does or if no server needs to have
-/// it.
+/// An event that reports whether WINS has lost a name. The flag is `true` if a running server has a
+/// record that matches the name's holder, or if no server needs such a record. The flag is `false`
+/// if the name is lost.
 #[derive(Clone, Debug)]
 pub(crate) struct NameKnown(pub NetbiosName, pub bool);
 
@@ -112,10 +115,10 @@ impl ServerIndex {
         (!all.is_empty()).then_some(ServerIndex(all))
     }
 
-    /// Returns the index of the server that `host` can run.
+    /// Returns the index of the server that `host` can run, or `None` if the host cannot run one.
     ///
-    /// This is called for every event. A table indexed by host would cause a cache miss for each
-    /// client event.
+    /// This method is called for every event. It searches a short list of server hosts, because a
+    /// table indexed by host would cause a cache miss for each client event.
     #[inline]
     pub(super) fn get(&self, host: HostRef) -> Option<u32> {
         self.0.binary_search_by_key(&host, |it| it.0).ok().map(|at| self.0[at].1)

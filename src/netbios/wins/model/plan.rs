@@ -14,9 +14,10 @@ use winstorm_sim::net::SubnetId;
 /// The configuration of the WINS service on a host.
 #[derive(Clone, PartialEq, Debug)]
 pub struct WinsPlan {
-    /// The servers that this one pulls from (its push partners).
+    /// The servers that this server pulls records from. Windows calls them its push partners.
     pub pull_from: Vec<PullPlan>,
-    /// The servers that this one notifies, which then pull from it (its pull partners).
+    /// The servers that this server notifies of changes, so that they pull records from it. Windows
+    /// calls them its pull partners.
     pub push_to: Vec<PushPlan>,
     /// The delay between the start of the host's other services and the start of WINS.
     pub starts_after: SimDuration,
@@ -56,7 +57,8 @@ pub struct StaticFile {
     pub text: Vec<u8>,
 }
 
-/// The fact that a step changes the partners of this WINS server.
+/// A marker in the plan that records that a scenario step changes the replication partners of this
+/// WINS server.
 pub(crate) struct NewPartners(pub HostRef);
 
 /// A WINS server that runs as a cluster resource. The cluster plugin adds it to the plan's parts.
@@ -70,7 +72,7 @@ pub struct ClusteredWins {
     pub hosts: Vec<HostRef>,
     /// The subnets of the cluster's networks.
     pub subnets: Vec<SubnetId>,
-    /// The settings at the node that is preferred to run the server.
+    /// The WINS configuration, taken from the node that is preferred to run the server.
     pub settings: WinsPlan,
 }
 
@@ -209,7 +211,9 @@ fn wins_profile(profile: HostProfile) -> WinsProfile {
     WinsProfile::new(version, sp)
 }
 
-/// Builds the installation of a WINS service at `address`.
+/// Builds the description that the simulator needs to install a WINS service at `address`. The
+/// description includes the configuration, the partners and the static mappings to enter at the
+/// first start.
 pub fn wins_install(plan: &WorldPlan, wins: &WinsPlan, address: Ipv4Addr) -> WinsInstall {
     let files = wins.static_files.iter().map(|file| {
         let text = file.text.clone();

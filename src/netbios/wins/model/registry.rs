@@ -17,7 +17,8 @@ use winstorm_scenario::{
     known_key, service_key,
 };
 
-/// The scenario keys that have a registry equivalent: scenario key, registry key and value name.
+/// The scenario keys that have a registry equivalent. Each entry consists of the scenario key, the
+/// path of the registry key, and the name of the registry value.
 const WINS_KEYS: [(&str, &str, &str); 28] = [
     ("renewal_interval", wins::PARAMETERS, WinsParameters::REFRESH_INTERVAL),
     ("extinction_interval", wins::PARAMETERS, WinsParameters::TOMBSTONE_INTERVAL),
@@ -164,8 +165,9 @@ fn registry_partners(
     }
 }
 
-/// Locates the profile validation error `text` at the registry value that caused it, if there is
-/// one.
+/// Converts `text`, the message of a profile validation error, into a diagnostic that points at the
+/// registry value that caused the error. Returns `None` if the error does not come from a registry
+/// value.
 pub(super) fn registry_limit(
     builder: &PlanBuilder<'_>,
     description: &RegistryValues<'_>,

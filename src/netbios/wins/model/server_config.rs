@@ -25,7 +25,8 @@ use winstorm_wire::{ParsedName, Suffix};
 /// The maximum number of skipped LMHOSTS lines to report. Further ones usually have the same cause.
 const SKIPS_SHOWN: usize = 5;
 
-/// The pull and push partners of a server.
+/// The replication partners of a server: first the servers that it pulls from, then the servers
+/// that it notifies.
 pub type Partners = (Vec<PullPlan>, Vec<PushPlan>);
 
 /// Gives a new host the default WINS server for its Windows version.
@@ -165,10 +166,11 @@ fn subnet_of(builder: &PlanBuilder<'_>, host: HostRef) -> SubnetId {
     virtual_one.copied().unwrap_or(own)
 }
 
-/// Reads the configuration of server `own`, running on `host`, from `table` into `wins`.
+/// Reads a WINS server's configuration from `table` into `wins`.
 ///
-/// A clustered server is identified by the cluster's first node and is configured once for each
-/// node.
+/// `own` identifies the server, and `host` is the host that runs it. The two differ only for a
+/// clustered server, which is identified by the cluster's first node and is configured once for
+/// each node.
 pub fn read_wins_server(
     builder: &mut PlanBuilder<'_>,
     [own, host]: [HostRef; 2],
@@ -209,7 +211,8 @@ pub fn read_wins_server(
     }
 }
 
-/// Reads the pull and push partners from `table`, applying the table's defaults.
+/// Reads the partners that the server `own` pulls from and notifies. The table's `pull_interval`
+/// and `push_after_changes` apply to each partner that does not set its own value.
 pub fn read_partners(builder: &mut PlanBuilder<'_>, own: HostRef, table: &Table) -> Partners {
     let interval = table.parse("pull_interval", values::interval).unwrap_or(PULL_INTERVAL);
     let changes = update_count(builder, table, "push_after_changes").unwrap_or(UPDATE_COUNT);
@@ -230,8 +233,11 @@ pub fn read_partners(builder: &mut PlanBuilder<'_>, own: HostRef, table: &Table)
     (pulls, partners_for_direction(builder, own, table, "push_to", push))
 }
 
-/// Reads the partners for one direction: those under `partners`, then those under `key`. Each entry
-/// is a name or a table of settings.
+/// Reads either the pull partners or the push partners of the server `own`.
+///
+/// The result contains the entries of the `partners` list, which apply to both directions, followed
+/// by the entries of the list named `key`. Each entry is a server name or a table of settings, and
+/// `how` reads those settings.
 fn partners_for_direction<How>(
     builder: &mut PlanBuilder<'_>,
     own: HostRef,

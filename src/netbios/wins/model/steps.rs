@@ -184,7 +184,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
 ];
 
-/// The fact that a step adds a record to a server or removes one.
+/// A marker in the plan that records that a scenario step adds a record to a WINS server or removes
+/// one.
 pub(crate) struct RecordChanged {
     /// The server whose database changes.
     pub server: HostRef,

@@ -68,9 +68,10 @@ fn warn_citing_article(
     builder.out.warn(Diagnostic::new(span, message).hint(hint).note(source));
 }
 
-/// Warns about `<1C>` groups with more than 25 members, whether domain controllers or not.
+/// Warns about each `<1C>` group that has more than 25 members, whether or not they are domain
+/// controllers.
 ///
-/// The list holds only 25 addresses, so its contents then differ between servers.
+/// A WINS record holds only 25 addresses, so different servers then list different members.
 fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
     let mut lists: BTreeMap<NetbiosName, BTreeSet<HostRef>> = BTreeMap::new();
     let mut add = |name: NetbiosName, group: bool, host: HostRef| {
@@ -151,8 +152,8 @@ fn warn_about_partners(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &Wins
     }
 }
 
-/// Warns about static mappings for hosts that also register the name themselves, which the mapping
-/// would refuse.
+/// Warns about static mappings for hosts that also register the same name themselves. The server
+/// refuses such a host's registration because of the mapping.
 fn warn_about_statics(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsPlan) {
     for mapping in wins.statics.iter().filter(|m| m.kind == StaticType::Unique) {
         let base = String::from_utf8_lossy(mapping.name.base()).into_owned();
@@ -167,7 +168,8 @@ fn warn_about_statics(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsP
     }
 }
 
-/// Warns about which adapters a multihomed server uses for serving, responding and replicating.
+/// Warns that a WINS server with several adapters does not use all of them equally. Depending on
+/// its version, the server listens, responds or replicates only on its first adapter.
 fn warn_multihomed_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsPlan) {
     let own = &builder.plan.hosts[host.index()];
     let mut bound = own.interfaces.iter().filter(|i| i.bound);
@@ -188,7 +190,8 @@ fn warn_multihomed_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, win
     warn_citing_article(builder, builder.span_of(host), text, hint, article);
 }
 
-/// Warns if a WINS host registers with other servers, which splits its names between them.
+/// Warns if a host that runs WINS registers its own names with another WINS server. The host's
+/// names then end up split between the servers.
 fn warn_split_registration(builder: &mut PlanBuilder<'_>, host: HostRef) {
     let address = builder.plan.hosts[host.index()].address;
     let Some(nbt) = builder.plan.nbt_of(host) else { return };

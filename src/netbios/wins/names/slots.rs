@@ -13,11 +13,11 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use winstorm_base::{WallTime, prefetch_at};
 
-/// The number of slots allocated together. The table grows by at most 80 KB at a time and never
-/// moves a million records.
+/// The number of slots allocated together. Allocating in chunks lets the table grow by at most 80
+/// KB at a time, without moving its existing records.
 const SLOTS_PER_CHUNK: usize = 1024;
-/// The number of consecutive versions of one owner stored together in the pool. Replicas arrive in
-/// version order.
+/// The number of an owner's consecutive versions that the pool stores side by side in one row.
+/// Replicas arrive in version order, so successive lookups tend to use the same row.
 const VERSIONS_PER_ROW: usize = 128;
 
 /// A pool of records, keyed by owner and version, shared by all tables that hold a clone of it.
@@ -27,7 +27,7 @@ pub struct RecordPool(Arc<Mutex<PooledRecords>>);
 #[derive(Debug, Default)]
 struct PooledRecords {
     rows: BTreeMap<(u32, u64), Box<[Weak<NameRecord>; VERSIONS_PER_ROW]>>,
-    /// The number of rows that remained after the last sweep.
+    /// The number of rows that remained after unused records were last removed from the pool.
     kept: usize,
 }
 
@@ -35,8 +35,9 @@ struct PooledRecords {
 #[derive(Clone, Debug)]
 pub(super) struct SharedRecord {
     record: Arc<NameRecord>,
-    /// The time stamp in this table. If it differs from that of `record`, it also applies to the
-    /// record's member.
+    /// The record's expiry time in this table, which overrides the time stamp of the pooled
+    /// `record`. If the two differ, this value also overrides the time stamp of the record's single
+    /// member.
     stamp: WallTime,
 }
 
@@ -63,7 +64,8 @@ impl RecordSlots {
         }
     }
 
-    /// Returns the record in `slot` without copying it. Its time stamps may be another server's.
+    /// Returns the record in `slot` without copying it. If the record is shared between tables, its
+    /// time stamps may be those of another server, so do not rely on them.
     #[inline]
     pub(super) fn unstamped(&self, slot: u32) -> &NameRecord {
         match self {
@@ -81,8 +83,8 @@ impl RecordSlots {
         }
     }
 
-    /// Fills or empties `slot` and returns its previous content. `slot` may be the first slot that
-    /// has never been used.
+    /// Stores `new` in `slot`, or empties the slot if `new` is `None`, and returns the previous
+    /// content. `slot` must be an existing slot or the one just past the end.
     pub(super) fn replace(&mut self, slot: u32, new: Option<NameRecord>) -> Option<NameRecord> {
         match self {
             RecordSlots::Plain(all) => std::mem::replace(slot_mut(all, slot), new),
@@ -214,8 +216,9 @@ mod tests {
     }
 
     proptest! {
-        /// Uses few names, versions and time stamps, so that nearly identical records collide
-        /// often.
+        /// Tables that share a record pool hold the same records as tables that do not. The test
+        /// uses only a few names, versions and time stamps, so that nearly identical records often
+        /// meet in the pool.
         #[test]
         fn tables_that_share_hold_what_plain_ones_hold(steps in prop::collection::vec(
             (0..3usize, 0..2u8, 0..3u64, 0..3u64, prop::collection::vec((0..2u8, 1..3u64), 0..3)),

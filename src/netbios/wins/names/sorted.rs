@@ -7,11 +7,12 @@
 
 /// The maximum number of keys in a chunk.
 ///
-/// Large enough to keep the list of chunks short (4,000 for a million keys), and small enough that
-/// moving half a chunk costs less than the cache misses of the search.
+/// The value is large enough to keep the list of chunks short (4,000 chunks for a million keys). It
+/// is also small enough that shifting half a chunk during an insertion costs less than the cache
+/// misses of searching for the position.
 const CHUNK_KEYS: usize = 256;
-/// The size below which a chunk is merged with the next one, provided that together they fill at
-/// most half a chunk.
+/// The number of keys below which a chunk is merged with the next chunk. The merge happens only if
+/// the result is at most half full.
 const CHUNK_KEYS_MIN: usize = CHUNK_KEYS / 4;
 
 /// A sorted set of keys, stored in chunks.

@@ -123,8 +123,9 @@ pub(super) fn in_scope(scope: ReplicationScope, record: &NameRecord) -> bool {
         || record.kind == NameKind::InternetGroup
 }
 
-/// Converts a pulled record and removes unwanted members. Returns `None` if the record should not
-/// be applied.
+/// Converts a pulled record to its stored form and removes the members that were registered at
+/// banned servers. Returns `None` if the record should not be applied, for example because it is
+/// outside the replication `scope`.
 pub(in crate::wins) fn admit_replica(
     wire: &ReplicaRecord,
     owner: Owner,
@@ -138,7 +139,8 @@ pub(in crate::wins) fn admit_replica(
     (in_scope(scope, &record) && drop_unwanted_members(ctx.core, &mut record)).then_some(record)
 }
 
-/// Applies one replica.
+/// Resolves any conflict between the received replica `incoming` and the stored record of the same
+/// name, and updates the database accordingly.
 pub(in crate::wins) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
     let rules = ConflictRules::for_profile(&ctx.core.profile);
     let stored = ctx.core.names.get(&incoming.name, &incoming.scope);
@@ -200,8 +202,8 @@ pub(in crate::wins) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOu
     }
 }
 
-/// Restamps an owned record that was recovered from a partner, so that it ages as if registered at
-/// `wall`.
+/// Resets the expiry times of one of this server's own records that was recovered from a partner.
+/// The record then ages as if it had entered its current state at `wall`.
 pub fn restamp_as_owned(
     mut record: NameRecord,
     profile: &WinsProfile,
@@ -221,13 +223,14 @@ pub fn restamp_as_owned(
     record
 }
 
-/// Removes members that were registered at blocked owners. Returns `true` if the record should
-/// still be applied.
+/// Removes the members of `record` that were registered at a server on the `PersonaNonGrata` list.
+/// Returns `true` if the record should still be applied.
 ///
-/// Q312141: the lookup misses the members' owners, which puts a blocked server back into the owner
+/// With the bug in Q312141, such members are kept, and the banned server reappears in the owner
 /// table.
 ///
-/// Q312964: a list of allowed owners is not applied to group members either.
+/// If the profile has a `PersonaGrata` list of allowed owners instead, members are never removed
+/// (Q312964).
 fn drop_unwanted_members(core: &mut Core, record: &mut NameRecord) -> bool {
     let listed = matches!(record.kind, NameKind::InternetGroup | NameKind::Multihomed);
     if !listed || core.profile.persona_non_grata.is_empty() || core.profile.persona_grata.is_some()
@@ -423,10 +426,11 @@ fn join(
     ApplyOutcome::Stored
 }
 
-/// Queues release demands for the addresses of `stored`, except those that `unless` also lists.
+/// Queues a release demand for each address of `stored`. Addresses that also appear in the record
+/// `unless` are exempt.
 ///
-/// If `unless` is a group, no address is exempt: the member at that address still holds the name as
-/// a unique name.
+/// If `unless` is a group record, no address is exempt, because a host in the group would still
+/// hold the name as a unique name.
 fn demand_release(core: &mut Core, stored: &NameRecord, unless: Option<&NameRecord>) {
     let unless = unless.filter(|incoming| incoming.kind.has_single_holder());
     let kept = |address| unless.is_some_and(|incoming| incoming.has_address(address));

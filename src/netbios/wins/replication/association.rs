@@ -34,7 +34,8 @@ pub(super) enum AssociationState {
 /// The purpose of an association.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum AssociationPurpose {
-    /// Outgoing, for pulls and for notifications with opcodes 8 and 9.
+    /// An outgoing association for pulls. It also carries notifications to partners that support
+    /// persistent associations (opcodes 8 and 9).
     Pull,
     /// Outgoing, for a single notification with opcode 4 or 5. The peer then pulls over the same
     /// connection.
@@ -60,8 +61,8 @@ pub(super) struct Association {
     pub(super) reader: FrameReader,
     /// The time at which waiting for the peer times out.
     pub(super) deadline: Option<SimTime>,
-    /// Whether a request has ever been answered on this association. If so, losing it may only mean
-    /// that the peer restarted.
+    /// Whether a request has ever been answered on this association. If so, losing the connection
+    /// may only mean that the peer restarted, so it is worth reconnecting.
     pub(super) proven: bool,
 }
 

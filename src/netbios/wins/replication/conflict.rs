@@ -36,28 +36,30 @@ pub enum ReplicaDecision {
     Challenge,
     /// Merge the member lists of both records.
     Merge,
-    /// Reject the replica as invalid: this server owns it, or it is released and does not come from
-    /// the stored record's owner.
+    /// Reject the replica as invalid. A replica is invalid if it names this server as its owner. A
+    /// replica in the released state is also invalid, unless it has the same owner as the stored
+    /// record.
     Refuse,
 }
 
 /// An entry in a [`ConflictTable`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Cell {
-    /// Replace.
+    /// Replace the stored record with the incoming one.
     R,
-    /// Replace and demand release.
+    /// Replace the stored record, and demand that its holders release the name.
     D,
-    /// Keep.
+    /// Keep the stored record unchanged.
     K,
-    /// Keep with a new version.
+    /// Keep the stored record and give it a new version ID.
     V,
-    /// Keep with a new version and notify with propagation.
+    /// Keep the stored record and give it a new version ID. Then notify partners and ask them to
+    /// propagate the notification.
     P,
-    /// Replace if the incoming record accounts for all stored members; otherwise challenge the
-    /// rest.
+    /// Challenge the holders of the stored record that the incoming record does not cover. If it
+    /// covers all of them, replace the stored record without a challenge.
     C,
-    /// Merge.
+    /// Merge the member lists of the stored and the incoming record.
     M,
 }
 
@@ -78,25 +80,30 @@ pub struct ConflictRules {
     /// Whether a static and a dynamic `<1C>` record are merged rather than one being kept (3.5x,
     /// and the bug of Q219295 in 4.0 SP4).
     pub static_1c_merges: bool,
-    /// Whether the merging server takes ownership of a merged record, with a new version (4.0 SP4
-    /// and later, Q168076). Otherwise the record keeps its owner and version and does not
-    /// replicate.
+    /// Whether a server that merges two group records becomes the owner of the result and gives it
+    /// a new version ID (4.0 SP4 and later, Q168076). Otherwise, the record keeps its owner and
+    /// version, and the merged list does not replicate.
     pub merge_takes_over: bool,
-    /// Whether a holder that does not respond is also sent a release demand. MS-WINSRA specifies
-    /// this; Windows Server 2003 was observed not to do it.
+    /// Whether a holder that does not respond to a challenge is also sent a release demand.
+    /// MS-WINSRA specifies the demand, but Windows Server 2003 was observed not to send it.
     pub demand_after_silence: bool,
-    /// Whether all holders are challenged unless the replica lists them all, as observed on Windows
-    /// Server 2003. Otherwise, holders that the replica lists or that were registered at its owner
-    /// are skipped (MS-WINSRA C3, C5).
+    /// Selects which addresses of the stored record are challenged.
+    ///
+    /// If `true`, every address is challenged, as observed on Windows Server 2003. No challenge
+    /// takes place if the replica already lists every address. If `false`, addresses that the
+    /// replica lists, or that were registered at the replica's owner, are skipped (MS-WINSRA C3,
+    /// C5).
     pub asks_all_holders: bool,
-    /// Whether a response listing the addresses of both records merges them into one multihomed
-    /// record, as observed on Windows Server 2003. Otherwise the stored record is kept.
+    /// Whether the stored and the incoming record are merged into one multihomed record when a
+    /// challenge response lists the addresses of both. This was observed on Windows Server 2003. If
+    /// `false`, the stored record is kept.
     pub answer_may_merge: bool,
 }
 
 use Cell::{C, D, K, M, P, R, V};
 
-/// The table for a stored replica against another owner's replica, in NT 4.0 and later.
+/// The decision table of NT 4.0 and later for a conflict between a stored replica and an incoming
+/// replica with a different owner.
 #[rustfmt::skip]
 const REPLICA: ConflictTable = [
     // UA UT  GA GT  SA ST  MA MT    incoming / stored
@@ -114,7 +121,9 @@ const REPLICA: ConflictTable = [
     [R, R, R, R, R, R, R, R], // MT
 ];
 
-/// The table for an owned record against a replica, with the re-propagation of 4.0 SP5 (Q216585).
+/// The decision table of 4.0 SP5 and later for a conflict between a record that this server owns
+/// and an incoming replica. When an active special group meets a tombstone, the server notifies its
+/// partners (Q216585).
 #[rustfmt::skip]
 const OWN_PUSH: ConflictTable = [
     // UA UT  GA GT  SA ST  MA MT    incoming / stored
@@ -132,15 +141,16 @@ const OWN_PUSH: ConflictTable = [
     [R, R, R, R, R, R, R, R], // MT
 ];
 
-/// The table for an owned record before 4.0 SP5: an active special group rejects a tombstone
-/// without notifying partners.
+/// The decision table of NT 4.0 before SP5 for a conflict between a record that this server owns
+/// and an incoming replica. When an active special group meets a tombstone, the server keeps the
+/// group but does not notify its partners.
 const OWN_SILENT: ConflictTable = with_cell(OWN_PUSH, 6, 5, K);
 
-/// The table for a stored replica against another owner's replica, in NT 3.51 SP2 and later
-/// (Q136571).
+/// The decision table of NT 3.51 SP2 and later 3.51 service packs for a conflict between a stored
+/// replica and an incoming replica with a different owner (Q136571).
 ///
-/// Where the article does not cover two different kinds of group, its general rule "active against
-/// active: replace" applies.
+/// The article does not cover conflicts between two different kinds of group. For those, the table
+/// follows the article's general rule that an active record replaces an active record.
 #[rustfmt::skip]
 const REPLICA_NT351: ConflictTable = [
     // UA UT  GA GT  SA ST  MA MT    incoming / stored
@@ -158,12 +168,14 @@ const REPLICA_NT351: ConflictTable = [
     [R, R, R, R, R, R, R, R], // MT
 ];
 
-/// `REPLICA_NT351` with the bug of Q135277: no unique or multihomed replica replaces an active
-/// multihomed one.
+/// The decision table for conflicts between two replicas before NT 3.51 SP2. It equals
+/// `REPLICA_NT351`, except that a unique or multihomed replica never replaces an active multihomed
+/// one (the bug in Q135277).
 const REPLICA_NT35: ConflictTable = with_cell(with_cell(REPLICA_NT351, 9, 0, K), 9, 6, K);
 
-/// The table for an owned record against a replica in NT 3.5 and 3.51, where the replica wins
-/// (Q136571).
+/// The decision table of NT 3.5 and 3.51 for a conflict between a record that this server owns and
+/// an incoming replica. In these versions, an active replica replaces an active unique or
+/// multihomed record without a challenge (Q136571).
 #[rustfmt::skip]
 const OWN_NT35: ConflictTable = [
     // UA UT  GA GT  SA ST  MA MT    incoming / stored
@@ -302,11 +314,12 @@ fn decide_static(
     }
 }
 
-/// Returns the addresses of `stored` to challenge. The list is empty if `incoming` accounts for all
-/// of them.
+/// Returns the addresses of `stored` that must be challenged before the replica `incoming` can
+/// replace it. The list is empty if `incoming` covers all of them.
 ///
-/// A member is accounted for by its address. Under the MS-WINSRA rules it is also accounted for by
-/// its owner if either record is multihomed (C3 and C5).
+/// An address is covered if `incoming` also lists it. Under the MS-WINSRA rules (C3 and C5), an
+/// address that was registered at the owner of `incoming` is also covered, provided that either
+/// record is multihomed.
 pub(crate) fn challenge_targets(
     rules: &ConflictRules,
     stored: &NameRecord,
@@ -339,8 +352,9 @@ pub(crate) enum ChallengeVerdict {
         /// Whether to send release demands to the replica's holders.
         demand: bool,
     },
-    /// Keep the stored members that the replica does not account for, with a new version. Members
-    /// registered at other servers get a release demand (MS-WINSRA C5).
+    /// Keep the stored record with a new version ID, but remove the members that the replica
+    /// covers. Remaining members that were registered at other servers are sent a release demand
+    /// (MS-WINSRA C5).
     KeepNewVersion,
     /// Merge all addresses into one multihomed record with the replica's owner and version.
     Join,

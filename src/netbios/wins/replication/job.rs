@@ -29,8 +29,8 @@ pub(super) struct Job {
     /// The record requests still to be sent, or `None` until all maps have arrived.
     pub(super) plan: Option<VecDeque<Fetch>>,
     pub(super) waiting: Option<PullWait>,
-    /// The notifier's own connection, if the roles on it are reversed so that this server pulls
-    /// over it.
+    /// The connection on which the partner sent its notification, if this server must pull over
+    /// that same connection instead of opening its own.
     pub(super) reversed_stream: Option<StreamId>,
     /// Whether a lost association has already been reopened once.
     pub(super) reopened: bool,
@@ -65,10 +65,11 @@ impl Job {
         Job { kind, to_ask: to_ask.into(), ..Job::default() }
     }
 
-    /// Returns `true` if this queued pull can absorb `notification`.
+    /// Returns `true` if `notification` can be merged into this queued pull, so that it needs no
+    /// pull of its own.
     ///
-    /// The notification must be persistent, come from the same partner, and have the same
-    /// propagation settings.
+    /// The notification must have arrived on a persistent association. It must also have the same
+    /// sender, initiator and propagation flag as the notification that caused this pull.
     pub(super) fn can_absorb(&self, sender: Ipv4Addr, notification: &Notification) -> bool {
         let kind = JobKind::Notified {
             from: sender,
@@ -78,11 +79,12 @@ impl Job {
         notification.persistent && self.reversed_stream.is_none() && self.kind == kind
     }
 
-    /// Merges a partner's owner-version map into the offers, keeping the highest version for each
-    /// owner.
+    /// Records the versions offered in the owner-version map of the partner `from`. For each owner,
+    /// the pull remembers the highest version offered and which partner offers it.
     ///
-    /// On a tie the owner itself is preferred, because other servers hold only the records that won
-    /// their conflicts. Otherwise the first partner to offer the version is used.
+    /// If several partners offer the same version, the owner itself is preferred, because other
+    /// servers hold only the records that won their conflicts. Otherwise, the first partner to
+    /// offer the version is used.
     pub(super) fn offer(&mut self, from: Ipv4Addr, owners: &[OwnerRecord]) {
         for record in owners {
             let best = self.offers.entry(Owner(record.owner)).or_insert((VersionId::ZERO, from));

@@ -31,11 +31,13 @@ pub(super) enum MergedOwner {
     Stored,
 }
 
-/// Merges the special group `incoming` into `stored`, which has another owner.
+/// Merges the special group `incoming` into the group `stored`. The two records have different
+/// owners.
 ///
-/// Members that belong to the incoming record's owner and that it no longer lists are removed. For
-/// an address in both lists, the incoming member's owner wins. `takes_over` is `true` if this
-/// server may take ownership of a replica that it added members to (4.0 SP4 and later).
+/// A stored member is removed if it was registered at the owner of `incoming` and `incoming` no
+/// longer lists it. If both records list an address, the member takes its owner from `incoming`.
+/// `takes_over` is `true` if this server becomes the owner of a replica to which the merge adds
+/// members (4.0 SP4 and later).
 pub(super) fn merge(
     takes_over: bool,
     own: Owner,

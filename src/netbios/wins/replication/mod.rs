@@ -60,17 +60,17 @@ use winstorm_base::{SimDuration, SimTime, earliest};
 ///
 /// The values that Windows uses are unknown; this is Samba's request timeout.
 pub const REQUEST_TIMEOUT: SimDuration = SimDuration::from_secs(60);
-/// The maximum time between two requests from a notified peer that is pulling over the same
-/// connection.
+/// How long the server waits for the next request from a partner that it has notified. Such a
+/// partner pulls records over the connection that carried the notification.
 pub(crate) const NOTIFIED_PEER_TIMEOUT: SimDuration = SimDuration::from_mins(10);
 /// The maximum number of simultaneous associations. Further connections are closed immediately
 /// (events 4265 and 4266 in version 3.5).
 pub const ASSOCIATIONS_MAX: usize = 256;
-/// The maximum number of queued pulls. Further notifications are dropped; the next periodic pull
-/// makes up for them.
+/// The maximum number of queued pulls. While the queue is full, notifications from partners are
+/// dropped. The next periodic pull fetches the records that they announced.
 pub const JOBS_MAX: usize = 256;
-/// The maximum number of replicas waiting for a local version id. Further ones are dropped until
-/// they change again.
+/// The maximum number of received replicas that can wait for this server to have a version ID
+/// available. Further replicas are dropped, and are not received again until they next change.
 const DEFERRED_MAX: usize = 10_000;
 /// The number of pull intervals to skip once the retries for a partner are exhausted. The value
 /// that Windows uses is unknown.
@@ -89,7 +89,7 @@ struct PartnerState {
     drifts: bool,
     /// The times of recent communication failures, oldest first.
     failed_at: VecDeque<SimTime>,
-    /// The number of local version increments since the last notification.
+    /// The number of version IDs that this server has assigned since it last notified the partner.
     increments: u32,
     pending: Option<PendingPush>,
 }
@@ -128,7 +128,8 @@ impl Ctx<'_> {
         SimDuration(self.now.wall.0 % SimDuration::from_days(1).0)
     }
 
-    /// Returns which records are replicated with `partner_index` (`ReplicationType`, 4.0 and later).
+    /// Returns the set of records that are replicated with `partner` (`ReplicationType`, 4.0 and
+    /// later).
     fn scope(&self, partner: Option<&Partner>) -> ReplicationScope {
         match partner {
             _ if !self.core.profile.knows_replication_type => ReplicationScope::All,
@@ -239,8 +240,8 @@ impl Replication {
         }
     }
 
-    /// Pulls from `partner_index` at an administrator's request, or from all pull partners if it is
-    /// `None`.
+    /// Pulls from `partner` at an administrator's request. If `partner` is `None`, pulls from every
+    /// partner that is configured for pulling.
     pub(super) fn pull_now(&mut self, partner: Option<Ipv4Addr>, ctx: &mut Ctx<'_>) {
         ctx.core.counters.last.replication_admin = Some(ctx.now.wall);
         let wanted = |p: &&Partner| p.pull.is_some() && partner.is_none_or(|one| one == p.address);
@@ -249,9 +250,11 @@ impl Replication {
         self.advance(ctx);
     }
 
-    /// Notifies `partner_index` at an administrator's request, or all push partners if it is `None`.
+    /// Sends an update notification to `partner` at an administrator's request. If `partner` is
+    /// `None`, notifies every partner that is configured for notifications.
     ///
-    /// With `propagate`, only this server's own versions are announced (MS-WINSRA 3.3.5.1).
+    /// If `propagate` is `true`, the notification announces only this server's own versions
+    /// (MS-WINSRA 3.3.5.1).
     pub(super) fn push_now(
         &mut self,
         partner: Option<Ipv4Addr>,
@@ -305,8 +308,11 @@ impl Replication {
         ctx.core.settle_maximum(owner, ctx.out);
     }
 
-    /// Checks [`Core::changes`] for push triggers, retries deferred replicas and takes
-    /// [`Core::verifications_wanted`]. Called after every server input.
+    /// Does the replication work that the last server input has made necessary. The server calls
+    /// this after every input.
+    ///
+    /// Notifies partners if [`Core::changes`] calls for it, retries the replicas that were waiting
+    /// for a version ID, and starts verifying the owners in [`Core::verifications_wanted`].
     pub(super) fn after_input(&mut self, ctx: &mut Ctx<'_>) {
         if !self.recovery.is_idle() {
             self.renumber(ctx);
@@ -365,9 +371,11 @@ impl Replication {
         next
     }
 
-    /// Removes owners that have no records left, once per verification interval (event 4288).
+    /// Removes owners that have no records left on this server (event 4288). This runs once per
+    /// verification interval.
     ///
-    /// Partners are kept, because their next map would only add them again.
+    /// Owners that are replication partners are kept, because the next owner-version map from such
+    /// a partner would add it again.
     fn forget_unused_owners(&mut self, ctx: &mut Ctx<'_>) {
         self.next_owner_cleanup = Some(ctx.now.time + ctx.core.profile.verification_interval);
         let keep =
@@ -381,12 +389,14 @@ impl Replication {
         }
     }
 
-    /// Returns the number of partners that take part in replication, which may be capped (Q191428).
+    /// Returns the number of partners that take part in replication. Older versions ignore all
+    /// partners beyond the profile's `partners_max` (Q191428).
     fn usable_partner_count(&self, ctx: &Ctx<'_>) -> usize {
         self.partners.len().min(ctx.core.profile.partners_max)
     }
 
-    /// Starts an unlimited consistency check of all owners at an administrator's request.
+    /// Starts a consistency check of the replicas of all owners, at an administrator's request. The
+    /// usual limit on the number of records does not apply.
     pub(super) fn check_now(&mut self, ctx: &mut Ctx<'_>) {
         self.begin_check(None, ctx);
         self.advance(ctx);
@@ -481,11 +491,12 @@ impl Replication {
         }
     }
 
-    /// Handles a message that carries the wrong handle.
+    /// Handles a message whose association handle does not match the connection on which it
+    /// arrived.
     ///
-    /// The message is ignored, unless it is a map request with the handle of another association
-    /// with the same peer. Such a request is answered on that association, as observed on Windows
-    /// Server 2003.
+    /// The message is usually ignored. The exception is a request for the owner-version map that
+    /// carries the handle of another association with the same peer. The server answers such a
+    /// request on that other association, as observed on Windows Server 2003.
     fn wrong_handle(&mut self, stream: StreamId, message: &Message, ctx: &mut Ctx<'_>) {
         let Some(peer) = self.associations.get(&stream).map(|a| a.peer) else { return };
         let meant = self.associations.values().find(|other| {
@@ -573,8 +584,9 @@ impl Replication {
     }
 }
 
-/// Returns the Windows 2000 response to a message whose reserved word lacks the WINS bits: a
-/// negative name service response, preceded by a length and a header.
+/// Returns the response that Windows 2000 sends to a message that is not marked as a WINS message
+/// in its reserved header word. On the wire, the response is a negative name service response,
+/// preceded by a length and a header.
 fn non_wins_response() -> Message {
     Message {
         reserved: 0x8583,

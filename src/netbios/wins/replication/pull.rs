@@ -60,10 +60,12 @@ impl Replication {
         }
     }
 
-    /// Sends `partner` the record request `fetch`, or a map request if it is `None`. Opens an
-    /// association first if necessary.
+    /// Sends the next request of the current pull to `partner`. The request is for the records in
+    /// `fetch` or, if `fetch` is `None`, for the partner's owner-version map. Opens an association
+    /// first if necessary.
     ///
-    /// Afterwards the job is either waiting, or has dropped a partner that cannot be reached.
+    /// On return, the pull is waiting for the partner, or has given up on a partner that cannot be
+    /// reached.
     fn send_request(&mut self, partner: Ipv4Addr, fetch: Option<Fetch>, ctx: &mut Ctx<'_>) {
         let turned = self.current.as_ref().and_then(|job| job.reversed_stream);
         let purpose = match self.current.as_ref().is_some_and(Job::is_verification) {
@@ -267,10 +269,10 @@ impl Replication {
         ctx.observe(Observation::CaughtUp { owner, version });
     }
 
-    /// Queues a request for the remaining versions if `records` has the maximum length and may be
-    /// incomplete.
+    /// Queues another request for the rest of the version range in `fetch` if the response
+    /// `records` is full and so may have been cut short.
     ///
-    /// Returns the last version in `records` in that case, and `None` otherwise.
+    /// Returns the highest version in `records` if a request was queued, and `None` otherwise.
     fn fetch_rest(&mut self, fetch: Fetch, records: &[ReplicaRecord]) -> Option<VersionId> {
         let last = records.iter().map(|record| record.version).max().unwrap_or(0);
         let partial = records.len() >= RESPONSE_RECORDS_MAX && last < fetch.max.0;

@@ -18,8 +18,8 @@ use crate::wire::replication::{Message, Notification, OwnerRecord};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 
-/// The maximum number of failures within [`FAILURES_WINDOW`] with which a partner is still notified
-/// (MS-WINSRA `<11>`).
+/// The maximum number of communication failures that a partner may have within [`FAILURES_WINDOW`].
+/// A partner with more failures is not notified of changes (MS-WINSRA `<11>`).
 pub(super) const FAILURES_MAX: usize = 2;
 /// The period over which failures count towards [`FAILURES_MAX`].
 pub(crate) const FAILURES_WINDOW: SimDuration = SimDuration::from_mins(5);

@@ -28,8 +28,8 @@ pub(super) struct Recovery {
     /// The pull partners that have not been asked for this server's records since it started with
     /// an empty database.
     pending_partners: BTreeSet<Ipv4Addr>,
-    /// The highest version of this server in each pending partner's map, where that map has
-    /// arrived.
+    /// For each partner in `pending_partners`, the highest version of this server's records that
+    /// the partner holds. A partner appears here only after its owner-version map has arrived.
     offers: BTreeMap<Ipv4Addr, VersionId>,
     /// The version up to which the partners' copies of owned records match the local ones.
     known: VersionId,
@@ -43,7 +43,8 @@ impl Recovery {
         self.to_renumber.is_empty()
     }
 
-    /// Records the highest version of `own` in the map received from the partner `from`.
+    /// Handles the owner-version map `owners` from the partner `from` during recovery. Records the
+    /// highest version that the partner holds of the records of `own`, which is this server.
     pub(super) fn on_map(&mut self, from: Ipv4Addr, owners: &[OwnerRecord], own: Owner) {
         if !self.pending_partners.contains(&from) {
             return;
@@ -58,16 +59,17 @@ impl Recovery {
         }
     }
 
-    /// Returns the highest version to recover and the partner that offers it. Returns `None` if
-    /// there is no offer or `job` is not a standard pull.
+    /// Returns the highest version of this server's lost records that any partner holds, together
+    /// with that partner's address. Returns `None` if no partner has reported such records, or if
+    /// `job` is not a standard pull.
     pub(super) fn source(&self, job: &Job) -> Option<(VersionId, Ipv4Addr)> {
         let best = self.offers.iter().max_by_key(|&(_, &version)| version);
         let (&from, &version) = best.filter(|_| job.kind == JobKind::Standard)?;
         Some((version, from))
     }
 
-    /// Marks all partners that made an offer as done, after the best offer has been fetched up to
-    /// `upto`.
+    /// Records that this server's lost records have been fetched up to version `upto`. The partners
+    /// that offered to supply those records are not asked again.
     fn complete_offers(&mut self, upto: VersionId) {
         for from in std::mem::take(&mut self.offers).into_keys() {
             self.pending_partners.remove(&from);
@@ -90,11 +92,12 @@ impl Replication {
         }
     }
 
-    /// Compares the version counter with `seen`, the highest version of this server in the map of
-    /// partner `by`.
+    /// Compares this server's version counter with `seen`, the highest version of this server's
+    /// records that the partner `by` holds. Raises the counter if `seen` is higher.
     ///
-    /// If `seen` is higher and no owned records are being requested (`asks` is `false`), the
-    /// records entered since start-up reuse versions and are queued for renumbering.
+    /// In that case, the records entered since start-up have reused version IDs, so they are queued
+    /// to get new ones. This step is skipped if `asks` is `true`, which means that the server is
+    /// about to fetch its own records from a partner.
     pub(super) fn compare_counter(
         &mut self,
         seen: VersionId,
@@ -193,8 +196,9 @@ fn is_same(ours: &NameRecord, theirs: &NameRecord) -> bool {
         && ours.addresses().eq(theirs.addresses())
 }
 
-/// Combines a re-registered record with its recovered predecessor `lost`. Returns `None` if `ours`
-/// stays unchanged.
+/// Combines `lost`, a record recovered from a partner, with `ours`, the record that has been
+/// registered under the same name since the database was lost. Returns the record to store, or
+/// `None` if `ours` stays unchanged.
 ///
 /// A recovered static mapping takes precedence, because an administrator entered it. A recovered
 /// group supplies the members that have not registered again yet.

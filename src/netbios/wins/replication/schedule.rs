@@ -85,8 +85,8 @@ impl Replication {
         self.enqueue_standard(due);
     }
 
-    /// Schedules the pulls whose interval is measured from the end of the standard pull that has
-    /// just finished.
+    /// Schedules the next periodic pulls after a standard pull has finished. This applies only to
+    /// partners whose interval counts from the end of the previous pull (the `pulls_drift` bug).
     pub(super) fn reschedule_drifting(&mut self, ctx: &mut Ctx<'_>) {
         for (partner, state) in self.partners.iter().zip(&mut self.states) {
             if std::mem::take(&mut state.drifts) {

@@ -11,7 +11,8 @@ use crate::wire::replication::{Message, Notification, OwnerRecord};
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
 
-/// The maximum number of records in a response. A peer that receives this many requests the rest.
+/// The maximum number of records in a replication response. A peer that receives a full response
+/// sends another request for the remaining versions.
 ///
 /// The limit keeps a response below the maximum accepted message size, whatever the records
 /// contain.

@@ -37,9 +37,11 @@ struct VerificationRun {
 pub(super) struct Verification {
     run: Option<VerificationRun>,
     next_check: Option<SimTime>,
-    /// The last owner of a check that ended early.
+    /// The last owner that was verified by a consistency check that stopped at its record limit.
+    /// The next check resumes with the following owner.
     resume_after: Option<Owner>,
-    /// The round-robin counter that selects a partner for owners that are not pull partners.
+    /// A counter that selects the pull partners in turn. It is used to choose which partner to ask
+    /// when the owner being verified is not itself a pull partner.
     round_robin: usize,
 }
 
@@ -150,8 +152,8 @@ impl Replication {
         }
     }
 
-    /// Plans the request that verifies `owner`: all versions up to that of its newest active
-    /// replica.
+    /// Plans the request that verifies the replicas of `owner`. The request covers every version up
+    /// to the version of the newest active replica from that owner.
     ///
     /// Returns `None` if the owner has no active replica or there is no server to ask.
     pub(super) fn plan_verification(&mut self, owner: Owner, ctx: &mut Ctx<'_>) -> Option<Fetch> {

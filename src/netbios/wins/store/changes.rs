@@ -21,7 +21,8 @@ pub(super) struct ChangeBuffer {
     changes: usize,
 }
 
-/// A set of changes. A later change of the same record, owner or reserve replaces the earlier one.
+/// A deduplicated set of database changes. A later change to the same record, the same owner or the
+/// version reservation replaces the earlier change.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Changes {
     /// The body of each changed record by key, or `None` for a deleted record.

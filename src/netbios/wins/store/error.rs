@@ -11,7 +11,7 @@ pub enum StoreError {
     /// The file is not a winstorm WINS database.
     #[error("this file is no WINS database of winstorm")]
     Foreign,
-    /// The file at the journal's path is not a winstorm journal.
+    /// A file exists at the path of the database's journal, but it is not a winstorm journal.
     #[error("what lies beside it under the name of its journal is no journal of winstorm")]
     ForeignJournal,
     /// The file is from another version of this program.

@@ -72,8 +72,8 @@ pub(super) struct StoreJournal {
     segments: VecDeque<JournalSegment>,
     /// Whether the next frame starts a new segment.
     cut: bool,
-    /// The byte range of the last frame. It is preserved until a later frame is durable, so a
-    /// journal in use is never empty.
+    /// The byte range of the most recently written frame. That range is not overwritten until a
+    /// later frame is durable, so an open journal always contains at least one frame.
     last_frame: std::ops::Range<u64>,
     buf: Vec<u8>,
 }
@@ -113,8 +113,8 @@ impl JournalContents {
         self.frames.values().map(|frame| frame.reserved).max().unwrap_or_default()
     }
 
-    /// Returns the combined changes of all frames after sequence number `base`, and the last
-    /// sequence number.
+    /// Combines the changes of all frames whose sequence number is greater than `base`. Returns
+    /// those changes and the sequence number of the last such frame, or `base` if there is none.
     ///
     /// # Errors
     ///
@@ -150,8 +150,9 @@ impl JournalContents {
         (commits, missing)
     }
 
-    /// Returns the commits up to `base` that are still in the journal, oldest first. The database
-    /// should hold them too, but may be damaged.
+    /// Returns the commits with sequence numbers up to `base` that are still in the journal, oldest
+    /// first. The database file should already contain these commits, but they help to recover
+    /// records if that file is damaged.
     pub(super) fn commits_up_to(&self, base: u64) -> impl Iterator<Item = (u64, Changes)> + '_ {
         self.frames.range(..=base).filter_map(|(&sequence, frame)| {
             let mut changes = Changes::default();
@@ -195,11 +196,12 @@ fn checksum(frame: &[u8]) -> u32 {
 }
 
 impl StoreJournal {
-    /// Opens the journal for writing after sequence number `last`, up to which the database is
-    /// complete. The file grows in multiples of `step` bytes.
+    /// Opens the journal for writing. `last` is the sequence number of the last commit that the
+    /// database file contains. The journal file grows in multiples of `step` bytes.
     ///
-    /// Writes an empty frame durably. That frame counts as a commit: the database does not know its
-    /// sequence number yet, so it must remain until a checkpoint has written a later one.
+    /// This function durably writes one empty frame, which counts as a commit. The database file
+    /// does not record that frame's sequence number yet, so the frame is kept until a checkpoint
+    /// has recorded a later number.
     pub(super) fn begin(
         backend: Box<dyn StorageBackend>,
         found: &JournalContents,

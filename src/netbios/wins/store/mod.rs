@@ -64,11 +64,12 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::Outbox;
 
-/// The multiple of the checkpoint threshold above which a commit runs the checkpoint itself.
+/// The hard limit on the journal's size, as a multiple of the size at which a checkpoint is due. A
+/// commit that exceeds this limit runs the checkpoint itself.
 const JOURNAL_LIMIT: u64 = 4;
 
-/// The length of the magic number that starts a complete `redb` file. Zeros there mean that its
-/// creation was interrupted.
+/// The length in bytes of the magic number at the start of a `redb` file. If these bytes are all
+/// zero, the creation of the file was interrupted.
 const MAGIC_BYTES: usize = 9;
 
 /// An open WINS database.
@@ -77,7 +78,8 @@ pub struct WinsStore {
     database: Arc<Database>,
     /// Uncommitted changes, in arrival order.
     incoming: ChangeBuffer,
-    /// Uncommitted changes that a failed commit has already deduplicated.
+    /// Uncommitted changes that were moved out of `incoming` and deduplicated by a commit that then
+    /// failed.
     gathered: Changes,
     applied: u64,
     meta: Meta,
@@ -154,8 +156,8 @@ impl WinsStore {
         WinsStore { database, incoming, gathered, applied: 0, meta, journaled }
     }
 
-    /// Opens a served database and its journal, or creates an empty one. Changes that are only in
-    /// the journal are replayed into the database.
+    /// Opens a database together with its write-ahead journal, as a real server does, or creates an
+    /// empty database. Changes that are only in the journal are replayed into the database.
     ///
     /// # Errors
     ///
@@ -211,9 +213,10 @@ impl WinsStore {
         Ok(WinsStore::new(database, meta, Some(journaled)))
     }
 
-    /// Buffers a change, whose bytes are in `out`, for the next commit.
+    /// Buffers the change `op` for the next commit. The bytes that `op` refers to are in `out`.
     ///
-    /// Returns the change's ticket. Tickets count from 1 each time the database is opened.
+    /// Returns the change's ticket, which is a sequence number that starts at 1 each time the
+    /// database is opened.
     pub fn apply(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) -> u64 {
         self.applied += 1;
         self.incoming.push(op, out);
@@ -470,7 +473,8 @@ fn has_zero_magic(backend: &impl StorageBackend) -> io::Result<bool> {
     Ok(magic == [0; MAGIC_BYTES])
 }
 
-/// Truncates a file whose header `redb` had not finished. `redb` writes its magic number last.
+/// Empties the file if `redb` was interrupted while creating it, so that creation can start again.
+/// `redb` writes its magic number last, so such a file begins with zeros.
 fn start_over_if_unfinished(backend: &impl StorageBackend) -> io::Result<()> {
     if backend.len()? > 0 && has_zero_magic(backend)? {
         backend.set_len(0)?;

@@ -3,8 +3,8 @@
 use crate::wins::record::VersionId;
 use std::net::Ipv4Addr;
 
-/// The number of bytes by which the journal grows, so that its length is written only once per
-/// thousand commits.
+/// The number of bytes by which the journal file grows at a time. The step is large enough that the
+/// file's length changes only about once per thousand commits.
 const JOURNAL_STEP: u64 = 1 << 19;
 
 /// The file format version that this program writes. Files in any other format are refused.
@@ -14,19 +14,23 @@ pub(super) const FORMAT: u64 = 2;
 /// the file only at start-up, so a few pages for the upper levels of the tree suffice.
 pub(super) const CACHE_BYTES: usize = 64 * 1024;
 
-/// The page cache size of a served database. There is only one, and its checkpoints touch much of
+/// The page cache size, in bytes, of a real server's database. The cache can be large because a
+/// process has only one such database, and it needs to be large because checkpoints touch much of
 /// the tree.
 pub(super) const SERVED_CACHE_BYTES: usize = 32 << 20;
 
-/// The journal size at which a checkpoint is due.
+/// The journal size, in bytes, at which its changes are due to be written to the database file (a
+/// checkpoint).
 ///
-/// Large enough that one pass over the tree covers many commits, and small enough that the changes
-/// fit easily in memory and replay within a second.
+/// The size is large enough that one checkpoint covers many commits. It is small enough that the
+/// changes fit easily in memory and can be replayed within a second.
 pub(super) const JOURNAL_BYTES: u64 = 16 << 20;
 
-/// The amount by which the version counter advances when the versions already assigned are unknown.
+/// The amount added to the version counter when the server cannot know which versions it has
+/// already assigned, for example after a restore from a backup.
 ///
-/// This is far more than a server assigns in a year, yet negligible out of 2^64.
+/// This is far more than a server assigns in a year, yet a negligible part of the 2^64 possible
+/// versions.
 pub const VERSION_JUMP: u64 = 1 << 32;
 
 /// A summary of what a commit wrote.
@@ -43,7 +47,7 @@ pub struct CommitSummary {
     pub reserved: Option<VersionId>,
 }
 
-/// Options for opening a served database.
+/// Options for opening the database of a real server with `WinsStore::open_journaled`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct StoreOptions {
     /// The server's address. A database that belongs to another address is refused (Q140971).
@@ -57,9 +61,10 @@ pub struct StoreOptions {
     pub restored: bool,
     /// The ID to give the database if it has none. Backups inherit it.
     pub id: Option<u64>,
-    /// Whether a database that has yet to be created counts as damaged.
+    /// Whether opening fails with `StoreError::Damaged` if the database file is missing or empty.
+    /// If `false`, a new database is created.
     pub must_exist: bool,
-    /// The size of the page cache.
+    /// The size of the in-memory cache of database pages, in bytes.
     pub cache_bytes: usize,
     /// The journal size at which a checkpoint is due.
     pub journal_bytes: u64,

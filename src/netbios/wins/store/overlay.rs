@@ -22,8 +22,9 @@ pub(super) struct Overlay<B> {
 #[derive(Debug)]
 struct OverlayState {
     len: u64,
-    /// The length of the underlying file, or the shortest length it was truncated to. Beyond it,
-    /// bytes not in `pages` are zero.
+    /// The number of bytes that may still be read from the underlying file. This starts as the
+    /// file's length and shrinks when the overlay is truncated. Beyond this length, bytes that are
+    /// not in `pages` read as zero.
     below_len: u64,
     pages: BTreeMap<u64, Box<[u8]>>,
 }
@@ -113,8 +114,9 @@ impl<B: StorageBackend> StorageBackend for Overlay<B> {
     }
 }
 
-/// Splits a byte range at page boundaries. Yields the page number, the offset within the page, and
-/// the matching part of `0..len`.
+/// Splits the `len` bytes at `offset` into one piece per page. For each piece, yields the page
+/// number, the piece's offset within that page, and the piece's range within a buffer of `len`
+/// bytes.
 fn split_at_pages(
     offset: u64,
     len: usize,

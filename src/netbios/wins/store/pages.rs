@@ -17,7 +17,7 @@ pub(super) const PAGE: u64 = 4096;
 const WINDOW: u64 = 8 * PAGE;
 const LEAF: u8 = 1;
 const BRANCH: u8 = 2;
-/// The sizes in bytes of a checksum and of a page number in a branch page.
+/// The size in bytes of a checksum in a branch page.
 const CHECKSUM: usize = 16;
 const NUMBER: usize = 8;
 /// The maximum tree depth to follow. Even a tree of a billion records is no deeper.
@@ -89,7 +89,9 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
         Ok(bytes)
     }
 
-    /// Returns the tables, by name, of each readable commit slot. The current slot comes first.
+    /// Returns the root of each table, by table name, for each readable commit slot. The header of
+    /// a `redb` file has two such slots, and each describes one committed state. The current state
+    /// comes first.
     pub(super) fn tables(&self) -> Vec<BTreeMap<String, Root>> {
         let current = usize::from(self.header[9] & 1);
         let slots = [SLOTS[current], SLOTS[1 - current]];
@@ -221,7 +223,8 @@ fn root_of(definition: &[u8]) -> Option<Root> {
 /// A key and its value.
 pub(super) type PageEntry<'a> = (&'a [u8], &'a [u8]);
 
-/// Returns the in-bounds entries of a leaf page, and `true` if they are complete and sorted.
+/// Parses a leaf page and returns the entries that lie within `bytes`. The flag is `true` if no
+/// entry was out of bounds and the keys are in ascending order.
 pub(super) fn leaf(bytes: &[u8], widths: Widths) -> (Vec<PageEntry<'_>>, bool) {
     let mut entries = Vec::new();
     if bytes.len() < 4 || bytes[0] != LEAF {

@@ -46,7 +46,8 @@ pub struct SalvageReport {
     pub counter_jumped: bool,
 }
 
-/// Records by key, each with the sequence number of the commit that wrote it.
+/// A map from each record's key to the sequence number of the commit that wrote the record and the
+/// record's encoded body.
 type Records = BTreeMap<Vec<u8>, (u64, Vec<u8>)>;
 
 /// Copies everything intact in a damaged database and its journal to the empty file `target`. The
@@ -168,13 +169,13 @@ pub fn last_commit(
     Ok(complete.map(|meta| meta.sequence.max(journaled.unwrap_or(0))))
 }
 
-/// Creates a database in the empty file `target` from a backup plus all newer intact data in a
-/// damaged database and its journal. Returns the number of records. The three inputs are not
-/// modified.
+/// Creates a database in the empty file `target` from a backup, and adds any newer data that is
+/// still intact in the damaged database `file` and its `journal`. Returns the number of records.
+/// The three inputs are not modified.
 ///
-/// If the tables are intact and newer than the backup, the backup's records are not used, because
-/// deleted names would reappear. The version counter starts above every version that may have been
-/// assigned.
+/// If the tables in `file` are intact and newer than the backup, the backup's records are not used,
+/// because deleted names would reappear. The version counter starts above every version that may
+/// have been assigned.
 ///
 /// # Errors
 ///
@@ -312,8 +313,9 @@ fn read_meta(
     }
 }
 
-/// Searches every page, and the journal up to `base`, for copies of missing records. Returns the
-/// number found.
+/// Searches for copies of the records that were lost with damaged pages, and adds them to `walk`.
+/// The search covers every page of the file and the journal's commits up to sequence number `base`.
+/// Returns the number of records found.
 fn search(
     pages: &Pages<'_, impl StorageBackend>,
     found: &JournalContents,
@@ -358,9 +360,11 @@ fn search(
     Ok(copied)
 }
 
-/// Replays `commits` onto `records`, skipping changes that are not newer than the stored record.
+/// Applies the journal's `commits` to `records`. A change is skipped if the stored record comes
+/// from the same or a later commit.
 ///
-/// If the metadata is lost, the tables may be ahead of a commit that is still in the journal.
+/// Such changes occur when the database's metadata is lost, because it is then unknown which of the
+/// journal's commits the tables already contain.
 fn replay(commits: Vec<(u64, Changes)>, records: &mut Records) {
     for (sequence, changes) in commits {
         for (key, body) in changes.records {

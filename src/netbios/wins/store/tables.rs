@@ -21,7 +21,8 @@ pub(super) const OWNERS: TableDefinition<u32, u64> = TableDefinition::new("owner
 
 /// The key of the file format version.
 pub(super) const FORMAT_KEY: &str = "winstorm-wins-format";
-/// The key of the version reservation. No higher local version has ever been assigned.
+/// The `meta` table key for the end of the reserved version IDs. This server has never assigned a
+/// higher version.
 pub(super) const RESERVED_KEY: &str = "reserved-version";
 /// The key of the owning server's address.
 pub(super) const ADDRESS_KEY: &str = "server-address";
@@ -30,8 +31,9 @@ pub(super) const SEQUENCE_KEY: &str = "sequence";
 /// The key of the journal state: 1 if a journal may hold later commits, 2 in a backup, and 0 if the
 /// file is complete by itself.
 pub(super) const JOURNAL_KEY: &str = "journal";
-/// The key of the random number that identifies a served database and its backups. The entry is
-/// optional and outside the checksum, so that programs that do not know it can read the file.
+/// The `meta` table key for the random number that identifies a real server's database and its
+/// backups. The entry is optional and is not covered by the checksum, so that programs that do not
+/// know the entry can still read the file.
 pub(super) const ID_KEY: &str = "database-id";
 /// The key of the CRC-32 of all other entries.
 pub(super) const CHECK_KEY: &str = "check";
@@ -44,7 +46,8 @@ pub(super) struct Meta {
     pub id: Option<u64>,
     pub sequence: u64,
     pub journal: bool,
-    /// Whether the file is a backup. The original may have assigned further versions since.
+    /// Whether the file is a backup. If so, the server may have assigned further version IDs since
+    /// the backup was made.
     pub backup: bool,
 }
 
@@ -144,7 +147,8 @@ pub(super) fn seal(key: &[u8], sequence: u64, body: &[u8], buf: &mut Vec<u8>) {
     buf[..4].copy_from_slice(&crc.to_be_bytes());
 }
 
-/// Returns the sequence number and body of a sealed record, or `None` if it is invalid.
+/// Validates a record value that `seal` wrote, and returns its commit sequence number and its body.
+/// Returns `None` if the checksum does not match or the value is malformed.
 pub(super) fn unseal<'a>(key: &[u8], sealed: &'a [u8]) -> Option<(u64, &'a [u8])> {
     let (crc, rest) = sealed.split_first_chunk::<4>()?;
     if u32::from_be_bytes(*crc) != seal_checksum(key, rest) {
@@ -308,7 +312,8 @@ pub(super) fn load(database: &Database, newer: &[&Changes]) -> Result<LoadedStor
     Ok(loaded)
 }
 
-/// A callback that receives a key and its sealed record.
+/// A callback that receives a record's key and its stored value, which includes the checksum and
+/// sequence number that `seal` adds.
 pub(super) type Visit<'a> = dyn FnMut(&[u8], &[u8]) -> Result<(), StoreError> + 'a;
 
 /// Calls `visit` for every record.

@@ -4,9 +4,11 @@
 use super::{split_name, split_word};
 use winstorm_wire::{CodePage, ParsedName};
 
-/// Returns a warning if `line` has a comment that resembles a keyword, or a misplaced suffix.
+/// Returns a warning if the LMHOSTS `line` has a comment that looks like a misspelled keyword, or a
+/// name suffix in the wrong position.
 ///
-/// If `to_client` is set, also checks the keywords that matter to a client but not to an import.
+/// If `to_client` is `true`, also checks for misspellings of `#PRE`, `#INCLUDE` and the `ALTERNATE`
+/// keywords. These matter to a client but not to a WINS import.
 pub fn lint_line(line: &str, to_client: bool, page: CodePage) -> Option<String> {
     let of_client = |word: &str| {
         let known = ["PRE", "INCLUDE", "BEGIN_ALTERNATE", "END_ALTERNATE"].into_iter();
@@ -35,15 +37,18 @@ pub fn lint_line(line: &str, to_client: bool, page: CodePage) -> Option<String> 
     }
 }
 
-/// Returns the hex digits of an escape that ends a quoted name like a suffix but is not the 16th
-/// byte.
+/// Checks whether the quoted `name` ends with a `\0xNN` escape that was probably meant as the
+/// NetBIOS suffix, but is not in the 16th position. Returns the escape's two hexadecimal digits if
+/// so.
 fn misplaced_suffix(name: &str, page: CodePage) -> Option<&str> {
     let (_, digits) = name.strip_suffix('"')?.rsplit_once(r"\0x")?;
     let is_no_letter = digits.len() == 2 && u8::from_str_radix(digits, 16).ok()? <= b' ';
     (is_no_letter && ParsedName::parse_in(name, page).ok()?.suffix().is_none()).then_some(digits)
 }
 
-/// Returns the keyword that `word` was probably meant to be, if the difference matters.
+/// Returns the LMHOSTS keyword that `word` is probably a misspelling of. `next` is the rest of the
+/// line. Returns `None` if no keyword is similar, or if the misspelling does not change what is
+/// imported.
 fn intended_keyword(word: &str, next: &str) -> Option<String> {
     let capitals = word.to_ascii_uppercase();
     if let Some((key, name)) = word.split_once(':') {

@@ -155,7 +155,6 @@ fn push_owner(owner: &OwnerRecord, out: &mut Vec<u8>) {
     push_u32(owner.reserved, out);
 }
 
-/// A reader for replication messages.
 pub(super) type ReplicationReader<'a> = ByteReader<'a, ReplicationError>;
 
 impl BinaryFormatError for ReplicationError {

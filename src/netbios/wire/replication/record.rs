@@ -20,8 +20,9 @@ pub struct ReplicaRecord {
     pub is_static: bool,
     /// The holder's node type.
     pub node_type: NodeType,
-    /// The L bit. Senders disagree on its meaning, so ignore it; the request identifies the
-    /// record's owner.
+    /// The L bit of the record's flags. Implementations disagree on its meaning, so a receiver
+    /// should ignore it. The receiver already knows the record's owner from the request that it
+    /// sent.
     pub replica: bool,
     pub state: ReplicaState,
     /// The owner's version id.
@@ -106,8 +107,8 @@ impl ReplicaRecord {
 
     /// Returns the length of the name field in bytes, which is 17 without a scope.
     ///
-    /// NT 4.0 accepts more than 255; later systems discard a response that contains such a record
-    /// (MS-WINSRA 2.2.10).
+    /// NT 4.0 accepts name fields longer than 255 bytes. Later versions discard a whole response if
+    /// it contains such a field (MS-WINSRA 2.2.10).
     pub fn name_len(&self) -> usize {
         16 + self.scope.as_bytes().len() + 1
     }

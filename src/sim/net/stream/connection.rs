@@ -60,8 +60,8 @@ pub(super) struct Connection {
     fin_acked: bool,
     duplicate_acks: u32,
     receive_next: u32,
-    /// The total number of bytes received in order, which is the stream position that `early` is
-    /// keyed by.
+    /// The total number of bytes received in order so far. This is the stream position of the next
+    /// expected byte, on the same scale as the keys of `out_of_order`.
     received: u64,
     /// Segments that arrived out of order, keyed by stream position.
     out_of_order: BTreeMap<u64, Vec<u8>>,
@@ -72,13 +72,19 @@ pub(super) struct Connection {
     ack_now: bool,
     /// The smoothed round-trip time and its mean deviation, once measured.
     round_trip: Option<(SimDuration, SimDuration)>,
-    /// The segment being timed, as (acknowledgement number that covers it, time sent).
+    /// The measurement of the round-trip time that is in progress, if any.
+    ///
+    /// The first element is the acknowledgement number that will complete the measurement. The
+    /// second is the time at which the measured segment was sent.
     timing: Option<(u32, SimTime)>,
     rto: SimDuration,
     retries: u32,
     retransmit_at: Option<SimTime>,
     ack_at: Option<SimTime>,
-    /// The time at which `Refused`, `TimeWait` or the wait for the peer's FIN ends.
+    /// The time at which the connection's current wait ends.
+    ///
+    /// In the `Refused` state, the SYN is then sent again. In the `TimeWait` state, or while
+    /// waiting for the peer's FIN, the connection is then discarded.
     wait_until: Option<SimTime>,
 }
 
@@ -411,8 +417,10 @@ impl Connection {
         self.report_event(StreamEvent::Data(bytes.into()), out);
     }
 
-    /// Advances the close once the local FIN is acknowledged. The side that closed first waits for
-    /// late segments; the other side is removed.
+    /// Moves a closing connection to its next state once the local FIN has been acknowledged.
+    ///
+    /// If this side closed first, the connection is kept for a while to handle late segments. If
+    /// the peer closed first, returns `ConnectionFate::Gone`.
     fn finish(&mut self, now: SimTime) -> ConnectionFate {
         if self.state == TcpState::Open && self.fin_acked {
             if self.peer_closed && !self.user_closed {

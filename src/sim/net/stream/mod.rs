@@ -39,11 +39,15 @@ pub struct TcpSegment {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct TcpStreamId(pub u32);
 
-/// The parameters of a TCP stack. Fields cite their registry names under `Tcpip\Parameters`
-/// (Q120642, Q170359).
+/// The parameters of a TCP stack.
+///
+/// Where a field corresponds to a registry value under `Tcpip\Parameters`, its documentation names
+/// that value (Q120642, Q170359).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct TcpConfig {
-    /// The initial retransmission timeout, which doubles on each retry: `TcpInitialRTT`, 3 s.
+    /// The initial retransmission timeout, which doubles on each retry.
+    ///
+    /// Corresponds to the registry value `TcpInitialRTT`, whose default is 3 s.
     pub initial_rto: SimDuration,
     /// The minimum retransmission timeout once the round-trip time has been measured.
     pub rto_min: SimDuration,
@@ -53,21 +57,27 @@ pub struct TcpConfig {
     ///
     /// NT 4.0 uses 3 and gives up after 3 + 6 + 12 + 24 = 45 s. Windows 2000 uses 2 (21 s).
     pub connect_retransmissions: u32,
-    /// The number of data retransmissions before the stream times out: `TcpMaxDataRetransmissions`,
-    /// 5.
+    /// The number of times that data is retransmitted before the stream times out.
+    ///
+    /// Corresponds to the registry value `TcpMaxDataRetransmissions`, whose default is 5.
     pub data_retransmissions: u32,
     /// The number of duplicate acknowledgements that trigger a fast retransmit: `TcpMaxDupAcks`.
     pub duplicate_acks: u32,
-    /// The delay before a refused SYN is retried, up to `connect_retransmissions` times (Q175523).
+    /// The time to wait before retrying a connection attempt that the peer refused. The attempt is
+    /// retried up to `connect_retransmissions` times (Q175523).
     pub refused_retry: SimDuration,
     /// The maximum time for which an acknowledgement waits to be piggybacked on data. Every second
     /// segment is acknowledged immediately.
     pub delayed_ack: SimDuration,
-    /// The time for which a closed stream's ports remain in use: `TcpTimedWaitDelay`, 240 s.
+    /// The time for which a closed stream's ports remain in use.
+    ///
+    /// Corresponds to the registry value `TcpTimedWaitDelay`, whose default is 240 s.
     pub time_wait: SimDuration,
     /// The maximum segment size in bytes.
     pub segment_bytes_max: usize,
-    /// The maximum number of bytes in flight: `TcpWindowSize`, 8,760 on Ethernet.
+    /// The maximum number of unacknowledged bytes in flight.
+    ///
+    /// Corresponds to the registry value `TcpWindowSize`, whose default is 8,760 on Ethernet.
     pub window: u16,
     /// The size of a stream's send buffer in bytes. [`TcpStack::send`] fails beyond this limit.
     pub send_buffer_max: usize,
@@ -98,15 +108,16 @@ pub enum StreamEvent {
     Connected,
     /// The peer is not listening on the port.
     Refused,
-    /// The given peer connected to the given local listening port.
+    /// An incoming connection was established. The fields are the peer's address and port, and the
+    /// local port that accepted the connection.
     Opened(SocketAddrV4, u16),
     /// Data arrived, in order.
     Data(Box<[u8]>),
     /// The peer closed the stream and all its data has arrived. Locally buffered data is still
     /// sent.
     Closed,
-    /// The peer, or the host that now has its address, reset the stream because it does not know
-    /// it.
+    /// The remote host reset the stream because it has no record of the connection. The remote host
+    /// may be the original peer or another host that has since taken its address.
     Reset,
     /// A SYN or data went unacknowledged after the configured number of retransmissions.
     TimedOut,
@@ -133,7 +144,7 @@ pub enum StreamError {
         /// The size of the send buffer in bytes.
         limit: usize,
     },
-    /// The stack already holds the maximum number of streams, which is given.
+    /// The stack already has the maximum number of streams. The field holds that maximum.
     #[error("more than {0} streams")]
     TooManyStreams(usize),
 }
@@ -197,10 +208,10 @@ impl TcpConfig {
         TcpConfig { connect_retransmissions: 2, duplicate_acks: 2, ..TcpConfig::NT40 };
 }
 
-/// Returns the reset with which a running host answers a segment for an unknown stream. Hosts
-/// without a stack use this function too.
+/// Returns the header of the reset segment with which a running host answers a segment that belongs
+/// to no known stream. Hosts without a TCP stack answer in the same way.
 ///
-/// Returns `None` if the packet is not TCP or is itself a reset.
+/// Returns `None` if the received packet is not TCP or is itself a reset.
 pub(crate) fn reset_for_unknown_stream(
     header: &PacketHeader,
     payload_len: usize,
@@ -339,10 +350,11 @@ impl TcpStack {
         id
     }
 
-    /// Updates the deadline index after a stream was changed or removed.
+    /// Updates the time-ordered index of deadlines after the stream `id` has changed or been
+    /// removed.
     ///
-    /// Closed streams linger for minutes, so scanning all streams for each segment would be too
-    /// slow.
+    /// The index avoids scanning all streams for each segment. A scan would be too slow, because
+    /// closed streams linger for minutes.
     fn update_deadline(&mut self, id: TcpStreamId) {
         let next = self.connections.get(&id).and_then(Connection::next_deadline);
         let old = match next {
@@ -360,7 +372,8 @@ impl TcpStack {
         self.connections.get(&stream).map(|connection| connection.local)
     }
 
-    /// Returns the number of streams, including those that only wait for late segments.
+    /// Returns the number of streams. The count includes closed streams that are kept only to
+    /// acknowledge late segments.
     pub fn stream_count(&self) -> usize {
         self.connections.len()
     }
