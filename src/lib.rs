@@ -77,7 +77,8 @@ pub mod language {
     pub use winstorm_scenario::parameters::Setting;
     pub use winstorm_scenario::{Diagnostic, Keyword, KeywordReader, keyword, table_keyword};
 
-    /// Parsers for the values of the corresponding [`Kind`]s, for use with [`Table::parse`].
+    /// Parsers for scenario values such as addresses, sizes and times. Each parses the values of
+    /// one [`Kind`], and can be passed to [`Table::parse`].
     pub mod values {
         pub use winstorm_scenario::values::{
             address, bandwidth, cidr, interval, odds, range, signed, size, time,

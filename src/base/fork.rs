@@ -19,7 +19,8 @@ pub struct Fork {
     salt: u64,
 }
 
-/// The default fork lies at the end of time, so a run never switches to different random numbers.
+/// The default fork is at the maximum time, so it never takes effect and the run keeps its original
+/// random numbers.
 impl Default for Fork {
     fn default() -> Fork {
         Fork { at: SimTime::MAX, salt: 0 }
@@ -34,19 +35,21 @@ impl Fork {
     }
 }
 
-/// The switch that all random streams of a forked run share. While the switch is active, the
-/// streams yield the fork's numbers instead of their ordinary ones.
+/// A flag that switches all random streams of a run to the alternative number sequence of a fork.
+/// All streams of a forked run share one such flag.
 #[derive(Debug)]
 pub(super) struct ForkSwitch {
     pub(super) fork: Fork,
-    /// Whether the streams currently yield the fork's numbers.
+    /// Whether the random streams currently yield the fork's numbers instead of their ordinary
+    /// ones.
     ///
-    /// The flag is atomic only so that streams are `Send`. A single thread makes all draws of a
-    /// run.
+    /// The flag is atomic only so that the streams are `Send`. A run uses them from a single
+    /// thread.
     is_active: AtomicBool,
 }
 
-/// A guard that makes every random stream of one run yield different numbers until it is dropped.
+/// A guard that switches all random streams of a run to an alternative sequence of numbers.
+/// Dropping the guard switches them back.
 #[derive(Debug)]
 pub struct ForkGuard {
     switch: Arc<ForkSwitch>,
@@ -60,7 +63,10 @@ impl Drop for ForkGuard {
 }
 
 impl ForkSwitch {
-    /// Creates an inactive switch, or returns `None` if the fork is never reached.
+    /// Creates the switch that turns on the alternative random numbers of `fork`. The switch is
+    /// initially off.
+    ///
+    /// Returns `None` for the default fork, which never takes effect.
     pub(super) fn new(fork: Fork) -> Option<Arc<ForkSwitch>> {
         (fork != Fork::default()).then(|| Arc::new(ForkSwitch { fork, is_active: false.into() }))
     }
@@ -69,7 +75,8 @@ impl ForkSwitch {
         ForkGuard { switch: self.clone(), was_active: self.is_active.swap(true, Ordering::Relaxed) }
     }
 
-    /// Scrambles `bits` with the fork's salt while the fork is active.
+    /// Returns the random `bits` mixed with the fork's salt if the fork is active, or unchanged
+    /// otherwise.
     pub(super) fn apply(&self, bits: u64) -> u64 {
         if self.is_active.load(Ordering::Relaxed) { mix_bits(bits ^ self.fork.salt) } else { bits }
     }

@@ -209,8 +209,8 @@ mod tests {
     use std::collections::BTreeMap;
 
     proptest! {
-        /// Uses few hashes for many slots, to cause long probe sequences and wrap-around at the end
-        /// of the table.
+        /// Checks that the index behaves like a map. Many slots are given the same hash, to cause
+        /// long probe sequences that wrap around the end of the table.
         #[test]
         fn behaves_as_a_map(steps in prop::collection::vec((any::<bool>(), 0..60u32), 1..400)) {
             let mut index = HashIndex::default();

@@ -34,7 +34,7 @@ struct RunRandomness {
 pub struct Odds {
     /// The number of successes per `denominator` trials.
     pub numerator: u32,
-    /// The number of trials. Zero means that the event never occurs.
+    /// The denominator of the ratio. If it is zero, the probability is zero.
     pub denominator: u32,
 }
 

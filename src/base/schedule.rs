@@ -40,7 +40,8 @@ pub struct Event {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct TimerId(pub u32);
 
-/// A FIFO event queue with a constant delay, such as that of a link or subnet.
+/// The identifier of a channel, which is a first-in, first-out event queue with a constant delay,
+/// such as that of a link or subnet.
 ///
 /// Events in a channel become due in the order in which they were scheduled, so they need no
 /// sorting.
@@ -64,8 +65,8 @@ pub trait Scheduler {
     fn arm(&mut self, timer: TimerId, at: SimTime);
     /// Cancels the timer's deadline, if it has one.
     fn cancel(&mut self, timer: TimerId);
-    /// Mixes `word` into two running hashes: the digest of the running actor and the digest of the
-    /// whole run.
+    /// Adds `word` to the digest of the current actor and to the digest of the whole run. A digest
+    /// is a running hash that shows whether two runs were identical.
     fn fold(&mut self, word: u64);
 }
 

@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-/// The number of seeds below which an unoptimised build does not reduce a test's seed count. The
-/// number is small because such builds run ten times slower.
+/// The minimum number of seeds to which an unoptimised build reduces a randomized test. The number
+/// is small because such builds run ten times slower.
 const SEEDS_MIN: u64 = 10;
 
 /// Returns the seeds that a randomized test should run with.

@@ -26,7 +26,8 @@ pub enum BrowserInput<'a> {
         /// The UDP payload.
         bytes: &'a [u8],
     },
-    /// A broadcast to port 137 or 138 reached this adapter; see [`BrowserOutput::Sniff`].
+    /// A broadcast to port 137 or 138 arrived on the adapter with this index. This input is
+    /// delivered only if enabled with [`BrowserOutput::Sniff`].
     Woken(u8),
     /// An event occurred on the stream with this ID.
     Stream(u32, SessionEvent<'a>),
@@ -35,8 +36,8 @@ pub enum BrowserInput<'a> {
     /// The first adapter has a new address. The adapter's browser restarts, but the interval
     /// between its announcements is not reset.
     Moved(Ipv4Addr),
-    /// The browser is started (`true`) or stopped (`false`). The server keeps announcing itself
-    /// (MS-BRWS 3.3.7).
+    /// Starts (`true`) or stops (`false`) the browser. The host continues to announce itself as a
+    /// server in either case (MS-BRWS 3.3.7).
     Runs(bool),
     /// The host becomes the primary domain controller (`true`) or a backup domain controller
     /// (`false`).
@@ -74,8 +75,9 @@ pub enum BrowserOutput {
     StreamClose { stream: u32 },
     /// Makes a request to NetBT.
     Call(NameCall),
-    /// Subscribes to or unsubscribes from broadcasts with this [topic](super::topic_of). Delivering
-    /// all broadcasts regardless is harmless.
+    /// Subscribes to broadcasts with this [topic](super::topic_of) if `on` is `true`, and
+    /// unsubscribes otherwise. The host may ignore subscriptions and deliver every broadcast to the
+    /// browser.
     Listen { adapter: u8, topic: NetbiosName, on: bool },
     /// Enables or disables the delivery of [`BrowserInput::Woken`].
     Sniff { adapter: u8, on: bool },
@@ -172,7 +174,8 @@ pub enum BrowserEvent {
     PromotionFailed = 8009,
     /// The browser forced an election at startup (Q160969).
     ElectionAtStart = 8015,
-    /// Promotions keep failing, and further failures are not logged (Q143153).
+    /// The browser has repeatedly failed to become the master browser, and will not log further
+    /// failures (Q143153).
     PromotionsFail = 8019,
     /// The master's list could not be fetched (Q135404).
     FetchFailed = 8021,
@@ -201,7 +204,8 @@ pub enum ElectionStep {
     /// The browser outranks a rival and stays in the election. The fields are the rival's name and
     /// the attribute that decided the comparison.
     Outranks(NetbiosName, ElectionGround),
-    /// The browser ranks this rival higher and withdraws.
+    /// A rival outranks the browser, so the browser withdraws. The fields are the rival's name and
+    /// the attribute that decided the comparison.
     Outranked(NetbiosName, ElectionGround),
     /// The browser gives up the election, because it has sent the maximum number of election frames
     /// and a rival still has not yielded.

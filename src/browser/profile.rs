@@ -84,8 +84,8 @@ profile! {
         // The registry values of Q134985 were introduced in NT 3.51 SP5.
         let exchange = mins(if samba || (version, service_pack) < (Nt351, 5) { 15 } else { 12 });
     }
-    /// Whether the host takes part in elections, and whether it maintains a list without being
-    /// asked.
+    /// The host's `MaintainServerList` setting. The setting determines whether the host takes part
+    /// in browser elections, and whether it keeps a browse list without being asked to.
     maintain_server_list: MaintainServerList = match nt && role >= DomainRole::BackupController {
         true => MaintainServerList::Yes,
         false => MaintainServerList::Auto,
@@ -96,13 +96,14 @@ profile! {
     preferred_master: Option<bool> = None;
     /// The most significant byte of the election criteria.
     os_level: u8 = if samba { 20 } else if dos { 1 } else if server { 32 } else { 16 };
-    /// Hidden: the host sends no host announcements (Q136712).
+    /// Whether the host is hidden, which means that it sends no host announcements (Q136712).
     hidden: bool = false;
     /// The comment shown beside the host's name in browse lists.
     comment: String = if samba { "Samba 4.17.12-Debian" } else { "" }.to_string();
     /// LMAnnounce: the host also sends LAN Manager announcements (Q127789).
     lm_announce: bool = false;
-    /// The announced server type, without the role bits (seen).
+    /// The server type that the host announces, excluding the bits for its browser role. The values
+    /// come from network captures.
     server_type: ServerType = ServerType(match version {
         Wfw => 0x2003,
         W95 | W98 => 0x0040_2003,
@@ -111,7 +112,8 @@ profile! {
         _ if server => 0x9003,
         _ => 0x1003,
     });
-    /// The OS version in announcements (seen; chosen for Windows for Workgroups).
+    /// The OS version that the host states in its announcements. The values were observed on real
+    /// systems, except that the value for Windows for Workgroups is assumed.
     os_version: [u8; 2] = match version {
         Wfw => [1, 51],
         W95 | W98 | Nt40 => [4, 0],
@@ -129,12 +131,13 @@ profile! {
         W95 | W98 => BROWSER_VERSION_95,
         _ => BROWSER_VERSION_NT,
     };
-    /// Whether the browser fills in frames as the Windows NT family does in network captures. Also
-    /// enables the event log.
+    /// Whether the browser writes to the event log and formats its frames as the Windows NT family
+    /// does.
     ///
-    /// Such a browser uses NT's envelope around each frame, sends no update count, and states
-    /// version 3.10 in domain announcements. It sets the WINS bit in all election criteria and
-    /// sends announcement requests to the group's `<00>` name.
+    /// As seen in network captures, such a browser wraps each frame in the same headers as NT,
+    /// sends no update count, and states version 3.10 in domain announcements. It also sets the
+    /// WINS bit in all election criteria and sends announcement requests to the group's `<00>`
+    /// name.
     nt_family: bool = nt;
     /// The flags in datagram headers. If `None`, they are derived from the node type.
     datagram_flags: Option<DatagramFlags> = match version {
@@ -145,14 +148,15 @@ profile! {
     /// The delay from NetBT startup to the browser's first frame. The Windows value is an
     /// assumption, chosen so that the server name is registered before the frame is sent.
     start_delay: SimDuration = secs(if samba { 0 } else { 3 });
-    /// The intervals between the first announcements, in minutes (MS-BRWS 3.2.6, Q234870, seen,
-    /// measured).
+    /// The intervals between the first announcements, in minutes. The values come from MS-BRWS
+    /// 3.2.6, Q234870, network captures and measurements of nmbd.
     first_periods: Vec<u8> = match version {
         Samba => vec![1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11],
         _ if old => vec![1, 1, 2, 4, 8],
         _ => vec![4, 8],
     };
-    /// Announce: the announcement interval after `first_periods` is exhausted.
+    /// The regular interval between announcements, used after the initial intervals in
+    /// `first_periods`. Corresponds to the `Announce` setting.
     announce: SimDuration = mins(if dos { 15 } else { 12 });
     /// AnnDelta: the maximum time by which an announcement may be early (Q127789).
     announce_delta: SimDuration = secs(if nt { 3 } else { 0 });
@@ -163,7 +167,7 @@ profile! {
     wrap_storm: SimDuration =
         secs(if nt && (version, service_pack) < (Nt351, 2) { 330 } else { 0 });
     /// The intervals between a master's first domain announcements, in minutes. Later intervals are
-    /// 15 minutes (Resource Kit, MS-BRWS 3.3.6, seen).
+    /// 15 minutes. The values come from the Resource Kit, MS-BRWS 3.3.6 and network captures.
     first_domain_periods: Vec<u8> = match version {
         _ if dos => vec![2, 4, 8],
         _ if nt5 => vec![1, 1, 5, 5, 10, 10],
@@ -173,12 +177,13 @@ profile! {
     search_tries: u8 = if nt5 || dos { 4 } else { 3 };
     /// The wait after each search for the master.
     search_wait: SimDuration = SimDuration::from_millis(if dos { 10_000 } else { 1500 });
-    /// The delay before the master or a PDC sends an election frame (Resource Kits; seen).
+    /// The delay before the master or a PDC sends an election frame. The values come from the
+    /// Resource Kits and from network captures.
     master_delay: DurationRange =
         if old { millis(200, 200) } else if nt5 { millis(12, 110) } else { millis(100, 100) };
     /// The delay before a backup browser sends an election frame.
     backup_delay: DurationRange = if old { millis(400, 400) } else { millis(200, 600) };
-    /// The delay before any other browser sends an election frame.
+    /// The delay before a browser that is not a master, PDC or backup sends an election frame.
     potential_delay: DurationRange = if old { millis(800, 800) } else { millis(800, 3000) };
     /// Whether the winner of the last election sends its frames one second apart (MS-BRWS 3.3.6).
     winner_slows_down: bool = !old;
@@ -186,9 +191,11 @@ profile! {
     /// browser always sends election frames one second apart and waits one second after the last
     /// frame. It starts its own elections without a delay.
     elects_by_seconds: bool = nt5 || version == W98;
-    /// Whether the browser starts its own elections with a frame that cannot win (seen).
+    /// Whether the browser starts its own elections with a frame that cannot win, as seen in
+    /// network captures.
     opens_with_empty_frame: bool = version == W98;
-    /// The delay from registering the master names to the first master announcement (seen).
+    /// The delay from registering the master names to the first master announcement, as seen in
+    /// network captures.
     first_master_announcement: DurationRange =
         if nt5 { millis(12_000, 20_000) } else if dos { millis(50, 50) } else { millis(0, 0) };
     /// Whether a master sends an election request when it shuts down (MS-BRWS 3.3.7, note 62).
@@ -200,8 +207,9 @@ profile! {
     backups_max: u8 = if samba { 0 } else if nt5 { 3 } else { u8::MAX };
     /// How long a browser must have been master before it promotes backups (MS-BRWS note 54).
     draft_after: SimDuration = mins(15);
-    /// A master that knows fewer servers than this names only itself when a client asks for the
-    /// list of backup browsers (MS-BRWS note 50).
+    /// The number of servers that a master must know before it refers clients to its backup
+    /// browsers. Below this number, the master answers a backup list request with only its own name
+    /// (MS-BRWS note 50).
     alone_below: u32 = if matches!(version, Xp | W2k3) { 11 } else { 0 };
     /// BackupPeriodicity: the interval between a backup browser's fetches of the master's list. On
     /// Windows, a fetched entry expires after three such intervals, whether a backup or a master
@@ -213,10 +221,11 @@ profile! {
     /// Samba's `max ttl` setting. Entries fetched from another browser expire after three times
     /// this duration, as measured on nmbd.
     max_ttl: Option<SimDuration> = samba.then_some(SimDuration::from_days(3));
-    /// Whether the host looks up `<1B>` names, as a master and as a client (Q117633, Q120151).
+    /// Whether the host looks up the domain master browser by its `<1B>` name, both when it is a
+    /// master browser and when it is a client (Q117633, Q120151).
     knows_domain_master: bool = version != Wfw;
-    /// Whether a master that finds no `<1B>` name queries the domain controllers in the `<1C>`
-    /// group (Q150800).
+    /// Whether a master browser that cannot resolve the domain master's `<1B>` name falls back to
+    /// querying the domain controllers in the `<1C>` group (Q150800).
     asks_controllers: bool = nt;
     /// Whether a promoted domain controller ignores master announcements until it restarts
     /// (Q130401).
@@ -246,14 +255,15 @@ profile! {
     restrict_anonymous: bool = false;
     /// KeepConn: how long an idle session stays open (Q134985).
     keep_connection: SimDuration = mins(if nt { 10 } else { 0 });
-    /// How long a client waits for a backup list (MS-BRWS 3.1.6; seen).
+    /// How long a client waits for the list of backup browsers. The values come from MS-BRWS 3.1.6
+    /// and from network captures.
     backup_list_wait: SimDuration =
         SimDuration::from_millis(if nt5 { 4250 } else if dos { 2000 } else { 1000 });
     /// Whether a client that retries a backup list request reuses the token of its first request,
     /// as seen in network captures.
     repeats_token: bool = nt5;
-    /// Whether a client queries the `<1B>` name of its own domain as well as the `<1D>` name
-    /// (seen).
+    /// Whether a client queries the `<1B>` name of its own domain as well as the `<1D>` name, as
+    /// seen in network captures.
     asks_own_domain_master: bool = matches!(version, W2k | W2k3);
     /// Whether the browser is Samba's nmbd, which has its own election logic and timers.
     nmbd: bool = samba;

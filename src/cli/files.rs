@@ -37,8 +37,8 @@ impl PathArgument {
 enum FileIdentity {
     /// Device and inode number, which are shared by all hard and symbolic links to a file.
     Inode(u64, u64),
-    /// The canonical folder joined with the file name, for a file that does not exist yet or has no
-    /// inode number.
+    /// The canonical path of the file's folder, followed by the file name. Used for a file that
+    /// does not exist yet or has no inode number.
     Name(PathBuf),
 }
 

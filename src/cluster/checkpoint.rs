@@ -81,7 +81,7 @@ struct CheckpointSlot {
     changed: bool,
     /// The time at which the next save is due.
     due: Option<SimTime>,
-    /// Whether a final save must follow the operation in progress.
+    /// Whether the registry key must be saved one last time after the current operation finishes.
     last_save: bool,
 }
 
@@ -108,7 +108,8 @@ pub(super) struct Checkpoints {
     slots: Vec<Option<CheckpointSlot>>,
     waits: BTreeMap<ResourceId, Wait>,
     adding: BTreeMap<u32, PendingAdd>,
-    /// The requesters waiting for the first save of a key, by slot index.
+    /// The requester that is waiting for each checkpoint's first save, keyed by the checkpoint's
+    /// index in `slots`.
     asked: BTreeMap<usize, Proposer>,
     /// Checkpoint file writes that are no longer awaited but may still complete, keyed by ticket
     /// number. Each value holds the resource, the checkpoint number and the digest of the written
@@ -120,9 +121,9 @@ pub(super) struct Checkpoints {
 impl Checkpoints {
     /// Updates this node's checkpoints to match `listed`, the list in the cluster database.
     ///
-    /// When a checkpoint has been removed, the node that holds the quorum deletes its file. A node
-    /// that was saving the checkpoint deletes the file too, because that node may be the last to
-    /// learn of the removal.
+    /// The file of a removed checkpoint is deleted if this node holds the quorum or was saving that
+    /// checkpoint. The second case is needed because the saving node may be the last to learn of
+    /// the removal.
     pub(crate) fn load(
         &mut self,
         listed: Vec<ListedCheckpoint>,
@@ -424,8 +425,10 @@ impl Checkpoints {
         self.complete_waits(step);
     }
 
-    /// Starts watching the registry key of the checkpoint at index `at`, once its restore has ended
-    /// and before the resource starts. Does nothing if the `restore_after_online` bug is injected.
+    /// Starts watching the registry key of the checkpoint at index `at` for changes. This happens
+    /// after the key is restored and before the resource starts.
+    ///
+    /// Does nothing if the `restore_after_online` bug is injected.
     fn begin_watch(&mut self, at: usize, step: &mut ClusterContext<'_>) {
         let ClusterInjectedBugs { restore_after_online, .. } = step.config.profile.planted;
         if !restore_after_online {
@@ -458,7 +461,8 @@ impl Checkpoints {
         }
     }
 
-    /// Handles a change below a watched key. The watch has fired and must be re-armed.
+    /// Schedules a save of the checkpoint at index `at` after its registry key has changed, and
+    /// resumes watching the key.
     fn signalled(&mut self, at: usize, step: &mut ClusterContext<'_>) {
         let Some(slot) = self.slots.get_mut(at).and_then(Option::as_mut) else { return };
         if !slot.watched {

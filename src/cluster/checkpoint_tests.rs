@@ -128,8 +128,8 @@ impl CheckpointLab {
         self.signals();
     }
 
-    /// Sets many values of the key to one number, so that a mixture of two states can be
-    /// distinguished from both.
+    /// Sets many registry values under the test key to `value`. A partly written checkpoint then
+    /// differs from both the old and the new state.
     fn fill(&mut self, value: u32) {
         for name in 'a'..='p' {
             let name = name.to_string();
@@ -398,11 +398,11 @@ fn a_file_that_is_missing_leaves_the_key_alone() {
     assert_eq!((lab.get(KEY), lab.event_ids().len()), (Some(1), 0));
 }
 
-/// Performs three saves after the initial one, the last when the resource goes offline, and cuts
-/// the power during save number `save`.
+/// Saves a checkpointed key repeatedly, and cuts the power during save number `save`. Saves are
+/// numbered from 0 to 3, and save 3 happens when the resource goes offline.
 ///
-/// Returns the key's digests at the previous save and at the power cut, and another node that has
-/// restored the file.
+/// Returns the key's digests at the previous save and at the interrupted save. Also returns a
+/// second node that has restored the key from the checkpoint file.
 fn cut_at(profile: &ClusterProfile, save: u32, tear: Tear) -> ([u64; 2], CheckpointLab) {
     let mut lab = CheckpointLab::new(profile.clone(), &[KEY]);
     lab.fill(100);
@@ -440,7 +440,8 @@ fn a_power_cut_at_any_save_leaves_the_old_state_or_the_new() {
     }
 }
 
-/// NT 4.0 writes in place and accepts whatever it can read as the saved state.
+/// Checks that on NT 4.0 a power cut can leave an undetected mixture of old and new values in a
+/// checkpoint. NT 4.0 overwrites the file in place and does not validate it when restoring.
 #[test]
 fn a_power_cut_on_nt40_leaves_an_undetected_mixture() {
     for save in 1..=3 {
@@ -500,8 +501,9 @@ fn a_damaged_file_is_event_1024_or_on_nt40_loaded_as_it_is() {
     }
 }
 
-/// Each resource has its own file, and a restore does not count as a change (SDK: use different
-/// keys).
+/// Two resources that checkpoint the same registry key overwrite each other's data, which is why
+/// the SDK advises using different keys. Each resource has its own checkpoint file, and restoring
+/// one does not count as a change to the key.
 // cluster rule: checkpoint/shared-key
 #[test]
 fn two_resources_with_one_key_overwrite_each_other() {
@@ -554,8 +556,8 @@ fn a_deleted_checkpoint_leaves_no_file() {
     assert_eq!(lab.files.len(), 0);
 }
 
-/// The node that runs the resource learns of the deletion last, after it has recreated the file
-/// that the quorum owner deleted.
+/// A node may still be saving a checkpoint after the quorum owner has deleted it, and so recreate
+/// its file. The node must delete the file again when it learns of the deletion.
 #[test]
 fn a_node_still_saving_a_deleted_checkpoint_deletes_its_file() {
     for (watches, left) in [(true, 0), (false, 1)] {
@@ -581,8 +583,8 @@ fn a_key_that_is_not_there_cannot_be_added() {
     assert_eq!(lab.answers, [(1, Err(errors::FILE_NOT_FOUND))]);
 }
 
-/// Compares with a model that has one value per key: the value that the file must hold once no work
-/// is left.
+/// Checks that, after random activity, each checkpoint file ends up holding the last state of its
+/// registry key.
 // cluster rule: Q174070/offline
 #[test]
 fn whatever_happens_while_online_the_last_state_is_saved() {

@@ -80,7 +80,8 @@ events! {
     /// The interface's node has been lost.
     1126 InterfaceUnreachable { node: NodeId, network: NetworkId } "an interface cannot be reached"
     1135 NodeRemoved { node: NodeId } "a node was removed from the cluster"
-    /// `resource` is one of the resources that ran in the monitor.
+    /// `resource` identifies one of the resources that were running in the resource monitor when it
+    /// died.
     1146 ResourceMonitorDied { resource: ResourceId } "a resource monitor died, and another is started"
     1148 LogFatal "the quorum log is damaged or missing, and the cluster service does not start without"
 }

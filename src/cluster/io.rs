@@ -30,7 +30,7 @@ pub enum Part {
     Disks,
     /// Arbitration and the quorum log.
     Quorum,
-    /// The node's local copy of the cluster database.
+    /// The component that maintains the node's local copy of the cluster database.
     Database,
     /// Registry checkpoints.
     Checkpoints,
@@ -67,8 +67,9 @@ pub enum ClusterInput<'a> {
     },
     /// The service is asked to stop gracefully.
     Stop {
-        /// Whether the system is shutting down. Heartbeats then stop first, and resources have a
-        /// time limit (Q252974).
+        /// Whether the service is stopping because the whole system is shutting down. In that case,
+        /// the node stops its heartbeats first, and resources have only a limited time to go
+        /// offline (Q252974).
         shutting_down: bool,
     },
     /// A datagram arrived on the cluster port.
@@ -193,7 +194,8 @@ pub enum ScsiCommand {
     ResetDisk,
     /// Check whether this node may use the disk, without reserving it (TEST UNIT READY).
     Test,
-    /// Mount the volume, checking it as the resource's properties specify.
+    /// Mount the volume. The fields control whether chkdsk runs first and whether its result can
+    /// prevent the mount.
     Mount {
         /// Whether a dirty volume is mounted without a check.
         skip_chkdsk: bool,
@@ -470,8 +472,8 @@ pub enum GiveUpReason {
         /// The period over which restarts are counted, from the resource's RestartPeriod property.
         within: SimDuration,
     },
-    /// The restart threshold is exceeded, and the group has failed over more often than its
-    /// FailoverThreshold allows.
+    /// The resource has used up its restarts, and its group has failed over more often than the
+    /// FailoverThreshold property allows.
     Failovers {
         /// The number of failovers that the group's FailoverThreshold property allows.
         allowed: u32,
@@ -489,7 +491,7 @@ pub enum GiveUpReason {
 pub enum SaveCause {
     /// The key was added to the resource's list.
     Added,
-    /// The subtree changed while the resource was online.
+    /// The checkpointed registry key, or something under it, changed while the resource was online.
     Changed,
     /// The resource is going offline.
     Offline,
@@ -524,9 +526,9 @@ pub enum ClusterObservation {
     /// After a regroup, this node is the locker (the node that orders global updates) and is about
     /// to bring the members up to date. Every member has reported the last update that it applied.
     Repairs {
-        /// The highest sequence number among the members' latest updates.
+        /// The highest sequence number that any member has applied.
         newest: u64,
-        /// The lowest sequence number among the members' latest updates.
+        /// The sequence number of the last update applied by the member that is furthest behind.
         oldest: u64,
     },
     /// A regroup has begun.

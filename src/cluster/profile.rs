@@ -56,17 +56,19 @@ profile! {
     version: ClusterVersion = version;
     /// The service pack that the defaults were taken from.
     service_pack: u8 = service_pack;
-    /// The maximum number of supported nodes. Larger clusters can be simulated as studies.
+    /// The maximum number of nodes that this Windows version supports. Larger clusters can still be
+    /// simulated as experiments.
     nodes_max: u8 = match version { Nt40 => 2, W2k => 4, W2k3 => 8 };
 
     /// The interval between heartbeats on an interface (KB 892422).
     heartbeat: SimDuration = SimDuration::from_millis(1200);
     /// The number of missed heartbeats after which an interface is suspect (event 1123).
     interface_lost_after: u32 = 2;
-    /// The number of heartbeats missed on every interface after which a node counts as dead.
+    /// The number of heartbeats that a node must miss on every interface before it is considered
+    /// dead.
     ///
-    /// NT 4.0 uses one silent check interval of 2.4 s, so detection takes 2.4 to 3.6 s. This is
-    /// from recollection and is not published.
+    /// NT 4.0 declares a node dead after 2.4 s without a heartbeat, so detection takes 2.4 to 3.6
+    /// s. The NT 4.0 figure is from recollection and is not published.
     node_lost_after: u32 = if version == Nt40 { 2 } else { 6 };
     /// The interval of the timer that drives a regroup, the protocol by which nodes agree on a new
     /// membership. The 300 ms default comes from the FTCS-28 paper (1998); no value is published
@@ -119,9 +121,11 @@ profile! {
     reservation_renewal: SimDuration = SimDuration::from_secs(3);
     /// How long a challenger waits between its bus reset and its reservation (KB 309186).
     challenge_wait: SimDuration = SimDuration::from_secs(7);
-    /// The minimum duration of an arbitration on every node, including the quorum owner, so that
-    /// all nodes have decided before any takes data disks. Zero gives the unsafe behaviour of NT
-    /// 4.0 (Q289863).
+    /// The minimum time that a node spends arbitrating for the quorum, even if it already owns the
+    /// quorum.
+    ///
+    /// The wait ensures that all nodes know the outcome before any node takes over data disks. Zero
+    /// gives the unsafe behaviour of NT 4.0 (Q289863).
     arbitration_min: SimDuration = SimDuration::from_secs(if from(W2k, 1) { 7 } else { 0 });
     /// The maximum duration of an arbitration.
     arbitration_max: SimDuration = SimDuration::from_secs(20);
@@ -148,11 +152,11 @@ profile! {
     /// The Windows 2000 event help states that an owner paused for that long loses the disk. How
     /// the owner detects this is not published.
     late_renewal_is_loss: bool = from(W2k, 0);
-    /// Whether the bus is reset once per disk to be taken over, instead of once for all (Q234544,
-    /// before SP5).
+    /// Whether a node that takes over several disks resets the bus once for each disk, instead of
+    /// once in total (Q234544, before SP5).
     reset_for_each_disk: bool = !from(Nt40, 5);
-    /// Whether the quorum owner skips waiting for a challenge from a node that announced its
-    /// shutdown (KB 309186).
+    /// Whether the quorum owner assumes that a node that announced its shutdown will not contest
+    /// the quorum disk. The owner then does not wait for that node's challenge (KB 309186).
     trusts_announced_shutdown: bool = from(W2k3, 0);
     /// Whether a quorum owner with no working client network lets another node take the quorum disk
     /// (KB 286342).
@@ -183,8 +187,9 @@ profile! {
     bad_checkpoint: BadLogPolicy =
         if from(W2k, 0) && !from(W2k3, 1) { BadLogPolicy::Refuse }
         else { BadLogPolicy::Rebuild };
-    /// Whether a quorum resource without any cluster files counts as new, so that the node's own
-    /// copy is used (Q217147, Q243195). Otherwise its log counts as missing.
+    /// Whether a quorum resource that holds no cluster files is treated as new (Q217147, Q243195).
+    /// If `true`, the node uses its own copy of the database. If `false`, the quorum log is treated
+    /// as missing.
     empty_quorum_is_new: bool = true;
     /// Whether a forming node always uses the database from the quorum's checkpoint and log, even
     /// if the node's own copy is newer (Q216064). If `false`, the newer of the two is used, which
@@ -193,9 +198,10 @@ profile! {
     /// Whether the log and checkpoint are replaced atomically. Otherwise they are overwritten in
     /// place, and a power cut can tear them.
     quorum_files_atomic: bool = from(W2k, 0);
-    /// Whether the cluster hive is checkpointed every time a node goes down. If `false`, a
-    /// checkpoint is taken only when the loss of a node turns quorum logging on. If `true`, the log
-    /// cannot contain the duplicate sequence numbers described in patent US6449734.
+    /// Whether the cluster hive is checkpointed every time a node goes down. Doing so prevents the
+    /// duplicate sequence numbers described in patent US6449734.
+    ///
+    /// If `false`, the loss of a node causes a checkpoint only if it also turns quorum logging on.
     checkpoint_at_every_node_down: bool = false;
     /// Whether a checkpoint is taken when the service stops on the quorum owner (Q238173; not
     /// published for versions after NT 4.0).
@@ -203,11 +209,11 @@ profile! {
     /// Whether the shutdown checkpoint ignores registry errors and leaves a damaged file (Q238173,
     /// before SP6).
     shutdown_checkpoint_unchecked: bool = !from(Nt40, 6);
-    /// Whether a database change that does not fit in the full quorum log is left out of the new
-    /// log that replaces it (Q225081, Q257897).
+    /// Whether a database change is lost when it does not fit in the quorum log and the log is
+    /// replaced with a new one (Q225081, Q257897).
     ///
-    /// This is an interpretation, because the articles do not state what is lost. The articles also
-    /// name Windows 2000, although the default applies only to NT 4.0.
+    /// The articles do not say what is lost, so this behaviour is an interpretation. It is on by
+    /// default only for NT 4.0, although the articles also name Windows 2000.
     full_log_drops_change: bool = version == Nt40;
     /// Whether every periodic checkpoint falsely reports a missing checkpoint with event 1015
     /// (Q233349, SP5).
@@ -216,7 +222,8 @@ profile! {
     /// The delay before a background thread writes a database change to CLUSDB, the node's own copy
     /// of the database. Q262832 shows that the thread exists, but its interval is not published.
     database_flush: SimDuration = SimDuration::from_secs(5);
-    /// Whether CLUSDB is replaced atomically. Otherwise a power cut can tear it (Q216064).
+    /// Whether the node's cluster database file (CLUSDB) is replaced atomically. If not, a power
+    /// cut can leave the file partly written (Q216064).
     database_atomic: bool = from(W2k, 0);
 
     /// The default interval of a resource's quick LooksAlive poll.
@@ -291,8 +298,8 @@ profile! {
     planted: ClusterInjectedBugs = ClusterInjectedBugs::default();
 }
 
-/// Switches for bugs that no real version had. A scenario injects them to show that an invariant
-/// catches each one, and a sweep over many runs measures how quickly.
+/// Switches that enable artificial bugs, which no real Windows version had. A scenario enables them
+/// to test that the invariants detect each bug, and to measure how quickly.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct ClusterInjectedBugs {
     /// The registry watch is re-armed only after the save completes, so changes in between are

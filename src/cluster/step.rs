@@ -13,7 +13,8 @@ use std::collections::VecDeque;
 use winstorm_base::{Now, Outbox};
 use winstorm_registry::KeyPath;
 
-/// The time, configuration, outbox and notice queue that a part uses while it handles one input.
+/// The context that a component of the cluster service uses while it handles one input. Provides
+/// the current time, the configuration, and the queues for outputs and notices.
 pub(super) struct ClusterContext<'a> {
     pub now: Now,
     /// The cluster's initial configuration.
@@ -32,7 +33,7 @@ pub(super) enum Notice {
     // From the membership.
     /// Send a message to a node, reliably and in order.
     Rpc { to: NodeId, kind: RpcKind, body: Vec<u8> },
-    /// A message arrived from a part of the service on another node.
+    /// A message has arrived from the cluster service on the node `from`.
     RpcArrived { from: NodeId, kind: RpcKind, body: Vec<u8> },
     /// The regroup needs to know which node holds the quorum. Arbitrate and reply with
     /// `Arbitrated`.
@@ -50,7 +51,8 @@ pub(super) enum Notice {
     /// The join failed. Either the member that was asked to admit this node refused permanently,
     /// for example with error 5075 or 5, or too many attempts failed.
     JoinRefused { error: ClusterError },
-    /// A node is joining through this one and needs the database and the state of the parts.
+    /// This node is admitting `joiner` to the cluster and must send it a snapshot of the database
+    /// and of each component's state.
     SnapshotWanted { joiner: NodeId },
     /// The sponsor's snapshot has arrived. Load it, then call `Membership::on_snapshot_loaded`.
     SnapshotArrived { members: NodeSet, sequence: u64, bytes: Vec<u8> },
@@ -68,8 +70,8 @@ pub(super) enum Notice {
     DatabaseReady { epoch: u64, sequence: u64, hive: Vec<u8> },
     /// The forming node cannot obtain the newest database.
     CannotForm { error: ClusterError },
-    /// Logging of the database change with this sequence number has finished. `Ok` means that it is
-    /// in the quorum log or does not need to be.
+    /// The attempt to write database change number `sequence` to the quorum log has finished. The
+    /// result is `Ok` if the change was logged or did not need logging.
     Logged { sequence: u64, result: Result<(), ClusterError> },
     /// The quorum's files are closed, so the service may release the quorum resource and stop.
     QuorumClosed,
@@ -87,7 +89,8 @@ pub(super) enum Notice {
     /// Write this change to the quorum log, if this node holds the quorum and logging is on.
     /// Answered by `Logged`.
     WriteLog { sequence: u64, changes: Vec<DbChange> },
-    /// An update that this node proposed has been applied on all members, or never will be.
+    /// The outcome of an update that this node proposed. If `result` is `Ok`, all members have
+    /// applied the update. Otherwise, the update will never be applied.
     Proposed { asker: Proposer, result: Result<(), ClusterError> },
 
     // From the failover manager.
@@ -95,14 +98,16 @@ pub(super) enum Notice {
     Propose { asker: Proposer, update: Update },
     /// Restore the resource's checkpointed registry keys, then reply with `Restored`.
     RestoreKeys { resource: ResourceId },
-    /// The restore of the keys has succeeded or failed (event 1024), and the resource may start.
+    /// The attempt to restore the resource's checkpointed registry keys has finished. The resource
+    /// may start even if the attempt failed (event 1024).
     Restored { resource: ResourceId },
     /// The resource is online: watch its keys.
     WatchKeys { resource: ResourceId },
-    /// The resource is offline or has failed. Save its keys if `save` is set, stop watching them,
-    /// then reply with `Saved`.
+    /// A request to stop watching the registry keys of a resource that has gone offline or failed.
+    /// If `save` is set, the keys are saved first. The reply is `Saved`.
     SaveKeys { resource: ResourceId, save: bool },
-    /// The save of the keys has succeeded or failed.
+    /// Saving the resource's registry keys has finished, whether or not it succeeded. This is the
+    /// reply to `SaveKeys`.
     Saved { resource: ResourceId },
     /// Reserve and mount the disk of a Physical Disk resource.
     TakeDisk { disk: DiskId, skip_chkdsk: bool, conditional_mount: bool },
@@ -112,10 +117,11 @@ pub(super) enum Notice {
     AllOffline,
     /// Ownership of a group has passed to the node `to`.
     GroupMoved { group: GroupId, to: NodeId },
-    /// A resource of this node has fully stopped. Remove it from the database on behalf of `asker`.
+    /// Remove a resource from the cluster database, now that it has fully stopped on this node.
+    /// `asker` identifies who requested the deletion.
     DeleteResource { asker: Proposer, resource: ResourceId },
-    /// Add the key to the checkpoint list of a resource that this node owns, and save it, on behalf
-    /// of `asker`.
+    /// Adds `key` to the checkpointed registry keys of `resource`, and saves the key. This node
+    /// owns the resource, and `asker` made the request.
     AddCheckpoint { asker: Proposer, resource: ResourceId, key: KeyPath },
 
     // From any part.
@@ -123,12 +129,14 @@ pub(super) enum Notice {
     Halt(HaltReason),
 }
 
-/// The originator of a global update, used to route the result back.
+/// The component that proposed a global update, and that therefore receives the result.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Proposer {
-    /// The failover manager, with its own request number.
+    /// The failover manager proposed the update. The value is the number that the failover manager
+    /// gave its request.
     Failover(u32),
-    /// The registry checkpoint part, with its own request number.
+    /// The component that manages registry checkpoints. The value is the number that this component
+    /// gave its request.
     Checkpoints(u32),
     /// The logic that joins or forms a cluster.
     Node(u32),

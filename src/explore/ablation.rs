@@ -36,8 +36,9 @@ pub struct EntryDependents {
 }
 
 impl EntryDependents {
-    /// Returns `true` if the entry's `background` key contradicts the analysis. An entry must have
-    /// the key exactly when no expectation depends on it.
+    /// Returns `true` if the scenario marks this entry incorrectly. An entry should have the
+    /// `background` key if no expectation depends on the entry, and should not have the key
+    /// otherwise.
     pub fn is_wrong(&self, plan: &Plan) -> bool {
         self.dependents.is_empty() == plan.background_of(self.entry).is_none()
     }
@@ -86,7 +87,10 @@ pub fn without_each_entry(
     });
 }
 
-/// Compares the outcomes of a scenario's runs. The first outcome is that of the unchanged run.
+/// Determines which expectations fail when each scenario entry is removed.
+///
+/// `outcomes` holds the results of the unchanged run, followed by the results of one run per
+/// removed entry.
 fn compare_outcomes(plan: &Plan, mut outcomes: Vec<Vec<ExpectationResult>>) -> AblationResult {
     let whole = outcomes.remove(0);
     let missed = |(entry, left): (EntryRef, Vec<ExpectationResult>)| {
@@ -137,11 +141,10 @@ fn time_of_moment(plan: &Plan, moment: Moment) -> SimTime {
     }
 }
 
-/// Returns `true` if `expect` only confirms that a step of `entry` was executed.
+/// Returns `true` if the expectation `expect` merely reads back what a step of `entry` wrote.
 ///
-/// This is the case if the expectation reads the same value or record that the step writes, on the
-/// same hosts. In addition, no other entry may take effect between the step and the last moment
-/// checked.
+/// The expectation must read the same value or record on the same hosts. No other scenario entry
+/// may take effect between the step and the end of the check.
 ///
 /// For a name record, the check must also end within one minute of the step. After that,
 /// replication partners or the record's host may have changed the record.

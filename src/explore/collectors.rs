@@ -46,7 +46,8 @@ pub(super) struct Collectors {
 }
 
 enum CollectorState {
-    /// The collectors run on this thread. `unqueried` counts the events since the last query.
+    /// The collectors run on the simulation's thread. `unqueried` is the number of events since
+    /// their results were last requested.
     Inline { set: CollectorSet, unqueried: usize },
     /// The collectors run on the worker thread.
     Worker(CollectorWorker),
@@ -61,7 +62,8 @@ impl CollectorState {
 struct CollectorWorker {
     batch: HostEventBatch,
     to: SyncSender<HostEventBatch>,
-    /// Returns processed batches, so that their memory can be reused.
+    /// The channel on which the worker thread sends back processed batches, so that their memory
+    /// can be reused.
     spare: Receiver<HostEventBatch>,
     thread: JoinHandle<CollectorSet>,
 }
@@ -80,8 +82,10 @@ impl Collectors {
         Collectors { state: CollectorState::inline(set), may_use_worker }
     }
 
-    /// Passes an event to the collectors. `place` is the current length of the timeline. `trace`
-    /// receives their notes, but only while they run inline.
+    /// Passes an event to the metric collectors. `place` is the current length of the timeline.
+    ///
+    /// `trace` is called with each note that the collectors produce, unless they are running on the
+    /// worker thread.
     #[inline]
     pub(super) fn on_event(
         &mut self,

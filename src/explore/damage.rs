@@ -23,7 +23,8 @@ const MEASURED_MAX: usize = 200;
 struct Damage {
     from: SimTime,
     until: SimTime,
-    /// The latest start time of a lookup that counts against the occurrence.
+    /// The cut-off time for attributing lookups to this fault occurrence. Lookups that start later
+    /// are not counted.
     aftermath: SimTime,
     detect: Distribution,
     unresolved: Distribution,
@@ -100,7 +101,7 @@ impl Damages {
         }
     }
 
-    /// Returns the number of occurrences that have metrics.
+    /// Returns the number of fault occurrences whose damage is measured.
     pub(super) fn measured(&self) -> usize {
         self.0.len()
     }

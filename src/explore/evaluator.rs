@@ -22,7 +22,8 @@ use winstorm_sim::{HostEvent, HostEventKind, World};
 /// The way in which a condition is tracked during a run.
 enum Tracking {
     Signal(Signal),
-    /// Lookups are counted per interval and evaluated at the end.
+    /// The condition limits a count of lookups, and is evaluated at the end of the run. The fields
+    /// are the time intervals and the lookups counted in each.
     Tally(Vec<(SimTime, SimTime)>, Vec<CountedLookups>),
     /// The condition is evaluated at the end, from the metrics alone.
     Metric,
@@ -35,15 +36,14 @@ struct Expectation {
     plan: Arc<ExpectPlan>,
     mode: Mode,
     tracking: Tracking,
-    /// For a condition that is evaluated per host, whether it currently holds on each host. The
-    /// list is indexed by host, with `None` for hosts that the condition does not cover.
+    /// The condition's current value on each host, indexed by host, if the condition is evaluated
+    /// per host. An item is `None` if the condition does not apply to that host.
     ///
-    /// The field `good` counts the `Some(true)` items, so a change on one host requires checking
-    /// only that host.
+    /// The `good` field holds the number of `Some(true)` items.
     members: Vec<Option<bool>>,
     good: usize,
-    /// Checks for the steps that this goal is waiting on. The time allowed for the goal starts only
-    /// when all of these steps have taken full effect.
+    /// The checks that tell whether each step that this goal waits for has taken full effect. The
+    /// goal's time limit starts only when all of the checks pass.
     awaits: Vec<EffectCheck>,
     /// The time and description of lookups that may have violated the expectation, kept for the
     /// failure report. Only the earliest such lookups and the most recent one are kept.
@@ -54,14 +54,14 @@ struct Expectation {
 pub(super) struct Evaluator {
     plan: Arc<Plan>,
     expectations: Vec<Expectation>,
-    /// The number of goals that are waiting for an executed step to take full effect before their
-    /// allowed time starts.
+    /// The number of goals whose time limit has not started yet. Each of these goals is waiting for
+    /// a step that has been executed but has not yet taken full effect.
     awaiting: usize,
-    /// The pending times at which to record the state of a condition, each with the index of its
-    /// expectation.
+    /// The future times at which an expectation's condition must be examined, each paired with the
+    /// index of that expectation.
     ///
-    /// The times are the starts or deadlines of the expectation's intervals. An expectation can
-    /// fail at such a time without any event occurring.
+    /// Each time is the start or the deadline of an interval in which the expectation applies. An
+    /// expectation can fail at such a time even if no event occurs.
     observations: BTreeSet<(SimTime, usize)>,
 }
 
@@ -163,10 +163,11 @@ impl Evaluator {
         }
     }
 
-    /// Prepares the goals whose `after` key refers to the step at `index`, either by its label or
-    /// by its time. Call this just before the step is executed.
+    /// Makes the goals that follow the step at `index` wait until the step has taken full effect.
+    /// Call this just before the step is executed.
     ///
-    /// If the step removes something, those goals cannot be reached until the removal is complete.
+    /// A goal follows the step if its `after` key gives the step's label or time. For example, if
+    /// the step removes something, the goal cannot be reached until the removal is complete.
     pub(super) fn before_step(&mut self, index: usize, world: &World) {
         let step = &self.plan.steps[index];
         let same = [Moment::Step(StepRef(index as u32)), Moment::At(step.at)];
@@ -472,9 +473,11 @@ impl Expectation {
 }
 
 impl Tracking {
-    /// Returns the times at which the expectation can fail even though the condition's value does
-    /// not change. These are the interval starts for `always` and `never`, and the interval ends
-    /// for `reach` and `goal`.
+    /// Returns the times at which the expectation can fail merely because a checked interval begins
+    /// or ends.
+    ///
+    /// For `always` and `never`, these are the starts of the intervals. For `reach` and `goal`,
+    /// they are the ends.
     fn edges(&self) -> Vec<SimTime> {
         let Tracking::Signal(signal) = self else { return Vec::new() };
         match (&signal.truth, signal.mode) {
@@ -484,8 +487,9 @@ impl Tracking {
         }
     }
 
-    /// Creates the tracking that counts lookups in `stretches`, or in the windows into which they
-    /// are divided.
+    /// Creates a tracker that counts lookups in each of the time intervals `stretches`. If `tally`
+    /// specifies a window length, the intervals are divided into windows, and each window is
+    /// counted separately.
     fn tally(tally: &Tally, stretches: &[(SimTime, SimTime)]) -> Tracking {
         let mut stretches: Vec<_> = match tally.window {
             Some(window) => stretches.iter().flat_map(|&s| windows_of(s, window)).collect(),
@@ -496,11 +500,11 @@ impl Tracking {
         Tracking::Tally(stretches, counted)
     }
 
-    /// Returns `true` if the state from before a step could wrongly satisfy this condition, so that
-    /// a goal must wait for the step to take effect.
+    /// Returns `true` if a goal with this condition must wait for a step to take effect. Without
+    /// the wait, the state left over from before the step could satisfy the goal.
     ///
-    /// Returns `false` for conditions on log entries, losses and violations. Such things happen
-    /// while the step is taking effect, so they are counted from the moment the step is executed.
+    /// Returns `false` for conditions on log entries, losses and violations, because these can
+    /// occur while the step is still taking effect.
     fn can_hold_before(&self) -> bool {
         match self {
             Tracking::Signal(signal) => !signal.silence_counts,
@@ -509,7 +513,8 @@ impl Tracking {
         }
     }
 
-    /// Restricts the tracking to the interval `stretch`.
+    /// Restarts the tracking of the condition so that it covers only `stretch`, a pair of start and
+    /// end times. Kinds of tracking that always count from the start of the run are unchanged.
     fn restart(&mut self, how: &ConditionEvaluation, stretch: (SimTime, SimTime)) {
         match (&mut *self, how) {
             (Tracking::Signal(signal), _) => signal.restart(stretch),

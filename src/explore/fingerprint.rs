@@ -15,8 +15,10 @@ use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 /// named later are only examples.
 const HOSTS_MAX: usize = 2;
 
-/// A class of failure, displayed as `one-holder/node/during-fault`. The roles are omitted if the
-/// failure names no host.
+/// A summary of a failure, used to classify similar failures together.
+///
+/// The display form, such as `one-holder/node/during-fault`, begins with the violated property and
+/// the roles of the hosts involved. The roles are omitted if the failure names no host.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Fingerprint {
     /// The short name of the invariant, or the title of the expectation.
@@ -28,10 +30,10 @@ pub struct Fingerprint {
     pub phase: FaultPhase,
 }
 
-/// Whether any fault had begun or was still active at a given time in a run.
+/// The state of a run's faults at a given time: none has begun, all that began have ended, or at
+/// least one is active.
 ///
-/// The variants are ordered so that removing faults from a run can only lead to the same or an
-/// earlier variant.
+/// Removing faults from a run never moves it to a later variant of this enum.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum FaultPhase {
     /// No fault has begun.

@@ -37,7 +37,8 @@ struct TrackedNeed {
     /// The addresses that the name resolved to before the change.
     known_addresses: BTreeSet<Ipv4Addr>,
     harmed: BTreeMap<HostRef, HostHarm>,
-    /// The latest time at which a host that had failed to resolve the name resolved it again.
+    /// The time of the most recent recovery, at which a host resolved the name again after failing
+    /// to.
     healed: SimTime,
 }
 

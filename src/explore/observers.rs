@@ -17,8 +17,8 @@ use winstorm_scenario::{
 };
 use winstorm_sim::{HostEvent, HostEventKind, World};
 
-/// The number of most recent fault occurrences to search when looking for the active fault that
-/// caused a host failure detected by a client.
+/// The maximum number of recent fault occurrences that are searched for the cause when a client
+/// detects a host failure.
 const OVERLAPS_MAX: usize = 64;
 
 /// All observers of a run.

@@ -45,7 +45,7 @@ pub struct RunOptions<'a> {
     pub tracers: Vec<&'a mut dyn Tracer>,
     /// Called periodically with the simulated time. Returning `false` ends the run early.
     pub progress: Option<&'a mut dyn FnMut(SimTime) -> bool>,
-    /// Receives the faults, boots and workload actions that were drawn at random.
+    /// If set, the run records here the faults, boots and workload actions that it chose at random.
     pub drawn: Option<&'a mut DrawnActions>,
     /// Called with the final state of the world.
     pub at_end: Option<&'a mut dyn FnMut(&World)>,

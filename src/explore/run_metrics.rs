@@ -34,7 +34,8 @@ pub(super) struct RunMetrics {
 }
 
 impl RunMetrics {
-    /// Creates the metrics of a run. `is_alone` allows the collectors to run on their own thread.
+    /// Creates the metrics of a run. If `is_alone` is `true`, the metric collectors may run on a
+    /// separate thread.
     pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence], is_alone: bool) -> RunMetrics {
         let collectors = plan
             .plugins()

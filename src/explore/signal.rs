@@ -12,7 +12,8 @@ use winstorm_scenario::metrics::Verdict;
 pub(super) enum Mode {
     Never,
     Always,
-    /// The condition must hold by the end of the interval, and then for `stays`.
+    /// The condition must become true by the end of the interval, and then remain true for the
+    /// duration `stays`.
     Goal {
         stays: SimDuration,
     },
@@ -45,8 +46,12 @@ pub(super) struct Pulses {
 }
 
 impl Pulses {
-    /// Returns the time of the event that would be reported as violating an expectation with
-    /// `mode`, or `None` if there is no such event.
+    /// Returns the time of the event to report if an expectation with `mode` fails, or `None` if
+    /// there is no such event.
+    ///
+    /// For `Always`, this is the first event that contradicts the condition. For `Never`, it is the
+    /// first event that satisfies the condition. For the other modes, it is the last event that
+    /// contradicts the condition.
     fn violating_pulse(&self, mode: Mode) -> Option<SimTime> {
         match mode {
             Mode::Always => self.first_bad,
@@ -68,13 +73,13 @@ pub(super) struct Signal {
     /// A description of the event that caused each change in the condition's value, with the time
     /// of the change.
     causes: Vec<(SimTime, String)>,
-    /// Descriptions of the observed state at times when the condition did not have the expected
-    /// value, for use in failure reports.
+    /// Descriptions of what was observed whenever the condition had an unexpected value, each with
+    /// its time. Failure reports use these descriptions.
     found: Vec<(SimTime, String)>,
-    /// Whether an interval without any events shows that the condition was not met.
+    /// Whether the condition counts as not met during an interval in which nothing was observed.
     ///
-    /// This is `true` for event log entries, because an entry that was not logged did not occur. It
-    /// is `false` for lookups, because a lookup that was never made could have had either result.
+    /// This is `true` for conditions on event log entries, where a missing entry is a definite
+    /// result. It is `false` for conditions on lookups, where making no lookup proves nothing.
     pub silence_counts: bool,
 }
 
@@ -105,8 +110,9 @@ impl Signal {
         Signal { mode, stretches, truth, no_subject: nobody, causes, found, silence_counts: false }
     }
 
-    /// Creates a signal for a condition on discrete events, such as event log entries. An interval
-    /// without any event means that the condition was not met, rather than that the result is
+    /// Creates a signal that tracks a condition on discrete events, such as event log entries.
+    ///
+    /// If no event occurs in an interval, the condition counts as false for that interval, not as
     /// inconclusive.
     pub(super) fn events(mode: Mode, stretches: Vec<(SimTime, SimTime)>) -> Signal {
         Signal { silence_counts: true, ..Signal::pulses(mode, stretches) }
@@ -171,7 +177,8 @@ impl Signal {
         }
     }
 
-    /// Returns the state observed at `at` as a suffix for a message, or an empty string.
+    /// Returns a description of the state observed at time `at`, preceded by `: ` so that it can be
+    /// appended to a message. Returns an empty string if nothing was recorded at that time.
     fn found(&self, at: SimTime) -> String {
         let found = self.found.iter().rev().find(|(time, _)| *time == at);
         found.map_or(String::new(), |(_, found)| format!(": {found}"))
@@ -204,8 +211,8 @@ impl Signal {
         self.stretches = vec![stretch];
     }
 
-    /// Returns `true` if the event recorded at time `now` could later be reported as the one that
-    /// violated the expectation.
+    /// Returns `true` if the event recorded at time `now` is the one that would be reported if the
+    /// expectation fails.
     pub(super) fn may_cite(&self, now: SimTime) -> bool {
         let Truth::Pulses(pulses) = &self.truth else { return false };
         pulses.iter().any(|pulses| pulses.violating_pulse(self.mode) == Some(now))
@@ -237,10 +244,11 @@ impl Signal {
         }
     }
 
-    /// Explains why a goal is inconclusive if too few lookups confirmed that it kept holding.
+    /// Returns an explanation if too few lookups were made to confirm that a goal kept holding, and
+    /// `None` otherwise.
     ///
-    /// A goal may have to hold for a given time after it is reached. Returns an explanation if no
-    /// lookup was made during more than the last half of that time, and `None` otherwise.
+    /// A goal may be required to hold for some time after it is reached. The goal is unconfirmed if
+    /// a final stretch without lookups makes up more than half of that time.
     fn silence(&self, pulses: &Pulses, end: SimTime) -> Option<String> {
         let Mode::Goal { stays } = self.mode else { return None };
         if self.silence_counts {

@@ -53,8 +53,8 @@ impl Budgets {
         }
     }
 
-    /// Returns whether the occurrence `next` may begin. A withheld occurrence is ended at once and
-    /// marked with the reason.
+    /// Returns `true` if the fault budgets allow the fault occurrence `next` to begin. Otherwise,
+    /// ends `next` immediately and records in it why it was not allowed.
     pub(crate) fn admits(
         &mut self,
         next: &mut Occurrence,
@@ -101,8 +101,9 @@ impl Budgets {
         true
     }
 
-    /// Returns the metrics of the swarm: the number of faults per family, and the effect of the
-    /// budgets.
+    /// Returns metrics about the faults that a swarm scenario injected. The metrics count the
+    /// faults in each family, and show whether the fault budgets withheld any faults or were
+    /// exceeded.
     pub(crate) fn metrics(&self, plan: &Plan, occurrences: &[Occurrence]) -> Vec<Metric> {
         let Some(swarm) = &plan.swarm else { return Vec::new() };
         let struck = || {

@@ -23,7 +23,8 @@ pub struct SweepOptions<'a> {
     pub scenario: &'a str,
     /// The overrides applied to every run.
     pub overrides: &'a [String],
-    /// Replacements for the values that the file varies, as `path=value,value`.
+    /// Overrides for the lists of values that the scenario's `vary` table sweeps over. Each has the
+    /// form `path=value,value`.
     pub varied: &'a [String],
     /// The range of seeds to run.
     pub seeds: RangeInclusive<u64>,

@@ -18,8 +18,8 @@ use winstorm_scenario::{
 /// The lookup counts within one interval.
 #[derive(Copy, Clone, Default, Debug)]
 pub(super) struct CountedLookups {
-    /// The number of lookups with the outcome that the condition sets a limit on, such as a correct
-    /// answer or a stale one.
+    /// The number of lookups that had the outcome being counted, such as a correct answer or a
+    /// stale one.
     hits: u64,
     /// The total number of lookups counted, including those in `hits`.
     pub(super) all: u64,
@@ -27,7 +27,7 @@ pub(super) struct CountedLookups {
     /// have succeeded in that situation, so these are excluded from `all`. The verdict reports
     /// their number separately.
     ghosts: u64,
-    /// The last time at which the counts started or stopped satisfying the condition.
+    /// The time at which the condition last changed between satisfied and not satisfied.
     pub(super) changed_at: Option<SimTime>,
 }
 
@@ -88,8 +88,11 @@ pub(super) fn count(
 /// An interval and its lookup counts.
 type CountedStretch = ((SimTime, SimTime), CountedLookups);
 
-/// Evaluates a condition that limits lookup counts, given the counts for each interval. For
-/// `Mode::Never`, the caller must swap pass and fail in the result.
+/// Evaluates a condition that limits the number of lookups. `all` holds the lookups counted in each
+/// time interval.
+///
+/// The verdict is not negated for `Mode::Never`, so the caller must swap pass and fail in that
+/// mode.
 pub(super) fn evaluate_tallies(
     tally: &Tally,
     mode: Mode,
@@ -135,8 +138,8 @@ pub(super) fn evaluate_tallies(
     }
 }
 
-/// Adjusts a passing verdict for windows without lookups. The verdict becomes inconclusive if at
-/// least half of the windows are empty.
+/// Downgrades a passing verdict to inconclusive if at least half of the time windows contain no
+/// counted lookups.
 pub(super) fn account_for_empty_windows(
     (verdict, detail): VerdictWithDetail,
     mode: Mode,
@@ -152,8 +155,10 @@ pub(super) fn account_for_empty_windows(
     (if silent * 2 >= all { Verdict::Inconclusive } else { verdict }, detail)
 }
 
-/// Evaluates the condition `stretch` over the time intervals in `stretches`. For `Mode::Never`, the
-/// caller must swap pass and fail in the result.
+/// Evaluates a condition over a list of time intervals. `stretch` is the condition, and `stretches`
+/// holds the start and end of each interval.
+///
+/// The verdict says whether the condition held, so for `Mode::Never` the caller must invert it.
 pub(super) fn evaluate_stretches(
     stretch: &IntervalCondition,
     mode: Mode,
@@ -176,11 +181,11 @@ pub(super) fn evaluate_stretches(
     (if *holds { Verdict::Pass } else { Verdict::Fail }, seen.clone())
 }
 
-/// Returns the time at which the condition was violated in the first interval where it did not have
-/// the value `wanted`.
+/// Returns the time of the first violation of an interval condition, or `None` if the condition has
+/// the value `wanted` in every interval.
 ///
-/// If a violation of this condition is irreversible, the result is the earliest time by which the
-/// violation had occurred. Otherwise, the result is the end of the interval.
+/// If the violation cannot be undone by later events, the result is the moment at which it
+/// occurred. Otherwise, the result is the end of the first failing interval.
 pub(super) fn stretch_violation_time(
     stretch: &IntervalCondition,
     wanted: bool,

@@ -20,7 +20,8 @@ pub(super) const NOTABLE_MAX: usize = 400;
 /// are appended to the line until it reaches this length. A trace still shows all outcomes.
 const STEP_TEXT_MAX: usize = 400;
 
-/// The notable events of a run, and the incidents of the current event while tracing.
+/// A recorder of the notable events of a run. While tracing is on, it also collects the incidents
+/// of the event being processed.
 #[derive(Default)]
 pub(super) struct Timeline {
     plan: Arc<Plan>,
@@ -124,8 +125,8 @@ impl Timeline {
         }
     }
 
-    /// Traces the start or end of a fault. The timeline gets its faults from [`Timeline::spans`]
-    /// instead.
+    /// Adds the start or end of a fault to the trace, if tracing is on. Does not affect the
+    /// timeline, whose faults come from [`Timeline::spans`].
     pub(super) fn fault_moment(
         &mut self,
         at: SimTime,

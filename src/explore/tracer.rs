@@ -45,7 +45,7 @@ pub struct TraceLine<'a> {
 }
 
 impl TraceLine<'_> {
-    /// Returns the number of the message that `host` acts on in this event, if any.
+    /// Returns the number that identifies the message which `host` receives in this event, if any.
     pub fn received_by(&self, host: ActorId) -> Option<u64> {
         self.packet_events.iter().find_map(|mark| match *mark {
             PacketEvent::Taken { message, by } if by == host => Some(message),

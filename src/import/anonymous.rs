@@ -46,8 +46,8 @@ trait Anonymize {
     fn hide(&mut self, masks: &mut Anonymizer);
 }
 
-/// Implements the trait for structs. For each type, the fields before the semicolon are anonymized
-/// and those after it are kept.
+/// Implements `Anonymize` for structs. For each struct, the fields listed before the semicolon are
+/// anonymized, and those after it are left unchanged.
 macro_rules! telltale {
     ($($type:ident { $($hidden:ident)* ; $($kept:ident)* })*) => {$(
         impl Anonymize for $type {

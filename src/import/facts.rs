@@ -34,7 +34,8 @@ pub struct Export {
     pub lmhosts: Vec<(Citation, LmhostsMapping)>,
     /// The forward DNS zones.
     pub zones: Vec<ZoneFact>,
-    /// The hosts, from their own settings or from a browse list.
+    /// The hosts that the export describes, either through their own settings or as entries in a
+    /// browse list.
     pub clients: Vec<ClientFact>,
     /// The name lookups observed in a capture, excluding those classified as noise.
     pub lookups: Vec<LookupFact>,
@@ -314,8 +315,8 @@ pub struct ExportWarning {
     pub text: String,
 }
 
-/// The text of the warning about a WINS server that never answered. The final result must repeat
-/// this warning.
+/// The text of the warning about a WINS server that never answered. The warning must also appear in
+/// the final result of the import.
 pub(crate) const NEVER_ANSWERED: &str =
     "this WINS server is taken to run, though it never answered; it may be dead already";
 

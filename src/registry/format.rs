@@ -326,7 +326,7 @@ struct Builder {
     /// subtree, and the last is the key currently being read.
     stack: Vec<(Box<str>, RegKey)>,
     keys: usize,
-    /// Whether the current key can still take a security descriptor.
+    /// Whether a security descriptor is allowed as the next record of the key being read.
     accepts_security: bool,
 }
 

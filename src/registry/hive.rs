@@ -329,8 +329,8 @@ mod tests {
     use super::*;
     use crate::Value;
 
-    /// Updating a counter next to 30 MB of imported keys must not serialise all of them on every
-    /// flush.
+    /// Checks that a flush does not serialize unchanged keys again. Otherwise, every update of a
+    /// counter could rewrite 30 MB of imported keys in the same hive.
     #[test]
     fn a_flush_shares_all_that_did_not_change() {
         let path = |text: &str| KeyPath::parse(text).expect("a path");

@@ -26,7 +26,7 @@ impl Rights {
     pub const NONE: Rights = Rights(0);
     /// The right to query values, enumerate keys and save.
     pub(crate) const READ: Rights = Rights(1);
-    /// The right to set and delete values and keys, and to restore.
+    /// The right to set and delete values and keys, and to restore a saved subtree.
     pub const WRITE: Rights = Rights(2);
     /// The right to change the security descriptor.
     pub const SECURITY: Rights = Rights(4);

@@ -42,7 +42,8 @@ pub struct Registry {
 }
 
 impl Registry {
-    /// Creates an empty registry without hives, so none of its content is persisted.
+    /// Creates an empty registry. No hives are mounted, so nothing written to the registry is
+    /// persisted.
     pub fn new() -> Registry {
         Registry::default()
     }

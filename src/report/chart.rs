@@ -24,7 +24,7 @@ const NAME_MAX: usize = 80;
 /// A chart that is ready to be drawn. The same chart always renders to the same bytes.
 #[derive(Clone, Debug, Default)]
 pub struct Chart {
-    /// The chart name used by the series and distributions in this chart.
+    /// The name by which a run's series and distributions refer to this chart.
     key: String,
     name: String,
     pub(super) title: String,
@@ -50,14 +50,15 @@ pub struct Chart {
 
 #[derive(Copy, Clone, PartialEq, Debug, Default)]
 pub(super) enum ChartKind {
-    /// Values over time, from `from` to `until` in seconds.
+    /// A chart of values over time. The time axis runs from `from` to `until`, both in seconds.
     Time { from: f64, until: f64 },
     /// A cumulative distribution.
     Distribution,
-    /// A strip for each line, with its values as dots along the horizontal axis.
+    /// A strip chart. Each data series gets its own row, in which its values are drawn as dots
+    /// along the horizontal axis.
     #[default]
     Strips,
-    /// Several metrics side by side, each with a bar for each line.
+    /// A set of bar charts side by side, one per metric. Each has one bar per data series.
     Panels,
 }
 
@@ -68,8 +69,8 @@ pub(super) struct Panel {
     /// The text under the title.
     pub(super) subtitle: String,
     pub(super) unit: String,
-    /// A line for each setting. The first coordinate of each point is the value of one seed's run;
-    /// the second is unused.
+    /// The data to plot, with one series for each setting of the sweep. Each point represents one
+    /// run: its first coordinate is the metric's value, and its second is unused.
     pub(super) lines: Vec<ChartLine>,
 }
 
@@ -77,7 +78,8 @@ pub(super) struct Panel {
 #[derive(Clone, Debug)]
 pub(super) struct ChartLine {
     pub(super) name: String,
-    /// See [`winstorm_scenario::metrics::Series::steps`].
+    /// Whether each value holds until the next point. If `false`, each value summarizes the time
+    /// window that ends at its point.
     pub(super) steps: bool,
     /// The data points, whose meaning depends on the kind of chart. A time chart has (time, value)
     /// pairs, and a distribution has (value, cumulative count) pairs. A strip has its values in the
@@ -99,8 +101,10 @@ impl ChartLine {
 }
 
 impl Chart {
-    /// Creates an empty time chart that corresponds to the single-run chart named `chart`. If
-    /// `line` is not empty, the new chart is for that line only, and includes the line in its name
+    /// Creates an empty chart of values over time. `chart` is the name of the single-run chart on
+    /// which the new chart is based.
+    ///
+    /// A non-empty `line` names the only data series to show, and is appended to the chart's name
     /// and title.
     pub(super) fn over_time(
         catalogue: &Catalogue,
@@ -245,7 +249,8 @@ fn describe(catalogue: &Catalogue, chart: &str, unit: &str, kind: ChartKind) -> 
     )
 }
 
-/// Sorts the charts, adds the fault close-ups, and truncates the list to the limit.
+/// Puts the charts in display order, and follows each chart with its zoomed-in view of the faults,
+/// if it has one. Returns at most `CHARTS_MAX` charts.
 pub(super) fn finish(mut all: Vec<Chart>, until: f64) -> Vec<Chart> {
     let rank = |c: &Chart| FIRST_CHARTS.iter().take_while(|first| first.id != c.key).count();
     all.sort_by_key(rank); // stable: others keep their order

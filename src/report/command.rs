@@ -42,7 +42,8 @@ pub fn failure_command(verb: &str, result: &RunResult, failure: &ExpectationResu
         + &which.unwrap_or_default()
 }
 
-/// Returns the option that selects one of several failures of a run.
+/// Returns the `--failure` command-line option that selects the failure named `title`, preceded by
+/// a space.
 pub(super) fn failure_option(title: &str) -> String {
     format!(" --failure={}", quoted(title))
 }

@@ -299,9 +299,10 @@ fn visible(chart: &Chart) -> Vec<(f64, f64, String, bool)> {
     faults.chain(steps).filter(|&(a, b, ..)| b >= from && a <= until).collect()
 }
 
-/// Assigns the faults and steps to the label rows above the plot, faults first. Each goes into the
-/// first row with room for its bar and label. If no row has room, its row is `ROWS_MAX` and it is
-/// not labelled.
+/// Assigns each fault and step to one of the label rows above the plot.
+///
+/// Faults are placed before steps, each in the first row with enough room. An item that fits
+/// nowhere gets the row number `ROWS_MAX` and no label.
 ///
 /// A frequently recurring fault is labelled only at its first occurrence. Its later occurrences
 /// share one row.
@@ -518,8 +519,8 @@ fn cumulative(plot: &Plot, line: &ChartLine) -> Vec<(f64, f64)> {
     path
 }
 
-/// Keeps the first, lowest, highest and last point of each pixel column, in order, and makes every
-/// segment horizontal or vertical.
+/// Reduces a line to at most four points per pixel column: the first, lowest, highest and last. The
+/// remaining points are joined in their original order by horizontal and vertical segments.
 fn decimate(points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
     let column = |p: &(f64, f64)| (p.0 * COLUMNS).round() as i64;
     let mut kept: Vec<(f64, f64)> = Vec::new();

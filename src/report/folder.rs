@@ -26,7 +26,7 @@ const MANIFEST_HEADER: &str =
 const ROWS: (&str, &str) = ("unfinished-", ".jsonl");
 /// The subfolder that holds the rows of a shared sweep.
 pub(super) const BLOCKS: &str = "blocks";
-/// The name prefix of the blocks folder while it is being created.
+/// The prefix of the temporary name that the `blocks` subfolder has while it is being created.
 pub(super) const BLOCKS_TEMP_PREFIX: &str = ".blocks-";
 /// The name of the file that describes a shared sweep. The file is in the `blocks` subfolder.
 pub(super) const BLOCKS_HEAD: &str = "sweep.json";
@@ -303,7 +303,8 @@ fn writer_of(name: &str) -> Option<u32> {
     name.rsplit_once('.')?.1.parse().ok()
 }
 
-/// Locks and returns the first writer number that no running process holds.
+/// Acquires the first free lock file in `dir`. Returns the lock's number, which identifies this
+/// process among those writing to the folder, and the locked file.
 fn acquire_writer(dir: &Path) -> io::Result<(u32, File)> {
     for writer in 1..=WRITERS_MAX {
         let path = dir.join(lock_name(writer));
@@ -330,7 +331,8 @@ fn is_same_file(_: &File, path: &Path) -> bool {
     path.exists()
 }
 
-/// Returns whether no running process holds the number `writer`.
+/// Returns `true` if the writer process with the number `writer` is no longer running, that is, its
+/// lock file in `dir` is missing or unlocked.
 fn is_gone(dir: &Path, writer: u32) -> bool {
     match File::open(dir.join(lock_name(writer))) {
         Ok(file) => file.try_lock().is_ok(),

@@ -172,11 +172,11 @@ pub(super) struct Batch<'a> {
     pub pending: Vec<PendingFile>,
 }
 
-/// Writes the files of `batch` into `dir`, either all of them or none.
+/// Writes either all of the files in `batch` into `dir`, or none of them.
 ///
-/// Obsolete files are removed before any new file gets its final name, and the manifest gets its
-/// final name first. The manifest therefore lists every file in the folder, even if the process is
-/// interrupted.
+/// The files are first written under temporary names. Then obsolete files are removed, the manifest
+/// is renamed into place, and the other files follow. This order ensures that the manifest lists
+/// every file in the folder, even if the process is interrupted.
 pub(super) fn write_batch(
     disk: &mut impl OutputDisk,
     dir: &Path,

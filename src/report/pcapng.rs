@@ -156,8 +156,10 @@ fn write_error(error: PcapError) -> CaptureError {
     })
 }
 
-/// Returns the hardware address for an IPv4 address: a locally administered one, or the group
-/// address of a broadcast or multicast (RFC 1112 6.4).
+/// Returns the Ethernet address to write to the capture for an IPv4 address.
+///
+/// A broadcast gets the Ethernet broadcast address, and a multicast gets its group address (RFC
+/// 1112 6.4). Any other address is embedded in a locally administered Ethernet address.
 fn hardware_address(address: Ipv4Addr, broadcast: bool) -> [u8; 6] {
     let [a, b, c, d] = address.octets();
     if broadcast || address.is_broadcast() {

@@ -14,8 +14,8 @@ use winstorm_base::{ActorId, SimDuration, SimTime};
 use winstorm_scenario::metrics::{FaultSpan, Incident, PacketDescription};
 use winstorm_sim::net::DropCause;
 
-/// The maximum number of sent messages remembered. A message received after this many later sends
-/// gets no flow.
+/// The maximum number of sent messages that the writer remembers. If a message is forgotten before
+/// it is received, the trace shows no arrow from its sender to its receiver.
 const MESSAGES_MAX: usize = 200_000;
 
 /// The idle time after which a transaction ends, and its number may be reused.

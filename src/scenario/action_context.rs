@@ -12,8 +12,7 @@ use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::Carrier;
 use winstorm_sim::{HostState, StopKind, World, kind};
 
-/// The aspect name that a fault passes to [`ActionContext::hold`] to record that it keeps a host
-/// powered off.
+/// The key under which [`ActionContext::hold`] records that a fault is keeping a host powered off.
 pub(crate) const DOWN: &str = "down";
 
 /// The event loop's actors that receive the events of a plan's faults, workloads and steps.
@@ -44,10 +43,11 @@ pub struct ActionState {
     notes: Vec<String>,
     /// Deferred actions, by due time and host.
     deferred: BTreeMap<(SimTime, HostRef), Vec<DeferredAction>>,
-    /// The number of active faults that hold each aspect of a host; see `ActionContext::hold`.
+    /// The number of active faults that keep a host in a given state, such as powered off; see
+    /// `ActionContext::hold`.
     ///
-    /// The key consists of the host, the name of the aspect, such as `DOWN`, and a number that
-    /// distinguishes several instances of that aspect.
+    /// The key consists of the host, the name of the state (such as `DOWN`), and a number that
+    /// tells apart several states with the same name.
     held: BTreeMap<(HostRef, &'static str, u32), u32>,
     /// Hosts to boot once no fault keeps them powered off.
     to_boot: BTreeSet<HostRef>,
@@ -75,14 +75,14 @@ impl ActionContext<'_> {
         self.sched.now()
     }
 
-    /// Records that a fault begins or ends affecting one aspect of `host`, such as its power.
-    /// Overlapping faults are counted, so that the effect lasts until the last one ends.
+    /// Records the start or end of a fault that affects one aspect of `host`, such as its power. If
+    /// several faults overlap, the effect lasts until the last one ends.
     ///
     /// `what` names the aspect, and `number` distinguishes several instances of it. `begins` is
     /// `true` at the start of the fault and `false` at its end.
     ///
-    /// Returns `true` if the caller should now apply or undo the effect. The result is `false` only
-    /// when a fault ends while another fault still affects the same aspect.
+    /// Returns `false` if the fault ends while another fault still affects the same aspect.
+    /// Otherwise returns `true`, and the caller should apply or undo the effect.
     pub fn hold(&mut self, host: HostRef, what: &'static str, number: u32, begins: bool) -> bool {
         let before = self.state.held.remove(&(host, what, number)).unwrap_or(0);
         let count = if begins { before + 1 } else { before.saturating_sub(1) };
@@ -90,8 +90,11 @@ impl ActionContext<'_> {
         begins || count == 0
     }
 
-    /// Returns the instances of the aspect `what` of `host` that active faults currently affect.
-    /// Each instance is identified by the `number` that was passed to `ActionContext::hold`.
+    /// Returns the numbers that active faults have passed to `ActionContext::hold` for `host` and
+    /// `what`.
+    ///
+    /// `what` names the affected feature of the host, such as its power. The numbers distinguish
+    /// several features of the same kind.
     pub fn held(&self, host: HostRef, what: &'static str) -> impl DoubleEndedIterator<Item = u32> {
         let all = self.state.held.range((host, what, 0)..=(host, what, u32::MAX));
         all.map(|((.., number), _)| *number)
@@ -315,26 +318,29 @@ pub fn unavailable_reason(host: HostRef, world: &World) -> Option<&'static str> 
 struct CarrierOutages {
     /// The active fault occurrences, in order of start time.
     active: Vec<usize>,
-    /// The history of which fault occurrence is charged with dropped packets, oldest first.
+    /// A history of which fault was responsible for dropped packets, oldest first.
     ///
-    /// Each entry holds an occurrence and the total drop count of the link or router when that
-    /// occurrence took over. All drops up to the next entry are charged to that occurrence. An
-    /// entry stays in effect after its fault ends, because packets in flight when a link fails are
-    /// counted as lost only later.
+    /// Each entry holds the index of a fault occurrence and the number of packets dropped before
+    /// that occurrence became responsible. The occurrence stays responsible until the next entry,
+    /// even after it ends, because packets in flight are counted as lost only later.
     attributions: Vec<(usize, u64)>,
 }
 
 impl CarrierOutages {
-    /// Returns the number of dropped packets that are charged to the fault occurrence `index`.
-    /// `stopped` is the total number of packets that the link or router has dropped so far.
+    /// Returns the number of dropped packets that are blamed on the fault occurrence `index`.
+    ///
+    /// `stopped` is the total number of packets that the link or router has dropped so far, for all
+    /// faults together.
     fn share(&self, index: usize, stopped: u64) -> u64 {
         let until = self.attributions.iter().skip(1).map(|(_, from)| *from).chain([stopped]);
         let spans = self.attributions.iter().zip(until);
         spans.filter(|((of, _), _)| *of == index).map(|((_, from), until)| until - from).sum()
     }
 
-    /// Charges all further dropped packets to the active fault occurrence that began first.
-    /// `stopped` is the total number of packets that the link or router has dropped so far.
+    /// Decides which fault is blamed for the packets that the link or router drops from now on. Of
+    /// the active fault occurrences, the one that began first is chosen.
+    ///
+    /// `stopped` is the total number of packets dropped so far.
     fn update_attribution(&mut self, stopped: u64) {
         let last = self.attributions.last().map(|(of, _)| *of);
         if let Some(&first) = self.active.first().filter(|first| Some(**first) != last) {

@@ -58,7 +58,7 @@ struct Token<'a> {
     entity: Option<usize>,
     text: Option<&'a str>,
     slot: TableSlot,
-    /// The index of the table that is this key's value, if any.
+    /// If the token is a key whose value is a table, the index of that table.
     below: Option<usize>,
 }
 
@@ -67,10 +67,10 @@ struct Outline<'a> {
     setups: Vec<&'static dyn Setup>,
     entities: Vec<Entity<'a>>,
     tokens: Vec<Token<'a>>,
-    /// The tables of the document.
+    /// The tables of the document, each as `(strings, position)`.
     ///
-    /// Each entry holds the strings that appear directly in the table, excluding those in nested
-    /// tables. The entry also holds the table's position in its enclosing table, if there is one.
+    /// `strings` are the strings in the table itself, excluding nested tables. `position` locates
+    /// the table within its enclosing table, if it has one.
     tables: Vec<(Vec<&'a str>, Option<TableSlot>)>,
     /// The keys that have an error.
     faulty: BTreeSet<TableSlot>,
@@ -192,8 +192,10 @@ impl<'a> Outline<'a> {
         file
     }
 
-    /// Finds the keys of `spec` whose value is a table keyed by names, and records each such key in
-    /// `with_parts` or `with_references`.
+    /// Finds the scenario keys in `spec` whose value is a table indexed by name.
+    ///
+    /// A key is added to `with_parts` if each name introduces a nested table, and to
+    /// `with_references` otherwise.
     fn collect_named_keys(&mut self, plugins: &Plugins, spec: &Spec) {
         for key in spec.all_keys(plugins.vocabulary()) {
             match key.kind {
@@ -235,11 +237,11 @@ impl<'a> Outline<'a> {
         self.walk(&entry.node, thing, slot);
     }
 
-    /// Adds an artificial table that contains only one entity, and returns the entity's position in
-    /// that table.
+    /// Wraps one entity in a synthetic table of its own, and returns the entity's position in that
+    /// table.
     ///
-    /// An error can be suppressed because of an error in another key of the same table. The
-    /// artificial table separates an entity from its sibling entities for this purpose.
+    /// An error can suppress other errors in the same table. The wrapper keeps an error in one
+    /// entity from suppressing errors in its siblings.
     fn add_wrapper_table(&mut self, around: Option<TableSlot>) -> TableSlot {
         self.tables.push((Vec::new(), around));
         (self.tables.len() - 1, Some(0))
@@ -356,8 +358,8 @@ impl<'a> Outline<'a> {
             || below.is_some_and(|table| texts(table).any(leans))
     }
 
-    /// Returns `true` if a table that encloses `slot` has an error elsewhere: either in a different
-    /// key, or because a required key is missing.
+    /// Returns `true` if any table that encloses `slot` has an error that is unrelated to `slot`.
+    /// Such an error is either in another key or is a missing required key.
     fn has_sibling_error(&self, slot: TableSlot) -> bool {
         std::iter::successors(Some(slot), |(table, _)| self.tables[*table].1).any(|(table, key)| {
             self.faulty.range((table, None)..(table + 1, None)).any(|(_, other)| *other != key)
@@ -386,8 +388,8 @@ impl<'a> Outline<'a> {
         })
     }
 
-    /// Marks the entities that enclose a token as broken, together with everything that depends on
-    /// them.
+    /// Marks every entity that contains the token at index `place` as having an error. All entities
+    /// that depend on those entities are marked too.
     fn mark_token_broken(&mut self, place: usize) {
         Vec::from_iter(self.self_and_ancestors(self.tokens[place].entity))
             .into_iter()

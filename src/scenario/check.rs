@@ -303,8 +303,8 @@ fn parse_error_diagnostic(
     diagnostic.note(format!("write {allowed}"))
 }
 
-/// Suggests how to wrap a value in the list or table that it lacks, as in `["wins"]` or
-/// `{ at_least = "99%" }`.
+/// Suggests a correction for a plain value that was given where a list or table is expected.
+/// Returns the value wrapped accordingly, as in `["wins"]` or `{ at_least = "99%" }`.
 fn wrapped(vocabulary: &Vocabulary, page: CodePage, node: &Item, kind: &Kind) -> Option<String> {
     match kind {
         Kind::List(item) if check_scalar(vocabulary, page, node, item).is_ok() => {

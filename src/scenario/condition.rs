@@ -23,9 +23,9 @@ pub struct Condition {
     /// The hosts that the condition is about. The list is used to detect a condition that holds
     /// only because none of these hosts was ever powered on.
     pub about: Vec<HostRef>,
-    /// Typed metadata that the condition declares about itself.
+    /// Facts about the condition that other code can look up by type.
     pub facts: Facts,
-    /// Returns `true` if the condition only checks a value that the given step sets directly.
+    /// Returns `true` if the given step directly sets the value that this condition checks.
     pub echoes: Box<dyn Fn(&Step) -> bool + Send + Sync>,
     /// Describes why the condition still does not hold at the end of the run. The text supplements
     /// the description recorded at the time of the violation.
@@ -39,7 +39,8 @@ pub struct Condition {
 pub enum ConditionEvaluation {
     /// A predicate that is true or false at every instant.
     Level(Level),
-    /// A predicate that is true or false at every instant for each of many hosts.
+    /// A predicate that is evaluated separately for each of several hosts. For each host, the
+    /// predicate is either true or false at any instant.
     Each(PerHostCondition),
     /// A predicate that is applied to each completed lookup. The predicate returns `Some(true)` if
     /// the lookup supports the condition, `Some(false)` if the lookup contradicts the condition,
@@ -51,7 +52,7 @@ pub enum ConditionEvaluation {
     Tally(Tally),
     /// A limit on a metric, evaluated at the end of the run.
     Metric(MetricCondition),
-    /// A predicate on the observations within an interval.
+    /// A test that is applied to everything observed during a time interval.
     Interval(IntervalCondition),
 }
 
@@ -94,14 +95,14 @@ pub struct Tally {
     /// The length of the windows to which the limit applies; `None` applies it to the whole
     /// interval.
     pub window: Option<SimDuration>,
-    /// Classifies the outcome of a lookup. The first flag is `true` if the lookup is one of those
-    /// whose number is limited. The second flag is `true` if the lookup counts toward the total.
+    /// Decides how a lookup with the given result is counted. Returns whether the lookup counts
+    /// against the limit, and whether it counts toward the total number of lookups.
     pub counts: fn(LookupResult) -> (bool, bool),
-    /// Returns `true` if the limit is met. The arguments are the number of lookups with the limited
-    /// outcomes and the total number of lookups counted.
+    /// Returns `true` if the limit is met. The first argument is the number of lookups whose
+    /// outcome counts against the limit. The second is the total number of lookups counted.
     pub holds: Box<dyn Fn(u64, u64) -> bool + Send + Sync>,
-    /// Whether the result is final once the limit is exceeded, so that later lookups cannot change
-    /// it.
+    /// Whether a limit that has been exceeded stays exceeded, whatever the outcome of later
+    /// lookups.
     pub is_final: bool,
     /// The message reported if no lookup was counted.
     pub none: &'static str,
@@ -191,8 +192,8 @@ impl Condition {
         self
     }
 
-    /// Sets the predicate that recognizes a step that directly sets the value which this condition
-    /// checks.
+    /// Sets a predicate that identifies steps which satisfy this condition trivially. The predicate
+    /// must return `true` if the given step directly sets the value that the condition checks.
     pub fn echoes(self, step: impl Fn(&Step) -> bool + Send + Sync + 'static) -> Condition {
         Condition { echoes: Box::new(step), ..self }
     }
@@ -203,10 +204,10 @@ impl Condition {
     }
 }
 
-/// Picks the item to show in the report of a failed expectation.
+/// Picks the item to show as an example in the report of a failed expectation.
 ///
-/// Returns the first item that does not satisfy `fits`. If every item satisfies `fits`, then
-/// fitting is itself the unwanted result, and the first item is returned.
+/// Returns the first item for which `fits` is `false`, or the first item of `all` if there is no
+/// such item. Returns `None` if `all` is empty.
 pub fn first_mismatch<T: Copy>(all: &[T], fits: impl Fn(T) -> bool) -> Option<T> {
     all.iter().copied().find(|&one| !fits(one)).or(all.first().copied())
 }

@@ -18,8 +18,7 @@ use winstorm_wire::CodePage;
 /// the error may be only a consequence of that problem.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum Basis {
-    /// The error depends on the items referred to by the erroneous value or by the values next to
-    /// it.
+    /// The error depends on whatever the erroneous value and its neighbouring values refer to.
     #[default]
     Nearby,
     /// The error depends on the whole enclosing entry and on everything that the entry needs, such
@@ -27,15 +26,16 @@ pub enum Basis {
     Around,
     /// The error reports a name that does not exist, and depends on no other part of the scenario.
     Name,
-    /// The error reports a malformed value, and depends on no other part of the scenario. Any other
-    /// error about the same value is a consequence of this one.
+    /// The error reports a malformed value, so nothing else in the scenario can have caused it.
+    /// Other errors about the same value are treated as its consequences.
     Value,
     /// The error depends on the connections between subnets.
     Network,
-    /// The error reports that no host, cluster or workload matches, so it depends on all hosts,
-    /// clusters and workloads.
+    /// The error reports that no host, cluster or workload matches. An error in any host, cluster
+    /// or workload could have caused it.
     Scenario,
-    /// The error reports that no fault matches, so it depends on all faults.
+    /// The error says that a reference matches no fault. An error in any fault definition could be
+    /// the real cause.
     Faults,
 }
 
@@ -74,7 +74,8 @@ pub struct Diagnostics {
     path: Box<str>,
     text: Box<str>,
     overrides: Box<[String]>,
-    /// The `--vary` arguments. In `Span::source`, they are numbered after the `--set` overrides.
+    /// The `--vary` arguments. `Span::source` refers to an argument by number, counting the `--set`
+    /// overrides first and these arguments after them.
     varied: Vec<String>,
     list: Vec<Diagnostic>,
     warnings: Vec<Diagnostic>,
@@ -139,8 +140,10 @@ impl Diagnostic {
         self.suggest(nearest(word, known.into_iter())).note(all)
     }
 
-    /// Replaces the last note with `note` if the last note is a heading with no items after it.
-    /// `suggest_among` produces such a note when there are no known names.
+    /// Uses `note` in place of an empty list of suggestions.
+    ///
+    /// `suggest_among` adds a note that lists the known names. If that list is empty, this method
+    /// replaces the note. Otherwise, it does nothing.
     pub fn if_none(mut self, note: &str) -> Diagnostic {
         if self.notes.pop_if(|last| last.ends_with(": ")).is_some() {
             self.note(note)

@@ -4,8 +4,8 @@
 use super::types::{FaultRef, HostRef, WorkloadRef};
 use winstorm_base::SimTime;
 
-/// The maximum number of actions recorded per workload. For a workload with more actions than this,
-/// the overall load matters rather than any single action.
+/// The maximum number of actions recorded per workload. Beyond this number, single actions are too
+/// insignificant to be worth recording.
 const ACTIONS_MAX: usize = 2000;
 
 /// The faults, boots and workload actions that were drawn at random in a run.
@@ -13,7 +13,8 @@ const ACTIONS_MAX: usize = 2000;
 pub struct DrawnActions {
     /// The fault occurrences that began, in chronological order.
     pub faults: Vec<DrawnFault>,
-    /// The time of each host's first boot, whether set by its own entry or by a workload.
+    /// The time at which each host first booted. The time was set either by the host's scenario
+    /// entry or by a workload.
     pub boots: Vec<(HostRef, SimTime)>,
     /// The recorded actions, indexed by workload.
     actions: Vec<Vec<WorkloadAction>>,
@@ -39,7 +40,8 @@ pub struct DrawnFault {
 pub struct WorkloadAction {
     /// The time of the action.
     pub at: SimTime,
-    /// The scenario list that the equivalent entry belongs to: `step` or `fault`.
+    /// Whether the action is written as a step or as a fault in a scenario file: either `step` or
+    /// `fault`.
     pub list: &'static str,
     /// The entry's keys other than its time, in inline table syntax, such as `boot = "desk-1"`.
     pub keys: String,

@@ -52,7 +52,7 @@ pub enum ExpectKind {
     Goal {
         /// The moment from which the deadline is counted.
         after: Moment,
-        /// The time allowed from `after` until the condition holds.
+        /// The time by which the condition must hold, measured from the moment `after`.
         within: SimDuration,
         /// How long the condition must then hold continuously; `None` if an instant is enough.
         stays: Option<SimDuration>,

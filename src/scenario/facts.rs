@@ -24,20 +24,20 @@ impl Facts {
     }
 }
 
-/// The fact that an action powers on these hosts.
+/// A marker on a scenario action that records which hosts the action powers on.
 pub struct Boots(pub Vec<HostRef>);
 
-/// The fact that an action moves hosts to other subnets.
+/// A marker on a scenario action that records that the action moves hosts to other subnets.
 pub struct Moves;
 
-/// The fact that an action edits the registry of the target hosts. If the action sets a single
-/// value, the second field holds the registry key and the value's name.
+/// Metadata that marks an action as editing the registry. The first field selects the hosts. The
+/// second field holds the registry key and the value's name if the action sets a single value.
 pub struct Edits(pub HostTarget, pub Option<(KeyPath, String)>);
 
-/// The fact that an action performs lookups, by any protocol.
+/// A marker for actions that perform name lookups, by any protocol.
 pub struct PerformsLookups;
 
-/// The fact that a workload's hosts look up these names repeatedly.
+/// A marker on a workload that lists the names that its hosts look up repeatedly.
 pub struct NamesWanted(pub Vec<winstorm_wire::NetbiosName>);
 
 /// The fact that a step's change may take up to this long to reach all hosts.

@@ -10,7 +10,7 @@ use winstorm_base::index_type;
 use winstorm_sim::World;
 use winstorm_wire::NetbiosName;
 
-/// Hosts among which services and addresses fail over.
+/// A cluster of hosts that can take over each other's services and addresses.
 #[derive(Debug)]
 pub struct FailoverSet {
     /// The name of the cluster in the scenario.

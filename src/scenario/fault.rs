@@ -63,13 +63,13 @@ pub enum FaultSchedule {
     At(SimTime),
     /// Once, at a time drawn from a window, both ends included.
     Between(SimTime, SimTime),
-    /// At `first`, and then repeatedly until `until`.
+    /// Repeatedly, starting at the time `first` and ending before the time `until`.
     Every {
         /// The start of the first occurrence.
         first: SimTime,
         /// The range from which each interval between starts is drawn.
         every: DurationRange,
-        /// The time at or after which no occurrence starts.
+        /// The time at which the fault stops repeating. Every occurrence starts before this time.
         until: SimTime,
     },
 }
@@ -143,8 +143,8 @@ impl Fault {
     }
 }
 
-/// Returns the no-effect reason "off already" if `hosts` is not empty and all of them are powered
-/// off.
+/// Checks whether a fault would have no effect because its target hosts are already powered off.
+/// Returns the reason "off already" if `hosts` is not empty and all of them are off.
 pub fn off_already(hosts: &[HostRef], world: &World) -> Option<&'static str> {
     let is_off = |host: &HostRef| world.host(host.id()).state() == HostState::Off;
     (!hosts.is_empty() && hosts.iter().all(is_off)).then_some("off already")

@@ -96,15 +96,16 @@ pub struct Key {
 pub struct Choice {
     /// A phrase for what the choice determines, such as `what breaks`.
     pub decides: &'static str,
-    /// If set, every keyword of this kind that any plugin defines is one of the alternatives.
+    /// The kind of plugin keyword that can satisfy this choice, if any. Every keyword of this kind,
+    /// from any plugin, counts as an alternative.
     pub keywords: Option<KeywordKind>,
-    /// Alternative keys that do not come from plugins. Messages list them after the plugins'
-    /// keywords.
+    /// The built-in keys that the user can choose from, in addition to the plugins' keywords.
+    /// Messages list the built-in keys last.
     pub fixed: &'static [Key],
 }
 
 impl Choice {
-    /// Creates a choice among the keywords of one kind.
+    /// Creates a choice whose alternatives are all the keywords of the given `kind`.
     pub const fn among(decides: &'static str, kind: KeywordKind) -> Choice {
         Choice { decides, keywords: Some(kind), fixed: &[] }
     }
@@ -183,16 +184,17 @@ pub type Synonyms = &'static [(&'static [&'static str], &'static [&'static str])
 pub struct ContributedKeys {
     /// The target table, identified by its description, such as `a host`.
     pub to: &'static str,
-    /// The position of these keys when a message lists the keys of the table. They follow the
-    /// existing key with this name, or come last if the name is empty. Such lists put the most
-    /// frequently used keys first.
+    /// The name of the existing key after which the added keys appear when a message lists the
+    /// table's keys. If empty, the added keys appear last. Such lists put the most frequently used
+    /// keys first.
     pub after: &'static str,
     /// The keys to add.
     pub keys: &'static [Key],
 }
 
 impl Spec {
-    /// Returns all keys in display order, including those of choices and plugins.
+    /// Returns every key that this table accepts, in display order. This includes keys that belong
+    /// to a choice between alternatives and keys that plugins add.
     pub fn all_keys(&self, vocabulary: &Vocabulary) -> impl Iterator<Item = &'static Key> + use<> {
         let chosen = self.choices.iter().flat_map(|choice| choice.keys(vocabulary));
         let mut all: Vec<&Key> = chosen.chain(self.keys).chain(self.more).collect();

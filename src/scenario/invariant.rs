@@ -34,7 +34,7 @@ pub trait InvariantChecker {
     /// Checks the invariants after a host event.
     fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>);
 
-    /// Notifies the checker that no further events occurred before `now`.
+    /// Tells the checker that simulated time has advanced to `now` with no further events.
     fn time_passed(&mut self, _now: SimTime, _run: &mut InvariantContext<'_>) {}
 }
 

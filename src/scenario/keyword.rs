@@ -100,7 +100,7 @@ pub struct Keywords {
     pub conditions: &'static [Keyword<Condition>],
     /// Keys of host entries that install a service.
     pub hosts: &'static [Keyword<InstalledService>],
-    /// Keys of router entries that install a service.
+    /// The keys that install a service when they appear in a router entry of a scenario.
     pub routers: &'static [Keyword<InstalledService>],
     /// The names that other tools use for this plugin's keys.
     pub aliases: Synonyms,
@@ -165,7 +165,8 @@ pub struct Reporting {
 }
 
 impl Reporting {
-    /// No descriptions, for use with struct update syntax.
+    /// A value that reports nothing. Use it with struct update syntax to fill in the fields that a
+    /// plugin does not need.
     pub const EMPTY: Reporting = Reporting {
         ranks: &[],
         charts: &[],
@@ -188,10 +189,10 @@ pub struct BuiltinInvariants {
 
 /// The function that converts a scenario entry for a keyword into its value in the plan.
 pub enum KeywordReader<T> {
-    /// Reads the entry, whatever the type of its value.
+    /// A function that reads the entry regardless of the type of its value.
     Entry(ReadFrom<Entry, T>),
-    /// Reads an entry whose value is a table. The function is not called for a value of any other
-    /// type, which validation has already reported as an error.
+    /// A function that reads an entry whose value is a table. Entries with any other type of value
+    /// are skipped, because validation has already reported them.
     Table(ReadFrom<Table, T>),
 }
 

@@ -92,9 +92,11 @@ pub fn load_file(
 pub struct SweepPlan {
     /// The base scenario, with no variation applied.
     pub plan: Plan,
-    /// The combinations of settings to run, in order. For each varied setting in the plan's `vary`
-    /// list, a combination holds the index of the chosen value. If nothing varies, there is one
-    /// empty combination.
+    /// The combinations of settings to run, in order.
+    ///
+    /// Each combination is a list of indices, one per varied setting in the plan's `vary` list. An
+    /// index selects one of that setting's values. If nothing varies, there is one empty
+    /// combination.
     pub combinations: Vec<Vec<usize>>,
     name: String,
     text: String,

@@ -35,8 +35,8 @@ pub struct Occurrence {
     pub packets: CountSpan,
     rules: Vec<RuleId>,
     broken: Vec<Carrier>,
-    /// The total number of packets that the affected hosts have missed, sampled at the start and at
-    /// the end of the occurrence. Set only for faults that stop hosts from receiving packets.
+    /// Two readings of the affected hosts' count of missed packets, taken when the occurrence
+    /// starts and when it ends. Set only for faults that stop hosts from receiving packets.
     missed: CountSpan,
     pub(super) undo: Undo,
     /// The fault's label, set when the occurrence begins.
@@ -128,7 +128,8 @@ impl Occurrence {
         }
     }
 
-    /// Attributes to this occurrence all packets that its hosts miss from now until it ends.
+    /// Starts counting the packets that this fault's target hosts miss. Packets missed until the
+    /// fault ends are reported as stopped by this occurrence.
     pub fn silences_hosts(&mut self, world: &World) {
         self.missed = Some((self.missed_so_far(world), None));
     }

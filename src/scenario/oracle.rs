@@ -72,7 +72,8 @@ pub trait EventFormatter {
     fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation>;
 }
 
-/// The part of an [`Incident`](crate::metrics::Incident) that a formatter provides.
+/// An event formatter's description of a host event, from which an
+/// [`Incident`](crate::metrics::Incident) on the timeline is built.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Annotation {
     /// The kind of the incident.

@@ -61,7 +61,8 @@ impl WorkPace {
         format!("each every {every} {usual}, {span}")
     }
 
-    /// Draws the time of a host's first request, as if the workload had already been running.
+    /// Returns a random time for a host's first request. The time is chosen as if the workload had
+    /// already been running, so that the hosts do not all start together.
     pub fn first(self, stream: &mut RngStream) -> SimTime {
         match self.law {
             GapDistribution::Fixed => self.from + stream.duration(SimDuration::ZERO, self.every),

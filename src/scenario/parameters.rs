@@ -58,8 +58,8 @@ pub enum ValueSyntax {
     Time,
     /// An integer up to the given maximum.
     Number(u64),
-    /// The type is always written as the given `Kind`, so a parameter list does not need to specify
-    /// the kind.
+    /// A value with a fixed syntax, which the given `Kind` describes. Parameters of such a type
+    /// need not declare their syntax.
     Only(Kind),
 }
 
@@ -71,8 +71,10 @@ pub fn put<P, T: Setting>(profile: &mut P, node: &Item, place: fn(&mut P) -> &mu
     Some(())
 }
 
-/// Creates the scenario key for a parameter of type `T`. `kind` holds the kind of value that the
-/// key accepts, or is empty if `T` allows only one kind.
+/// Creates the scenario key for a parameter of type `T`.
+///
+/// The slice `kind` has one element, the kind of value that the key accepts. Pass an empty slice if
+/// `T` can be written in only one way.
 ///
 /// # Panics
 ///
@@ -224,12 +226,14 @@ impl Table {
 
 keyword_enum! { Figure { "count" => Count, "min" => Min, "p50" => P50, "p90" => P90, "p99" => P99, "max" => Max } }
 
-/// Declares the parameters of a profile.
+/// Declares the scenario keys that set the fields of a profile.
 ///
-/// Each line has the form `field: Kind, "help text";`, where the kind is omitted if the type has
-/// only one. The `within` block declares keys for parts of a field, as
-/// `key = |profile| place, Kind, "help text";`. The `without` block lists all fields that have no
-/// key of their own, each with the reason.
+/// Each line has the form `field: Kind, "help text";`. Omit `Kind` if the field's type accepts only
+/// one kind of value.
+///
+/// The `within` block declares keys that set part of a field, in the form
+/// `key = |profile| place, Kind, "help text";`. The `without` block lists every field that has no
+/// key, together with the reason.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __parameters {

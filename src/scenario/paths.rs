@@ -133,7 +133,8 @@ pub(crate) fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
     segments
 }
 
-/// The lists whose entries have labels. Setting a whole entry under a new label adds it.
+/// The scenario lists whose entries are identified by labels. Assigning a table to a path such as
+/// `fault.LABEL` adds a new entry if no entry has that label.
 const LABELLED: [&str; 2] = ["fault", "step"];
 
 /// Appends `node` to the `fault` or `step` list if `path` has the form `list.label` and no entry

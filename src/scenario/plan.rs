@@ -26,7 +26,8 @@ pub struct Plan {
     pub title: String,
     /// The comment at the top of the file, without `#`, line by line.
     pub opening_comment: Vec<String>,
-    /// The source text of the file; empty for a combination of a sweep.
+    /// The source text of the scenario file. Empty if this plan is one of the variations that a
+    /// sweep generates.
     pub text: String,
     /// The simulated duration of a run.
     pub duration: SimDuration,
@@ -47,7 +48,7 @@ pub struct Plan {
     pub swarm: Option<SwarmPlan>,
     /// The actions of operators and users.
     pub steps: Vec<StepPlan>,
-    /// The entries that expand to several faults or steps.
+    /// The entries of the scenario file that each expand to several faults or steps.
     pub bundles: Vec<BundlePlan>,
     /// The probes, which record data beyond the standard metrics.
     pub probes: Vec<ProbePlan>,
@@ -103,7 +104,7 @@ impl Plan {
     }
 }
 
-/// A plan extends a [`WorldPlan`] with faults, steps and workloads.
+/// Gives direct access to the [`WorldPlan`] that the plan contains.
 impl std::ops::Deref for Plan {
     type Target = WorldPlan;
     fn deref(&self) -> &WorldPlan {

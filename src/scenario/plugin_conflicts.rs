@@ -19,7 +19,8 @@ pub enum PluginError {
     /// declares an item that the simulator itself already uses.
     #[error("{} and plugin `{second}` both claim {what}", describe_owner(*.first))]
     Conflict {
-        /// The earlier plugin, or `None` for the simulator itself.
+        /// The name of the plugin that declared the item first, or `None` if the item belongs to
+        /// the simulator itself.
         first: Option<&'static str>,
         /// The later plugin.
         second: &'static str,
@@ -145,11 +146,11 @@ fn check_plugins(list: &[&'static Plugin], vocabulary: &Vocabulary) -> Result<()
 
 /// Checks that no two plugins declare the same item, such as a port or a key.
 ///
-/// `claims_of` returns the items of the plugin at an index. Each item is compared with the
-/// simulator's own items in `core` and with all items declared earlier.
+/// `claims_of(i)` returns the items that plugin `i` declares. `core` holds the items that the
+/// simulator itself uses.
 ///
-/// `conflict` receives the earlier item, the later item, and whether both come from the same
-/// plugin. If the two conflict, `conflict` returns a description of the contested item.
+/// Each item is compared with all earlier items by calling `conflict(earlier, later, same_plugin)`.
+/// The call returns a description of the item if the two conflict, and `None` otherwise.
 fn check<T: Copy>(
     names: &[&'static str],
     core: Vec<T>,

@@ -117,7 +117,8 @@ impl SchemaTables<'_> {
     }
 }
 
-/// Returns the schema of the `vary` table: paths with lists of values, and names with alternatives.
+/// Returns the JSON schema of the `vary` table. Each key of that table maps either to a list of
+/// values for a setting, or to a table of named alternatives.
 fn vary() -> Value {
     let path = json!({ "type": "string", "minLength": 1 });
     let remove = json!({

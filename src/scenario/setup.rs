@@ -155,8 +155,8 @@ pub trait Setup: Sync {
     /// location where the workload names the hosts.
     fn check_workload_hosts(&self, builder: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) {}
 
-    /// Returns this protocol's services whose registry settings have no effect on `host`, each with
-    /// the reason.
+    /// Lists the services of this protocol for which registry settings on `host` would have no
+    /// effect. Each item includes the reason.
     fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
         Vec::new()
     }
@@ -186,8 +186,8 @@ pub trait Setup: Sync {
         Ok(())
     }
 
-    /// Sets up entities that span several hosts, once every host has its services, adapters and
-    /// registry.
+    /// Sets up anything that spans several hosts. This method is called after every host has its
+    /// services, adapters and registry.
     fn join(&self, raw: &mut WorldBuilder<'_>) {}
 }
 
@@ -212,12 +212,14 @@ pub struct IdleService {
 /// A pass of the scenario loader.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ReadPass {
-    /// The network is known, but no hosts exist yet. Addresses can be reserved in this pass.
+    /// The pass that runs after the network has been read and before any host exists. Addresses can
+    /// be reserved in this pass.
     BeforeHosts,
-    /// Hosts have their addresses, registries and programs. Entities that span several hosts are
-    /// read in this pass.
+    /// The pass that reads entities spanning several hosts. By this point, all hosts have their
+    /// addresses, registries and programs.
     AfterHosts,
-    /// Every entity has its name. Settings, which may refer to any entity, are read in this pass.
+    /// The pass in which settings are read. All entities have been named by then, so a setting can
+    /// refer to any of them.
     Settings,
 }
 
@@ -261,8 +263,8 @@ pub struct ExplainSections {
     /// The sections printed before the list of hosts, each as a title and its rows. Hosts that have
     /// their own individual configuration are described in these sections.
     pub before_hosts: Vec<(&'static str, Vec<Cells>)>,
-    /// Description lines for the hosts that are not described in `before_hosts`, keyed by host
-    /// group.
+    /// The lines that describe each group of hosts in the list of hosts. Hosts that are already
+    /// described in `before_hosts` are not covered.
     pub host_lines: BTreeMap<GroupRef, Vec<String>>,
     /// The sections printed after the list of hosts, each as a title and its rows.
     pub after_hosts: Vec<(&'static str, Vec<Cells>)>,

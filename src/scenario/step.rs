@@ -56,7 +56,8 @@ pub struct Step {
     effect_check: Option<Box<dyn Fn(&World) -> EffectCheck + Send + Sync>>,
 }
 
-/// A predicate that returns `true` once a step that removes something has taken full effect.
+/// A predicate that returns `true` once a step has taken full effect. Used for steps that remove
+/// something.
 pub type EffectCheck = Arc<dyn Fn(&World) -> bool + Send + Sync>;
 
 impl Step {
@@ -99,10 +100,10 @@ impl Step {
         self.with_change_check(move |_| gone.clone())
     }
 
-    /// Marks the step as removing something, which takes time.
+    /// Adds a completion check to a step that removes something and does not take effect at once.
     ///
-    /// `from` is called with the state of the world just before the step. It returns the predicate
-    /// that later tells whether the removal is complete.
+    /// `from` is called with the world as it is just before the step. It must return a predicate
+    /// that is `true` once the removal is complete.
     pub fn with_change_check(
         self,
         from: impl Fn(&World) -> EffectCheck + Send + Sync + 'static,
@@ -110,12 +111,14 @@ impl Step {
         Step { effect_check: Some(Box::new(from)), ..self }
     }
 
-    /// Returns a predicate that tells whether the step has taken effect. `world` is the state just
-    /// before the step. Returns `None` if the step takes effect at once or removes nothing.
+    /// Returns a predicate that tests whether a step that removes something has taken effect.
+    /// `world` is the state just before the step.
     ///
-    /// The predicate keeps a goal that follows a removal from being satisfied by the old state. A
-    /// step that adds something (online, boot, register) needs no predicate. A goal after such a
-    /// step is evaluated immediately, because the goal measures how long the addition takes.
+    /// A goal that follows the step waits for this predicate, so that the state before the removal
+    /// cannot satisfy the goal.
+    ///
+    /// Returns `None` if the step takes effect at once or removes nothing, as when it boots a host
+    /// or registers a name.
     pub fn completion_check(&self, world: &World) -> Option<EffectCheck> {
         self.effect_check.as_ref().map(|from| from(world))
     }

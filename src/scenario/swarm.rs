@@ -37,8 +37,10 @@ pub struct FaultBudget {
     pub description: String,
     /// The hosts that the budget covers, sorted. `None` counts faults regardless of their target.
     pub hosts: Option<Vec<HostRef>>,
-    /// The maximum number of covered hosts that may be affected at the same time. If `hosts` is
-    /// `None`, this limits the number of simultaneous faults instead. `None` means no limit.
+    /// The maximum number of `hosts` that faults may affect at the same time, or `None` for no
+    /// limit.
+    ///
+    /// If the budget lists no hosts, this is the maximum number of simultaneous faults.
     pub at_once: Option<u64>,
     /// The maximum duration of each fault, or `None` for no limit.
     pub lasts: Option<SimDuration>,

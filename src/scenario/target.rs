@@ -6,7 +6,8 @@ use std::sync::Arc;
 use winstorm_base::RngStream;
 use winstorm_sim::{Host, World};
 
-/// Help text for a key that takes cluster nodes, by name or by their current role.
+/// The help text for a scenario key that selects cluster nodes, either by name or by their current
+/// role.
 pub const NODES_HELP: &str =
     "Which nodes: names, quorum-owner, owner-of GROUP, both-nodes, all but owner-of GROUP.";
 
@@ -36,8 +37,8 @@ pub struct DynamicTarget {
     pub description: String,
     /// Returns whether a host currently has the role.
     pub matches: Box<dyn Fn(HostRef, &World) -> bool + Send + Sync>,
-    /// Returns whether any host currently has the role, which is `false` during a handover. Used to
-    /// evaluate conditions.
+    /// Returns `true` if some host currently has the role. Returns `false` while the role is
+    /// passing from one host to another. Conditions use this function when they are evaluated.
     pub is_settled: Box<dyn Fn(&World) -> bool + Send + Sync>,
 }
 

@@ -55,7 +55,8 @@ pub struct ParameterOverride {
 /// A file entry that expands to several faults or several steps.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BundlePlan {
-    /// The unique label, given in the file or derived from the label of the first member.
+    /// The bundle's unique label. If the scenario gives none, it is derived from the label of the
+    /// bundle's first fault or step.
     pub label: String,
     /// The scenario's explanation of why no expectation depends on the faults or steps in this
     /// bundle. `None` unless the entry is marked as background.
@@ -97,11 +98,11 @@ pub struct KbPlan {
     pub cured: String,
     /// The symptom that users observe.
     pub symptom: String,
-    /// Overrides of the form `path=value` that remove the failure from the part of the scenario
-    /// that exhibits it.
+    /// The overrides that fix the failure in the affected part of the scenario. Each has the form
+    /// `path=value`.
     pub cure: Vec<String>,
-    /// Overrides of the form `path=value` that introduce the failure into the part of the scenario
-    /// that does not exhibit it.
+    /// Overrides, written as `path=value`, that make the unaffected part of the scenario show the
+    /// failure too. This is the opposite of `cure`.
     pub harm: Vec<String>,
 }
 

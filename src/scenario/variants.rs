@@ -93,13 +93,12 @@ pub(crate) fn check_small(
     VariantChecker::new(plugins, root, start, out, read_file).check_variant(root, &variant, out);
 }
 
-/// Checks the `cure` and `harm` overrides in a scenario's `kb` table. `out` already contains the
-/// diagnostics of the file itself.
+/// Checks that the `cure` and `harm` overrides in a scenario's `kb` table can be applied without
+/// causing new diagnostics. `out` must already contain the diagnostics of the unmodified scenario.
 ///
-/// Such a scenario has one part that reproduces a documented failure and one part that does not.
-/// `cure` removes the failure from the first part, and `harm` introduces it into the second. Each
-/// must make an expectation fail, or the scenario proves nothing. This function checks only that
-/// the overrides can be applied and cause no new diagnostics.
+/// A scenario with a `kb` table has one part that reproduces a documented failure and one part that
+/// does not. `cure` removes the failure from the first part, and `harm` introduces it into the
+/// second. Each override should make an expectation fail, but this function does not check that.
 pub(crate) fn check_kb(
     plugins: &Plugins,
     root: &Table,

@@ -18,7 +18,8 @@ use std::collections::BTreeMap;
 /// The maximum length, in characters, of a varied value whose text is used as its name in reports.
 /// A longer value is named by its position in the list, as in `value 3`.
 const NAME_MAX: usize = 32;
-/// The key of an alternative that lists the paths to delete.
+/// The name of the key under which an alternative in a `vary` table lists the paths to delete from
+/// the scenario.
 const REMOVE: &str = "remove";
 /// The key of the `[small]` table, which defines a scaled-down version of the scenario.
 const SMALL: &str = "small";
@@ -183,12 +184,11 @@ fn alternative(
 }
 
 impl Variant {
-    /// Adjusts a diagnostic that was caused by applying this variant, so that the reader can see
-    /// the cause.
+    /// Adjusts a diagnostic so that it shows that this variant caused the problem.
     ///
-    /// A diagnostic that already points at one of the variant's paths or values is unchanged.
-    /// Otherwise, a named alternative adds a note with its name, and a plain value moves the
-    /// diagnostic to its own location.
+    /// A diagnostic that already points at one of the variant's paths or values is returned
+    /// unchanged. Otherwise, if the variant is a named alternative, a note with its name is added.
+    /// If the variant is a plain value, the diagnostic is changed to point at that value.
     pub(crate) fn locate(&self, diagnostic: Diagnostic) -> Diagnostic {
         let own = |(_, path, node): &(String, Span, Item)| {
             // An unknown key at the end of a path is reported once, not once per value.
@@ -250,8 +250,8 @@ fn choose_small(vocabulary: &Vocabulary, root: &mut Table, span: Span) -> Result
     Ok(())
 }
 
-/// Applies `--set vary.NAME=ALTERNATIVE`: selects the alternative and removes its axis. Returns
-/// `None` if the override is not of this form.
+/// Applies an override of the form `--set vary.NAME=ALTERNATIVE`, which fixes the setting `NAME` at
+/// one alternative so that it no longer varies. Returns `None` if the override is not of this form.
 pub(crate) fn choose(
     vocabulary: &Vocabulary,
     root: &mut Table,

@@ -43,7 +43,7 @@ pub(crate) type Work =
 /// The result of one iteration of a workload on a host, which says when the host acts next.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct NextWork {
-    /// The time at which the host returns from an outage that has just begun, if any.
+    /// The time at which the host will be back up, if this iteration took it down.
     pub returns_at: Option<SimTime>,
     /// The delay until the next iteration, or `None` if the host has finished.
     pub after: Option<SimDuration>,
@@ -101,8 +101,8 @@ pub enum ProbeSource {
     /// Samples the success rate of the lookups that these hosts have made since the previous
     /// sample.
     Successes(Vec<HostRef>),
-    /// Samples the time that the host takes to look up the name, bypassing its cache. The function
-    /// starts the lookup for each sample.
+    /// Samples how long a host takes to look up a name without using its cache. The fields are the
+    /// host, the name, and a function that starts each lookup.
     Lookup(HostRef, NetbiosName, Box<dyn Fn(&mut ActionContext<'_>) + Send + Sync>),
 }
 

@@ -38,7 +38,8 @@ pub struct WorldPlan {
     pub parts: Parts,
 }
 
-/// A map from a type to a list of values of that type.
+/// The protocol-specific data of a plan. Values are looked up by their Rust type, and each type can
+/// have several values.
 #[derive(Default, Debug)]
 pub struct Parts(Vec<Box<dyn PlanPart>>);
 
@@ -234,7 +235,8 @@ pub struct HostPlan {
     /// The NetBIOS computer name: uppercase, 1 to 15 bytes, without a suffix. Empty if the host is
     /// part of a router.
     pub computer: String,
-    /// The group of the file entry that defines the host.
+    /// The group that the host belongs to. A group consists of the hosts defined by one entry in
+    /// the scenario file.
     pub group: GroupRef,
     /// The subnet of the primary adapter.
     pub subnet: SubnetId,
@@ -260,7 +262,8 @@ pub enum Boot {
         /// The latest boot time.
         high: SimTime,
     },
-    /// At a time chosen by the given boot storm workload.
+    /// The host boots at a time chosen by the given workload, which starts many hosts together (a
+    /// boot storm).
     ByWorkload(WorkloadRef),
     /// Only when a step boots the host.
     Off,

@@ -31,9 +31,12 @@ pub(super) fn check_backup_path(path: &Path) -> io::Result<()> {
     fs::remove_file(beside)
 }
 
-/// Fails if `backup` shows that there was a database, but `store` must not be restored from it:
-/// either all generations are empty, or `store` may be mistyped. Restoring to a mistyped path would
-/// create a second database with the same ID.
+/// Checks that the server can safely start when the database at `store` is missing or empty, but a
+/// backup exists.
+///
+/// The check fails if every generation of the backup is empty. It also fails if `store` does not
+/// exist and `restored` is `false`, because the path may be mistyped. Restoring to a mistyped path
+/// would create a second database with the same ID.
 pub(super) fn check_not_lost(store: &Path, backup: &Path, restored: bool) -> Result<(), String> {
     let existing = backup_generations(backup).into_iter().find(|path| path.exists());
     let Some(existing) = existing.filter(|_| !has_content(store)) else { return Ok(()) };
@@ -106,11 +109,11 @@ pub(super) fn write_backup(backup: Backup, path: &Path) -> Result<usize, String>
     written.inspect_err(|_| drop(fs::remove_file(&beside)))
 }
 
-/// Renames `new` to `path`, making it the newest backup generation.
+/// Makes the file `new` the newest backup by renaming it to `path`.
 ///
-/// The existing generations are first renamed to the next older name, stopping at the first name
-/// that is unused. If every name is in use, the oldest generation is overwritten. An interruption
-/// leaves one name unused and loses nothing else.
+/// To make room, each existing backup is first renamed to the next older generation, up to the
+/// first gap in the sequence. If there is no gap, the oldest backup is overwritten. An interruption
+/// can leave a gap, but loses no other backup.
 fn rotate(new: &Path, path: &Path) -> io::Result<()> {
     let paths = backup_generations(path);
     // A backup without an ID may be the only copy of another database, so it leaves the rotation.

@@ -20,7 +20,8 @@ const TOLERANCE_NS: u64 = 1_000_000;
 #[derive(Debug)]
 pub(super) struct RealClock {
     started: Instant,
-    /// The current estimate of the wall time at startup.
+    /// The wall time at which the clock was started, in nanoseconds. This estimate is corrected
+    /// when the system clock is adjusted.
     epoch_ns: u64,
 }
 

@@ -21,7 +21,8 @@ use winstorm_netbios::wins::{StoreCheckpoint, StoreError, StoreOp, WinsOutput, W
 /// The store operations of one commit, with their data.
 pub(super) type CommitBatch = Outbox<WinsOutput>;
 
-/// The result of a commit. The value is `true` if a checkpoint began after the commit.
+/// The result of a commit. On success, the value is `true` if the store started a checkpoint after
+/// the commit.
 pub(super) type CommitOutcome = Result<bool, StoreError>;
 
 /// The maximum number of operations that may be committed while a checkpoint is running. Their
@@ -62,7 +63,7 @@ pub(super) struct Committer {
 struct StoreThread {
     store: WinsStore,
     running_checkpoint: Option<Receiver<(StoreCheckpoint, Result<(), StoreError>)>>,
-    /// Operations committed since the checkpoint began.
+    /// The number of operations committed since the store's latest checkpoint began.
     operations: usize,
     /// The most recently started backup. The next backup waits for it, because both use the same
     /// temporary file.

@@ -48,7 +48,8 @@ pub(super) struct LiveEffects {
     pub(super) statics_log: LogLimiter,
     /// Rate-limits the log lines that report a dynamic record rejected because of `--static-only`.
     pub(super) blocked_log: LogLimiter,
-    /// The number of dynamic records of static-only names deleted so far, or `None` after startup.
+    /// The number of dynamic records deleted during startup because of `--static-only`. Becomes
+    /// `None` once startup is complete.
     pub(super) deleted_at_start: Option<usize>,
     /// The time of the input being processed.
     pub(super) now: Now,

@@ -11,8 +11,8 @@ use winstorm_base::{SimTime, hash_bytes};
 /// Number of sources tracked. This exceeds the number of clients that a WINS server sees in any one
 /// second.
 const SOURCES_MAX: usize = 4096;
-/// The number of slots in the rate limiter's table among which one address's token bucket can be
-/// placed.
+/// The number of table slots that the rate limiter searches to find or store the token bucket of a
+/// source address.
 const WAYS: usize = 4;
 /// The default rate limit, in requests per second from one address. Even a site router that hides a
 /// thousand hosts behind one address stays far below this limit.
@@ -61,7 +61,8 @@ impl RateLimiter {
         admitted
     }
 
-    /// Returns the bucket for `from`, creating it if necessary.
+    /// Returns the token bucket of the sender `from`. A new sender gets a bucket with `full`
+    /// tokens, which may displace another sender's bucket.
     fn bucket(&mut self, from: Ipv4Addr, now: SimTime, full: u32) -> &mut Bucket {
         let address = from.to_bits();
         let sets = self.buckets.len() / WAYS;

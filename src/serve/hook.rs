@@ -24,7 +24,7 @@ use winstorm_netbios::nameserver::RecordTransition;
 use winstorm_netbios::wins::{NameRecord, RecordState};
 use winstorm_wire::NetbiosName;
 
-/// Maximum number of changes waiting for the program.
+/// Maximum number of name changes that can be queued for the `--on-change` program.
 const QUEUE_MAX: usize = 4096;
 /// Maximum run time of the program.
 const TIME_MAX: Duration = Duration::from_secs(10);
@@ -35,7 +35,7 @@ const STOP_MAX: Duration = Duration::from_secs(3);
 const POLL_INTERVAL_MIN: Duration = Duration::from_micros(500);
 const POLL_INTERVAL_MAX: Duration = Duration::from_millis(20);
 
-/// The arguments of one invocation of the program.
+/// The arguments for one invocation of the `--on-change` program.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct HookCall {
     arguments: Vec<String>,
@@ -88,10 +88,10 @@ impl Hook {
 }
 
 impl HookCall {
-    /// Returns the `--on-change` invocation for a record that was stored, or `None` if the program
-    /// should not run.
+    /// Builds the call of the `--on-change` program for a record that has just been stored. Returns
+    /// `None` if the program should not run for this change.
     ///
-    /// `turned` is the record's change of state, or `None` if its state did not change.
+    /// `turned` holds the record's old and new state, or is `None` if the state did not change.
     pub(super) fn stored(
         record: &NameRecord,
         turned: Option<RecordTransition>,

@@ -22,8 +22,8 @@ use winstorm_wire::name_service::NodeType;
 pub enum HostInput<'a> {
     /// The service starts.
     Start,
-    /// The host registers its own NetBIOS names. This must wait until the WINS server's first
-    /// reservation of version numbers is durable.
+    /// Tells the host to register its own NetBIOS names. Send this input only after the WINS server
+    /// has durably reserved its first block of version IDs.
     Boot,
     /// The service stops gracefully.
     Stop,
@@ -55,13 +55,13 @@ pub enum HostInput<'a> {
     Commit,
     /// The commit in progress is durable.
     Durable {
-        /// Whether the store then started a checkpoint. This affects only the bytes of the database
-        /// file, not the host's behavior.
+        /// Whether the store started a checkpoint after this commit. The flag affects only the
+        /// bytes of the database file, not the host's behavior.
         checkpoint: bool,
         /// Whether the next commit has already begun.
         ///
-        /// The next commit contains every change stored before this input. It is written to disk
-        /// while the responses that waited for the finished commit are sent.
+        /// If so, that commit covers every change stored before this input. Starting it early lets
+        /// the disk work while the host sends the responses for the commit that just finished.
         next: bool,
     },
     /// The requested backup has finished or failed.

@@ -108,7 +108,8 @@ struct LiveServer {
     chunk: Box<[u8]>,
 }
 
-/// Startup: everything is validated and opened before the host starts.
+/// Methods for starting the server. The settings are validated, and the files and sockets opened,
+/// before the server begins to run.
 impl LiveServer {
     fn start(options: &LiveOptions) -> Result<LiveServer, ServeError> {
         let settings = &options.settings;
@@ -526,8 +527,8 @@ impl LiveServer {
         self.commit();
     }
 
-    /// Starts a due backup once all changes are committed, and handles the results of finished
-    /// backups.
+    /// Starts a backup if one is due and all changes have been committed. Also handles the results
+    /// of any backups that have finished.
     fn back_up(&mut self, wait: bool) {
         let durable = !self.host.is_dirty() && !self.host.is_committing();
         let begins = self.effects.backup_due && durable;

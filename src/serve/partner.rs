@@ -54,8 +54,8 @@ pub struct PullOptions {
     pub owner: Option<Ipv4Addr>,
     /// The maximum number of records across all owners.
     pub records_max: u64,
-    /// Whether the running command has a command-line option for each field of this struct, such as
-    /// `--from` and `--timeout`. If so, error messages suggest those options.
+    /// Whether the user can set these options on the command line, with flags such as `--from` and
+    /// `--timeout`. If so, error messages suggest those flags.
     pub has_options: bool,
 }
 

@@ -48,7 +48,8 @@ mod system {
     pub(crate) struct SignalWaker(UnixStream);
 
     impl SignalWaker {
-        /// Registers the waker for SIGINT, SIGTERM and SIGUSR1. SIGUSR1 also sets `counters`.
+        /// Creates a waker that wakes the event loop on SIGINT, SIGTERM and SIGUSR1. SIGUSR1 also
+        /// sets the `counters` flag to `true`.
         pub(crate) fn new(
             registry: &Registry,
             token: Token,

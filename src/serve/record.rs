@@ -42,7 +42,7 @@ const FORMAT: u8 = 2;
 const BUFFER_BYTES: usize = 256 << 10;
 /// Maximum header length, in bytes, that a recording may declare.
 const HEADER_MAX: u32 = 1 << 20;
-/// Maximum input length, in bytes, that a recording may declare.
+/// The maximum length in bytes of a single recorded input.
 const INPUT_MAX: u64 = 16 << 20;
 
 const WALL_CHANGED: u8 = 0x80;
@@ -236,8 +236,10 @@ impl Recorder {
         self.buffer.clear();
     }
 
-    /// Ends the recording with the length and digest of the final database, and returns the number
-    /// of inputs.
+    /// Ends the recording and returns the number of recorded inputs.
+    ///
+    /// The closing entry stores the run's `digest`, and the length (`store_len`) and digest
+    /// (`store`) of the final database.
     ///
     /// # Errors
     ///

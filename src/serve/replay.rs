@@ -146,7 +146,8 @@ pub fn replay_tapped(
     Ok(ReplayReport { inputs, sent: outside.sent, time, digest, store, verdict, other_config })
 }
 
-/// The effects of a replayed host: responses are counted, and changes accumulate until the recorded
+/// A stand-in for the network and the disk while a recording is replayed. Responses are counted
+/// instead of sent. Database changes are buffered until the point at which the recording shows a
 /// commit.
 struct ReplayEffects<'a> {
     tap: ReplayTap<'a>,
@@ -156,7 +157,8 @@ struct ReplayEffects<'a> {
 }
 
 impl ReplayEffects<'_> {
-    /// Repeats the work that the database thread had done before the host received `input`.
+    /// Performs the checkpoint or commit that the database thread ran before `input` in the
+    /// recorded session. Does nothing if `input` implies neither.
     fn replay_store_work(&mut self, input: HostInput<'_>) -> Result<(), StoreError> {
         if let HostInput::Durable { checkpoint: true, .. } = input
             && let Some(checkpoint) = self.store.begin_checkpoint()

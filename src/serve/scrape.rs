@@ -62,10 +62,10 @@ impl MetricsPort {
     }
 }
 
-/// Checks that the metrics port `at` can be bound.
+/// Checks that a listener for metrics can be bound to `at`.
 ///
-/// `coming` is the address that this host is about to take over. If `at` has that address, it is
-/// not an error that the host does not have the address yet.
+/// `coming` is the IP address that this host is about to take over. If `at` uses that address, the
+/// check passes even if the host does not have the address yet.
 pub(super) fn try_port(at: SocketAddr, coming: Ipv4Addr) -> Result<(), ServeError> {
     match TcpListener::bind(at) {
         Err(error) if error.kind() == ErrorKind::AddrNotAvailable && at.ip() == coming => Ok(()),

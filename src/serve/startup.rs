@@ -143,8 +143,10 @@ fn open_backup(
     WinsStore::open_journaled(file, journal, &store_options).map_err(store_error)
 }
 
-/// Writes a backup of a database that was opened with `--restored`. Otherwise the newest backup
-/// could remain ahead of the database, and the start after a crash would be refused.
+/// Writes a new backup if the database was opened with `--restored`.
+///
+/// Without a new backup, the latest backup could be newer than the restored database. The server
+/// would then refuse to start after a crash.
 pub(super) fn back_up_restored(options: &LiveOptions, store: &WinsStore) -> Result<(), ServeError> {
     let Some(path) = options.backup.as_ref().filter(|_| options.settings.restored) else {
         return Ok(());

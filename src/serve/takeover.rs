@@ -103,8 +103,8 @@ fn check_options(options: &LiveOptions) -> Result<(), ServeError> {
 /// Returns the number of static records in the database copy at `store`, or 0 if there is no copy
 /// yet.
 ///
-/// Returns an error if the copy does not list the server `old` as an owner, because it was then
-/// copied from a different server.
+/// Fails if the copy does not list the server `old` as an owner, which means that it is a copy of a
+/// different server.
 fn statics_in_copy(store: &Path, old: Ipv4Addr) -> Result<u64, ServeError> {
     if !has_content(store) {
         return Ok(0);
@@ -194,8 +194,8 @@ fn inherit(options: &LiveOptions, profile: &WinsProfile) -> Result<(), StoreErro
     store.close()
 }
 
-/// Pulls from the replication partners those records of the old server that are newer than the
-/// local copy. `copied` is the highest version in the copy.
+/// Fetches from the replication partners any records that the old server created after its database
+/// was copied. `copied` is the highest version ID in the copy.
 fn known_to_partners(
     settings: &Settings,
     copied: VersionId,

@@ -38,7 +38,8 @@ fn a_write_is_durable_when_its_sync_is_done() {
     assert_eq!(seen.into_iter().collect::<Vec<_>>(), [b"new".to_vec(), b"old".to_vec()]);
 }
 
-/// Issues whole-page writes, each filled with one letter: a, sync, b, c, sync, d.
+/// Writes four pages, filled with the letters `a`, `b`, `c` and `d`. The file is synced after page
+/// `a` and after page `c`.
 fn abcd(disk: &Disk) {
     let file = disk.open("f");
     let page = |letter: u8| vec![letter; PAGE_BYTES];

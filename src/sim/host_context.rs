@@ -123,10 +123,11 @@ impl HostContext<'_> {
         self.world.hosts[self.h].hardware.as_deref()
     }
 
-    /// Returns the drive that holds a service's file.
+    /// Returns the location of a service's file.
     ///
-    /// A clustered service passes its `place` and gets the shared disk. Otherwise the result is the
-    /// file named `own` on the local disk, or `None` if the host has no disk.
+    /// If `place` is given, the service is clustered and the file is on a shared disk. Otherwise
+    /// the file is named `own` and is on the local disk. Returns `None` if a local disk is needed
+    /// and the host has none.
     pub fn drive<'a>(
         &'a self,
         place: Option<&'a ServicePlacement>,

@@ -134,8 +134,8 @@ pub struct LogEntry {
     /// If `false`, the entry is reported only once per partner, because a busy server logs such
     /// entries thousands of times.
     pub is_rare: bool,
-    /// Whether the timeline already shows this occurrence, because the protocol emits a separate
-    /// event for it.
+    /// Whether the protocol also emits a separate event for what this entry describes, so that the
+    /// timeline already shows it.
     pub is_reported: bool,
 }
 

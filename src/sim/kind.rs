@@ -24,7 +24,7 @@ macro_rules! kinds {
 // Digests depend on the numeric values. Values from 64 upward are reserved for the driver of the
 // run.
 kinds! {
-    /// A deadline of a service, or the end of a boot.
+    /// A service's deadline has been reached, or a host has finished booting.
     TIMER = 1, "timer";
     /// The processor has finished a piece of work.
     CPU = 2, "processor";

@@ -74,10 +74,10 @@ impl World {
         }
     }
 
-    /// Handles a change of the address of host `h`, made by the service at index `by`.
+    /// Notifies the services of host `h` that the host's address has changed.
     ///
-    /// If the address was removed, all later services in the host's list stop. Those services
-    /// restart when the host has an address again.
+    /// `by` is the index of the service that changed the address. Only the services listed after it
+    /// are affected. If the address was removed, they stop until the host has an address again.
     pub(super) fn address_changed(&mut self, h: usize, by: usize, sched: &mut Kernel) {
         let host = &self.hosts[h];
         if !matches!(host.state, HostState::On | HostState::ShuttingDown) {

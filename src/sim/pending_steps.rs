@@ -44,7 +44,8 @@ pub(super) struct PendingProgramSteps {
 }
 
 impl PendingProgramSteps {
-    /// The count of distinct step numbers, which must fit in the low 24 bits of an event payload.
+    /// The number of distinct step numbers. A step number must fit in the low 24 bits of an event
+    /// payload.
     const NUMBERS: u32 = 1 << 24;
 
     /// Adds a step and returns the number to put in its event payload.

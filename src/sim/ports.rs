@@ -17,8 +17,8 @@ pub type Topic = [u8; 16];
 pub enum Addressees {
     /// Every subscriber to the topic.
     All(Topic),
-    /// Only the hosts that subscribe to the topic as its sole owner. Group members are skipped,
-    /// because they ignore other members joining and leaving.
+    /// Only the hosts with an exclusive subscription to the topic. Hosts that subscribe as group
+    /// members are skipped, because they ignore other members joining and leaving.
     Exclusive(Topic),
     /// No host; the broadcast is ignored.
     NoHosts,
@@ -31,11 +31,11 @@ pub type TopicReader = fn(&[u8]) -> Addressees;
 #[derive(Debug, Default)]
 struct Listeners {
     topics: NameInterner,
-    /// The first host that subscribed to each topic, and the kind of its subscription. Indexed by
+    /// The first subscriber to each topic, as a host index and a kind of subscription. Indexed by
     /// topic number.
     ///
-    /// Most topics have only one subscriber. Keeping a set for each topic would use more memory
-    /// than the subscribing host itself.
+    /// The first subscriber is stored separately to save memory, because most topics have no
+    /// others.
     first: Vec<(u32, Subscription)>,
     /// The subscribers after the first, stored as bitmaps with one bit per host.
     ///
@@ -98,10 +98,10 @@ impl Ports {
         }
     }
 
-    /// Starts (`wants` is `true`) or stops delivering every broadcast on a port to a service.
+    /// Sets whether a service receives every broadcast to a port.
     ///
     /// `at` is the subnet and port. `who` is the index of the host and the index of the service on
-    /// that host.
+    /// that host. `wants` is `true` to start delivery and `false` to stop it.
     pub(super) fn sniff(&mut self, at: (SubnetId, u16), who: (usize, usize), wants: bool) {
         match wants {
             true => self.sniffers.insert((at, who)),
@@ -153,15 +153,15 @@ impl Ports {
     }
 }
 
-/// The kind of a host's subscription to a topic.
+/// The way in which a host is subscribed to a broadcast topic.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Subscription {
     /// Not subscribed.
     Unsubscribed,
     /// Subscribed as one member of a group.
     Member,
-    /// Subscribed as the sole owner of the topic. Unlike a group member, the owner also receives
-    /// other hosts' claims to the topic.
+    /// The host is the sole owner of the topic. Unlike a group member, an owner also receives the
+    /// packets in which other hosts claim the topic.
     Exclusive,
 }
 

@@ -73,8 +73,8 @@ pub struct ProgramSpec {
     pub keeps_open: Vec<KeyPath>,
     /// Whether the program leaves its keys open when it stops (Q316772).
     pub leaks_handles: bool,
-    /// The name of the hive that the program writes to, if a service manages that hive. The keys in
-    /// `writes` are then relative to the hive.
+    /// The name of a service-managed hive that the program writes to, if any. When this is set, the
+    /// keys in `writes` are relative to that hive.
     pub hive: Option<&'static str>,
 }
 
@@ -122,7 +122,8 @@ pub enum ProgramState {
 pub(super) struct Program {
     pub(super) spec: ProgramSpec,
     pub(super) state: ProgramState,
-    /// A counter of state changes. Steps scheduled in an earlier generation are ignored.
+    /// A counter that increases whenever the program's state changes. A scheduled action is ignored
+    /// if the counter has changed since it was scheduled.
     pub(super) generation: u32,
     pub(super) rng: SuspendedRngStream,
 }
@@ -296,7 +297,8 @@ impl StoredRegistry {
         }
     }
 
-    /// Hands the hive `name` over to a service; the system no longer keeps a file for it.
+    /// Makes a service responsible for storing the hive `name`. The hive is unloaded, and the
+    /// system no longer saves it to a file.
     pub(super) fn hand_over_hive(&mut self, name: &str) {
         self.kept_elsewhere.push(name.to_string());
         if let Some(id) = self.registry.hive(name) {

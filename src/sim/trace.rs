@@ -14,11 +14,10 @@ pub struct Dispatched {
     pub ordinal: u64,
     /// The event that was dispatched.
     pub event: Event,
-    /// The sequence number that the receiving actor would assign to its next event, as of just
-    /// before this dispatch.
+    /// The receiving actor's event counter just before this dispatch. If the dispatch caused any
+    /// events, the first of them has this sequence number.
     pub first_sequence: u64,
-    /// The sequence number that the receiving actor would assign to its next event, as of just
-    /// after this dispatch.
+    /// The value of the receiving actor's event sequence counter just after this dispatch.
     ///
     /// The events that this dispatch caused have the sequence numbers
     /// `first_sequence..next_sequence`.
@@ -81,7 +80,8 @@ pub struct Difference {
 pub struct TracedEvent {
     /// The record of the event itself.
     pub dispatched: Dispatched,
-    /// The dispatch that caused the event; `None` if it was scheduled from outside the loop.
+    /// The earlier event whose handler scheduled this one, or `None` if this event was scheduled
+    /// from outside the event loop.
     pub cause: Option<Dispatched>,
 }
 
@@ -105,7 +105,8 @@ impl Observer for RunTrace {
 }
 
 impl RunTrace {
-    /// Creates a recording that can locate differences within the first `events_max` events.
+    /// Creates an empty trace that stores up to `events_max` events. A difference between two runs
+    /// can be located only within the stored events.
     pub fn new(events_max: usize) -> RunTrace {
         RunTrace { dispatched: Vec::new(), events_max, seen: 0, digest: 0 }
     }

@@ -202,7 +202,8 @@ pub enum LookupOutcome {
     Mdns,
     /// The name consists only of digits and was interpreted as an address (Q190294).
     Number,
-    /// Not found: DNS is not used for this host, program or suffix.
+    /// The name was not found, and DNS was not queried because it is not used for this host,
+    /// program or suffix.
     DnsNotAsked,
     /// Not found: the host has no DNS server configured.
     NoDnsServer,

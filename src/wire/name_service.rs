@@ -26,8 +26,8 @@ use winstorm_base::enum_names;
 /// UDP port of the name service.
 pub const PORT: u16 = 137;
 
-/// The maximum number of addresses that fit in a response for a name without a scope. RFC 1002 6
-/// limits a packet to 576 bytes, including the IP and UDP headers.
+/// The maximum number of addresses that fit in a response for a name without a scope. Section 6 of
+/// RFC 1002 limits a packet to 576 bytes, including the IP and UDP headers.
 pub const ENTRIES_MAX: usize = 82;
 
 /// The operation of a name service message, in bits 14 to 11 of the flags word.
@@ -180,7 +180,8 @@ pub enum DecodeError {
     /// The packet ends inside a field.
     #[error("the packet ends at byte {0}, inside a field")]
     Truncated(usize),
-    /// A name does not consist of 32 letters from A to P, or a label is too long.
+    /// The name at this offset is not validly encoded. An encoded name must consist of 32 letters
+    /// from A to P, and none of its labels may be too long.
     #[error("bad encoded name at byte {0}")]
     BadName(usize),
     /// A compression pointer refers to something other than the packet's first name.

@@ -21,9 +21,11 @@ use std::fmt;
 use std::fmt::Write;
 use std::str::FromStr;
 
-/// Encloses a non-ASCII name that was written without a code page. The character has no width.
+/// An invisible character that is written before and after a non-ASCII name when the name is
+/// formatted without a code page.
 const NAME_MARK: char = '\u{2060}';
-/// Encloses a non-ASCII scope that was written without a code page. The character has no width.
+/// An invisible character that is written before and after a non-ASCII scope when the scope is
+/// formatted without a code page.
 const SCOPE_MARK: char = '\u{2063}';
 
 /// A name parsed from text, in which the suffix is optional.
@@ -271,8 +273,11 @@ impl ScopeId {
 }
 
 impl CodePage {
-    /// Rewrites in this page's characters the names and scopes in `message` that were formatted
-    /// without a page. All other text stays as it is, even if it looks like an escape.
+    /// Converts the NetBIOS names and scopes in `message` from their escaped form to the characters
+    /// of this code page.
+    ///
+    /// Only names and scopes that were formatted without a code page are converted. All other text
+    /// is left unchanged, even if it looks like an escape.
     pub fn decode_escapes(self, message: &mut String) {
         replace_marked(message, NAME_MARK, |text| {
             Some(NetbiosName::new(text, Suffix::SERVER).ok()?.text_in(self))
@@ -284,7 +289,8 @@ impl CodePage {
     }
 }
 
-/// Removes every `mark` from `message`, and applies `convert` to the text between each pair.
+/// Replaces each part of `message` that is enclosed in a pair of `mark` characters with the result
+/// of `convert`, and removes the marks. A part is left unchanged if `convert` returns `None`.
 fn replace_marked(message: &mut String, mark: char, convert: impl Fn(&str) -> Option<String>) {
     if message.contains(mark) {
         let parts = message.split(mark).enumerate().map(|(index, part)| {

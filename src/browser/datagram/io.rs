@@ -19,9 +19,11 @@ pub struct DatagramProfile {
     /// MaxDgramBuffering: the maximum number of bytes queued for name resolution. Further datagrams
     /// are dropped.
     pub buffering_max: u32,
-    /// Whether a datagram for domain controllers is only broadcast if their name was resolved by
-    /// broadcast. Controllers on other subnets, for which a proxy answered the query, then miss the
-    /// datagram (Q233517).
+    /// Whether the host sends a datagram for domain controllers by broadcast alone when a broadcast
+    /// query resolved their name.
+    ///
+    /// If a proxy answered that query for controllers on other subnets, those controllers never
+    /// receive the datagram (Q233517).
     pub trusts_broadcast_answers: bool,
     /// Whether a datagram to a group is sent only to the first member that answered (Q136458).
     pub sends_to_one_member: bool,
@@ -32,7 +34,8 @@ pub struct DatagramProfile {
 pub enum DatagramRoute {
     /// Resolves the name through NetBT. The name `*` is broadcast without a lookup.
     Resolve,
-    /// Broadcasts without a lookup. Browsers reach `<1D>`, `<1E>` and their other groups this way.
+    /// Broadcasts on the local subnet without a lookup. Browsers use this route for names such as
+    /// `<1D>` and `<1E>`.
     Subnet,
     /// Sends to this address without a lookup. Used for replies.
     Direct(SocketAddrV4),
@@ -75,8 +78,8 @@ pub enum DatagramInput<'a> {
     Packet {
         /// The UDP payload.
         bytes: &'a [u8],
-        /// Returns whether this host accepts datagrams for a name. NetBT owns the name table, so
-        /// the service keeps no copy.
+        /// A callback that returns `true` if this host has the given NetBIOS name and so accepts
+        /// datagrams addressed to it.
         holds: &'a dyn Fn(NetbiosName) -> bool,
     },
 }

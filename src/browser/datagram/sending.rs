@@ -23,8 +23,8 @@ pub(super) struct DatagramSender {
     next_id: u16,
     /// The data section of the current datagram. The allocation is reused for the next one.
     section: Vec<u8>,
-    /// Data sections waiting for name resolution, with their destination names, in submission
-    /// order.
+    /// The datagram payloads that are waiting for their destination name to be resolved, oldest
+    /// first. Each is paired with that name.
     waiting: Vec<(NetbiosName, Vec<u8>)>,
 }
 

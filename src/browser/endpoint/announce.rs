@@ -17,17 +17,21 @@ const DOMAIN_PERIOD: SimDuration = SimDuration::from_mins(15);
 const DOMAIN_VERSION: [u8; 2] = [3, 10];
 /// The uptime at which a 32-bit millisecond counter wraps: 1193 hours.
 const UPTIME_WRAP: SimDuration = SimDuration::from_millis(1 << 32);
-/// The interval between announcements during the storm after the uptime wraps. Chosen: Q136935
-/// gives no rate.
+/// The interval between announcements in the flood that a host sends when its uptime counter wraps.
+/// Q136935 gives no rate, so the value is this model's choice.
 const STORM_GAP: SimDuration = SimDuration::from_millis(100);
-/// The value to which nmbd lowers its count of sent announcements when it receives an announcement
-/// request. The count determines the announcement interval, which was measured as 240 s after such
-/// a request.
+/// The value to which nmbd resets its announcement counter when it receives an announcement
+/// request.
+///
+/// The counter determines the interval between announcements. An interval of 240 s was measured
+/// after such a request.
 const NMBD_FALLS_BACK_TO: u8 = 3;
 
-/// Returns the interval until the next announcement, as stated in announcement number `count`
-/// (counted from 1). `first` lists the initial intervals in minutes, and `steady` is the final and
-/// longest interval.
+/// Returns the interval between announcement number `count` (counted from 1) and the next
+/// announcement.
+///
+/// The first intervals are taken from `first`, in minutes. All later intervals equal `steady`,
+/// which is also the upper limit.
 fn period(first: &[u8], count: u8, steady: SimDuration) -> SimDuration {
     let early = first.get(usize::from(count.saturating_sub(1)));
     early.map_or(steady, |&minutes| SimDuration::from_mins(minutes.into()).min(steady))
@@ -202,8 +206,8 @@ impl BrowserContext<'_> {
         }
     }
 
-    /// Models Q136935: sends repeated announcements just after the millisecond uptime wraps, then
-    /// waits for the next wrap.
+    /// Simulates the announcement storm described in Q136935. The host sends announcements
+    /// repeatedly for a while each time its millisecond uptime counter wraps around.
     pub(crate) fn storm(&mut self) {
         let uptime = self.clock.since(self.host.booted);
         let since_wrap = SimDuration(uptime.0 % UPTIME_WRAP.0);

@@ -22,15 +22,15 @@ pub(crate) struct BrowserContext<'a> {
     pub host: &'a mut Computer,
     pub profile: &'a BrowserProfile,
     pub now: Now,
-    /// The time that timers are set from and compared with: the current time or, for nmbd, the
-    /// clock of its main loop.
+    /// The time used to set and check timers. For Samba's nmbd, this is the clock of its main loop.
+    /// For other browsers, it is the current time.
     pub clock: SimTime,
     pub out: &'a mut Outbox<BrowserOutput>,
 }
 
 impl Computer {
-    /// Returns the topics that a browser can subscribe to, in the bit order of
-    /// [`Endpoint::listens`].
+    /// Returns the NetBIOS names whose broadcasts a browser can subscribe to. The name at index `n`
+    /// corresponds to bit `n` of [`Endpoint::listens`].
     pub(crate) fn topics(&self) -> [NetbiosName; 7] {
         let of = |suffix| self.domain.with_suffix(suffix);
         [

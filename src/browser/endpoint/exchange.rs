@@ -19,11 +19,13 @@ use winstorm_base::SimDuration;
 use winstorm_wire::name_calls::{FoundDomainMaster, NameCall};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The delay before a backup retries after a failed fetch, or when it knows no master (chosen).
+/// The delay before a backup browser tries again when it fails to fetch the list or knows no
+/// master. The value is this model's choice.
 const RETRY: SimDuration = SimDuration::from_secs(30);
-/// The number of consecutive failed fetches after which a backup browser calls an election. It
-/// later logs event 8021 (`FAILURES_TO_LOG`) and finally stops (`FAILURES_TO_STOP`). The counts
-/// come from MS-BRWS 3.3.6 and the event texts.
+/// The number of consecutive failed list fetches after which a backup browser calls an election.
+///
+/// After `FAILURES_TO_LOG` failures the browser logs event 8021, and after `FAILURES_TO_STOP`
+/// failures it stops. The counts come from MS-BRWS 3.3.6 and the event texts.
 const FAILURES_TO_ELECT: u8 = 2;
 const FAILURES_TO_LOG: u8 = 4;
 const FAILURES_TO_STOP: u8 = 5;

@@ -17,15 +17,16 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::Suffix;
 
 const SECOND: SimDuration = SimDuration::from_secs(1);
-/// The idle timeout of the loop. Captures show that nmbd sleeps 0.1 % longer than it requests.
+/// The time for which nmbd's main loop sleeps when it is idle. The value is 10 s plus 0.1 %,
+/// because captures show that nmbd oversleeps by that much.
 const IDLE_WAIT: SimDuration = SimDuration::from_millis(10_010);
 const FRAME_GAP: SimDuration = SimDuration::from_secs(2);
 const FRAMES_TO_WIN: u8 = 5;
-/// The number of election rivals at which nmbd treats its subnet as busy. On a busy subnet, its
-/// election frames state the current uptime instead of the stale uptime from its main loop.
+/// The number of election rivals at which the model treats nmbd's subnet as busy.
 ///
-/// Only simulated hosts could keep so many main loops synchronized. The value lies between two
-/// measurements: three real hosts tied in an election, but sixteen did not.
+/// On a quiet subnet, nmbd's election frames carry a slightly outdated uptime, which can cause
+/// ties. On a busy subnet they carry the current uptime, because so many real hosts would not stay
+/// synchronized. In measurements, three real hosts tied in an election, but sixteen did not.
 const BUSY_RIVAL_COUNT: usize = 6;
 /// The minimum time from startup until nmbd joins an election, because it needs its `<1E>` name
 /// first.
@@ -33,8 +34,8 @@ const NAME_REGISTRATION_TIME: SimDuration = SimDuration::from_secs(4);
 /// The minimum interval between two writes of `browse.dat`, the file in which nmbd stores its
 /// lists.
 ///
-/// This value and `BUSY_AFTER_QUERY` (how long nmbd stays busy after a query is answered) are not
-/// visible on the wire. Both were inferred from the times at which the file changes.
+/// This value and `BUSY_AFTER_QUERY` were inferred from the times at which the file changes,
+/// because neither is visible on the wire.
 const FILE_GAP: SimDuration = SimDuration::from_secs(5);
 const BUSY_AFTER_QUERY: SimDuration = SimDuration::from_secs(2);
 
@@ -52,9 +53,10 @@ impl NmbdLoop {
         }
     }
 
-    /// Skips the iterations that nmbd's main loop would have run while idle before `now`. Returns
-    /// the time that the next iteration treats as current: the whole second in which its wait
-    /// began.
+    /// Advances the model of nmbd's main loop over the idle iterations before `now`.
+    ///
+    /// Returns the time that nmbd believes it is in the next iteration. This is the time at which
+    /// the loop last began to wait, rounded down to a whole second.
     pub(crate) fn catch_up(&mut self, now: SimTime) -> SimTime {
         let idle_turns = now.since(self.waits_since).0.saturating_sub(1) / IDLE_WAIT.0;
         self.waits_since += IDLE_WAIT * idle_turns;
@@ -70,7 +72,7 @@ impl NmbdLoop {
             || !own.pending.is_empty()
     }
 
-    /// Returns the time of the next iteration if no packet arrives.
+    /// Returns the time at which nmbd's main loop next wakes up if no packet arrives.
     pub(crate) fn wait_ends(&self, own: &Endpoint) -> SimTime {
         self.waits_since + if self.is_busy(own) { SECOND } else { IDLE_WAIT }
     }
@@ -98,7 +100,8 @@ impl BrowserContext<'_> {
         }
     }
 
-    /// Wakes nmbd for a name service broadcast, which may be its own.
+    /// Runs nmbd's main loop in response to a name service broadcast. The broadcast may be one that
+    /// nmbd itself sent.
     pub(crate) fn nmbd_woken(&mut self) {
         (0..1 + u8::from(self.profile.hears_twice)).for_each(|_| self.nmbd_iterate());
     }
@@ -131,7 +134,8 @@ impl BrowserContext<'_> {
         }
     }
 
-    /// Tells the host whether other hosts' packets currently need to wake nmbd.
+    /// Turns sniffing on while nmbd has work pending, and off otherwise. While sniffing is on,
+    /// other hosts' packets wake nmbd's main loop.
     pub(crate) fn nmbd_update_sniffing(&mut self) {
         let is_due = self.own.due().is_some_and(|due| due <= self.now.time);
         let on = self.own.is_started
@@ -177,7 +181,8 @@ impl BrowserContext<'_> {
         }
     }
 
-    /// Handles an election frame. A weaker frame does not restart the frame count of a running
+    /// Handles a rival's election request as nmbd does. If the rival is stronger, nmbd withdraws.
+    /// If the rival is weaker, nmbd joins the election, or carries on unchanged if it is already a
     /// candidate.
     pub(crate) fn nmbd_on_election_request(&mut self, rival: &ElectionRequest<'_>) {
         let wins = self.beats(self.uptime_ms(self.now.time), rival);

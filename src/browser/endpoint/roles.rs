@@ -21,7 +21,8 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// How long a browser waits before searching for the master again, after its registration of the
 /// `<1D>` name was refused. In network captures, the whole cycle repeats every 310 s.
 const AFTER_REFUSAL: SimDuration = SimDuration::from_mins(5);
-/// The number of consecutive refusals that are logged. Chosen: Q143153 gives no number.
+/// The maximum number of times in a row that a browser logs that its name registration was refused.
+/// The value is an assumption, because Q143153 gives no number.
 const REFUSALS_LOGGED: u8 = 5;
 /// After winning an election, nmbd asks all hosts to announce themselves if its server list has
 /// fewer entries than this.
@@ -67,7 +68,8 @@ impl BrowserContext<'_> {
         }
     }
 
-    /// Stops the browser. If it was the master and `can_call` is set, forces an election.
+    /// Stops the browser. If the browser was the master and `can_call` is `true`, also forces an
+    /// election so that another host takes over.
     fn stop_browser(&mut self, can_call: bool) {
         let was_master = self.is_master();
         self.release_names();

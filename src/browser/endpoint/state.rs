@@ -46,7 +46,7 @@ pub(crate) enum BrowserTimer {
     /// The timer for the periodic list exchange. A backup fetches from its master, a local master
     /// exchanges lists with the domain master, and the domain master queries WINS.
     Exchange,
-    /// The earliest fetch in [`Endpoint::scheduled_fetches`].
+    /// The timer that fires when the earliest fetch in [`Endpoint::scheduled_fetches`] is due.
     ScheduledFetch,
 }
 
@@ -73,10 +73,10 @@ impl BrowserTimer {
 pub(crate) enum Candidacy {
     #[default]
     Idle,
-    /// The browser is a candidate and has sent this many frames since it last received one from a
-    /// rival.
+    /// The browser is a candidate in an election. The field counts the election frames that the
+    /// browser has sent since it last heard from a rival.
     Running(u8),
-    /// The browser has just lost and ignores election frames.
+    /// The browser has just lost an election and is ignoring further election frames.
     Resting,
 }
 
@@ -87,8 +87,8 @@ pub(crate) struct ElectionState {
     pub won_last: bool,
     /// The number of frames sent since the browser became a candidate.
     pub frames: u8,
-    /// The uptime in milliseconds at the start of this election, and the time at which the election
-    /// counts as over.
+    /// The current election, as a pair: the browser's uptime in milliseconds when the election
+    /// began, and the time at which the election is considered over.
     pub round: (u32, SimTime),
     /// The master name that the winner is currently registering.
     pub claims: Option<NetbiosName>,
@@ -109,22 +109,26 @@ pub(crate) struct NmbdLoop {
     /// The main loop's clock value when nmbd last checked whether to send an election frame.
     pub elections_at: SimTime,
     pub needs_election: bool,
-    /// The first few candidates seen since the last search for a master.
+    /// The names of the first few rival election candidates that nmbd has seen since it last
+    /// searched for a master browser.
     pub rivals: Vec<NetbiosName>,
     /// Whether nmbd has ever won an election.
     pub has_won: bool,
-    /// Whether nmbd has sent a broadcast, which also wakes nmbd itself.
+    /// Whether nmbd has sent a broadcast. This is tracked because nmbd receives its own broadcasts,
+    /// which wake its main loop.
     pub has_broadcast: bool,
-    /// The main loop's clock value until which nmbd counts as busy after one of its queries was
-    /// answered. A busy nmbd wakes every second instead of every ten.
+    /// The time, by the main loop's clock, until which nmbd is busy. Receiving an answer to a query
+    /// makes nmbd busy, and it then wakes every second instead of every ten seconds.
     pub busy_until: Option<SimTime>,
-    /// Lists that child processes have fetched and that have not been merged yet.
+    /// The browse lists that nmbd's child processes have fetched from other browsers, waiting to be
+    /// merged into nmbd's own lists.
     pub fetched: Vec<(EntrySource, Vec<FetchedList>)>,
     /// The contents of `browse.dat`, which smbd serves to clients.
     pub file: [BrowseList; 2],
     /// Whether the lists have changed since `browse.dat` was written.
     pub is_file_old: bool,
-    /// The loop's clock when it last checked whether to write `browse.dat`.
+    /// The time at which nmbd's main loop last checked whether to write `browse.dat`, by the loop's
+    /// own clock.
     pub file_at: SimTime,
 }
 
@@ -133,21 +137,24 @@ pub(crate) struct NmbdLoop {
 pub(crate) enum FetchPurpose {
     Backup,
     Master,
-    /// The domain master fetches from the local master at this address.
+    /// The list is fetched by the domain master browser from the local master browser at this
+    /// address.
     DomainMaster(Ipv4Addr),
-    /// A client fetches for the user request with this ID.
+    /// The list is fetched to answer a user's browse request. The value is the ID of that request.
     User(u32),
 }
 
 /// The purpose of an outstanding request to NetBT or to a session.
 #[derive(Debug)]
 pub(crate) enum PendingRequest {
-    /// A lookup of a browser's address, in order to request these lists from it.
+    /// A lookup of the address of the named browser. Once the address is known, the given lists are
+    /// fetched from that browser.
     Address(FetchPurpose, NetbiosName, Vec<ListQuestion>),
     Lists(FetchPurpose, NetbiosName),
-    /// A check that some host holds the `<1D>` name.
+    /// A lookup of the `<1D>` name, to check that a master browser exists.
     MasterCheck,
-    /// A node status query to the host that refused the `<1D>` name.
+    /// A node status query to the host that rejected this browser's attempt to register the `<1D>`
+    /// name.
     Refuser,
     /// A lookup of the domain master's address, or the node status query that follows it.
     DomainMaster,

@@ -17,7 +17,8 @@ pub(super) struct ListClient {
     pub(super) order: FetchRequest,
     /// Whether the fetch has finished and the session is available for another.
     pub(super) is_idle: bool,
-    /// The header of the last request. It has no command until the NetBIOS session is established.
+    /// The SMB header of the last request sent. The header's command is unset until the NetBIOS
+    /// session is established.
     header: SmbHeader,
     lists: Vec<FetchedList>,
     /// The list being fetched.

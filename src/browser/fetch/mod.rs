@@ -28,7 +28,8 @@ use winstorm_wire::{NetbiosName, ScopeId};
 
 /// AutoDisconnect: the idle time after which a server disconnects a client (Q138365).
 const AUTO_DISCONNECT: SimDuration = SimDuration::from_mins(15);
-/// The number of open streams at which new ones are refused (chosen).
+/// The maximum number of open streams. Further streams are refused. The value is the simulator's
+/// own choice.
 const STREAMS_MAX: usize = 2048;
 /// The maximum number of response bytes that may accumulate for a client that sends requests
 /// without waiting for the responses. A client that exceeds the limit is disconnected. The value is

@@ -336,7 +336,8 @@ fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition
     )
 }
 
-/// Builds a condition that holds unless `odd` finds a counterexample.
+/// Builds a condition that holds as long as the function `odd` returns `None`. If `odd` returns a
+/// value, `in_words` describes that value for the failure report.
 fn unless<T>(
     description: String,
     about: Vec<HostRef>,

@@ -4,7 +4,8 @@ use crate::wire::browse::FrameKind;
 use winstorm_base::SimTime;
 use winstorm_scenario::{HostRef, Plan};
 
-/// The frame kind and the senders that a condition counts.
+/// Selects the browser frames that a condition counts: frames of the given kind, sent by the given
+/// hosts.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct CountedFrames(pub FrameKind, pub Vec<HostRef>);
 
@@ -26,7 +27,7 @@ impl SentFrames {
         }
     }
 
-    /// Returns the number of matching frames sent in the half-open interval `from..until`.
+    /// Returns the number of frames of the kind `which` that were sent in `from..until`.
     pub(super) fn within(&self, which: &CountedFrames, (from, until): (SimTime, SimTime)) -> usize {
         let moments = self.0.iter().find(|it| it.0 == *which).into_iter().flat_map(|it| &it.1);
         moments.filter(|&at| (from..until).contains(at)).count()

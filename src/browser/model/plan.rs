@@ -24,8 +24,8 @@ pub(super) struct BrowserPlan {
 /// The hosts that make browse requests.
 pub(super) struct BrowsingHosts(pub Vec<HostRef>);
 
-/// Selects electorates (sets of hosts that elect one master browser) by domain or workgroup and by
-/// subnet. A field that is `None` matches any value.
+/// A filter that selects electorates by their domain or workgroup and their subnet. An electorate
+/// is a set of hosts that elect one master browser. A field that is `None` matches any value.
 #[derive(Copy, Clone)]
 pub(super) struct ElectorateFilter {
     pub group: Option<NetbiosName>,

@@ -261,8 +261,10 @@ impl BrowserService {
     }
 
     /// Emits an event if a master browser has received an election frame or another master's
-    /// announcement. The invariant that allows only one master uses this event, because it must
-    /// know which frames arrived regardless of how the browser reacted.
+    /// announcement.
+    ///
+    /// The event lets the single-master invariant see which frames arrived, even if the browser
+    /// ignored them.
     fn emit_rival_frame(&self, adapter: u8, received: &Received<'_>, cx: &mut HostContext<'_>) {
         if self.adapters[usize::from(adapter)].status.as_ref().is_some_and(BrowserStatus::is_master)
             && let Some(kind) = peek_frame(received.bytes).map(|(_, frame)| frame.kind())

@@ -11,31 +11,34 @@ use winstorm_sim::HostContext;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::name_service;
 
-/// The maximum number of times per second that other hosts' broadcasts wake nmbd. Three iterations
-/// of its main loop suffice: the first reads the clock, the second acts on the new time, and the
-/// third handles the consequences.
+/// The maximum number of times per second that broadcasts from other hosts wake nmbd, Samba's name
+/// daemon.
+///
+/// Each wake-up runs nmbd's main loop once, and three runs are enough. The first reads the clock,
+/// the second acts on the new time, and the third handles the consequences.
 const WAKEUPS_PER_SECOND: u8 = 3;
 const SECOND: SimDuration = SimDuration::from_secs(1);
 
-/// Tracks whether other hosts' broadcasts wake the browser of an adapter.
+/// The state that decides whether broadcasts from other hosts wake the browser on one adapter. The
+/// number of wake-ups per second is limited.
 #[derive(Default, Debug)]
 pub(super) struct Sniffing {
     pub is_wanted: bool,
     /// The end of the second in which the browser was last woken.
     until: SimTime,
-    /// The number of wake-ups in the second that ends at `until`.
+    /// The number of times the browser was woken during the one-second window that ends at `until`.
     wakeups: u8,
 }
 
 impl Sniffing {
-    /// Returns the time until which wake-ups are suppressed, if they are.
+    /// Returns the time until which broadcasts do not wake the browser, because the limit on
+    /// wake-ups per second has been reached. Returns `None` if wake-ups are not suppressed.
     pub(super) fn suppressed_until(&self) -> Option<SimTime> {
         (self.is_wanted && self.wakeups >= WAKEUPS_PER_SECOND).then_some(self.until)
     }
 
-    /// Adds `turns` to the number of wake-ups in the current second, restarting the count if a new
-    /// second has begun. Then enables or disables the delivery of broadcasts on subnet `on`
-    /// according to the new count.
+    /// Counts `turns` wake-ups of the browser against its limit per second. The browser receives
+    /// all broadcasts on subnet `on` only while it is below that limit.
     pub(super) fn count(&mut self, turns: u8, on: SubnetId, cx: &mut HostContext<'_>) {
         let now = cx.time();
         if now >= self.until {
@@ -45,8 +48,9 @@ impl Sniffing {
         self.apply(true, on, cx);
     }
 
-    /// Enables or disables the delivery of all broadcasts to ports 137 and 138 on subnet `on`.
-    /// Delivery is enabled only if `open` is `true`, the browser has asked for it, and the limit of
+    /// Updates whether the host receives all broadcasts to ports 137 and 138 on the subnet `on`.
+    ///
+    /// The host receives them only if `open` is `true`, the browser wants them, and the limit of
     /// wake-ups per second has not been reached.
     pub(super) fn apply(&self, open: bool, on: SubnetId, cx: &mut HostContext<'_>) {
         for port in [name_service::PORT, datagram::PORT] {

@@ -29,15 +29,17 @@ pub struct MailslotWrite<'a> {
 /// Each style matches a kind of sender seen in network captures.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum MailslotStyle {
-    /// Windows 95, Windows 98 and Samba: no timeout, priority 1.
+    /// The style used by Windows 95, Windows 98 and Samba, which set no timeout and a priority of
+    /// 1.
     Plain,
-    /// The NT family's browser service: timeout 1000 ms, priority 1.
+    /// The values that the browser service of the Windows NT family sends: a timeout of 1000 ms and
+    /// priority 1.
     NtBrowser,
-    /// The NT family's server service, which sends host and local master announcements: timeout
-    /// 1000 ms, priority 0.
+    /// The values that the server service of the Windows NT family sends in host and local master
+    /// announcements: a timeout of 1000 ms and priority 0.
     NtServer,
-    /// The style of a program on the NT family, such as Netlogon. The write has the redirector's
-    /// SMB header, the one-way flag and priority 0. The message is aligned to four bytes.
+    /// A program on the NT family, such as Netlogon: priority 0, with the one-way flag set. The SMB
+    /// header is that of the redirector (the SMB client), and the message is aligned to four bytes.
     NtProgram,
 }
 

@@ -41,10 +41,11 @@ impl Database {
         Ok(created.remove(0))
     }
 
-    /// Returns the IDs of several new, offline resources and the changes that create each.
+    /// Prepares the creation of several offline resources. Returns the ID of each new resource with
+    /// the database changes that create it.
     ///
-    /// Each resource's changes assume those before it, so they can be proposed in order without
-    /// waiting for each to be applied.
+    /// The changes must be proposed in the order returned, but there is no need to wait for one to
+    /// be applied before proposing the next.
     ///
     /// # Errors
     ///
@@ -128,11 +129,11 @@ impl Database {
         last.max(retired).map_or(0, |last| last + 1)
     }
 
-    /// Returns the change that records `gone` as the highest deleted ID below the key `above`.
-    /// Returns `None` if an equal or higher ID is already recorded.
+    /// Returns the change that marks the ID `gone` as deleted, so that it is never reused. Other
+    /// nodes and observers may still associate the ID with the deleted object.
     ///
-    /// IDs are never reused, because other nodes and observers may still associate them with the
-    /// deleted object.
+    /// The registry key `above` stores only the highest deleted ID. Returns `None` if that ID is
+    /// already at least `gone`.
     fn retire(&self, above: &str, gone: u16) -> Option<DbChange> {
         let retired = self.key(above).and_then(|key| number(key, LAST_NUMBER));
         let data = DbData::Number(gone.into());

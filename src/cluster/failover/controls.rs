@@ -110,8 +110,8 @@ impl Failover {
         }
     }
 
-    /// Executes a request to pause or resume a node. Such a request need not be forwarded, because
-    /// any member can propose the update.
+    /// Executes a request to pause or resume a node. Any member can do this itself, so the request
+    /// is not forwarded to another node.
     fn carry_out_here(
         &mut self,
         origin: Requester,

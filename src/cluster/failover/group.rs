@@ -7,7 +7,8 @@ use winstorm_base::SimTime;
 /// The operation that the owner is performing on a group.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum Activity {
-    /// The group stays here, and its resources are in or moving to their desired states.
+    /// The group is staying on this node. Its resources have reached their desired states or are on
+    /// the way to them.
     #[default]
     Steady,
     /// The group's resources are going offline so that it can move to another node.
@@ -32,18 +33,21 @@ pub(super) struct Group {
     pub holds_quorum: bool,
 
     // Replicated state: equal on every member after the same update.
-    /// The owner node. Not meaningful if the group is vacant or that node has left.
+    /// The node that owns the group. The value is stale if `vacant` is set or the node has left the
+    /// cluster.
     pub owner: Option<NodeId>,
     /// The number of times the owner has changed.
     pub generation: u32,
-    /// Whether the owner died and rejoined before another node claimed the group.
+    /// Whether the group needs a new owner even though its former owner is a member again. This
+    /// happens if the owner fails and rejoins before another node has claimed the group.
     pub vacant: bool,
     /// The times of the failovers caused by resource failures within the failover period.
     pub failovers: VecDeque<SimTime>,
 
     // State local to the owner.
     pub activity: Activity,
-    /// Whether a node has come up that the group may fail back to once its policy allows.
+    /// Whether the group is waiting to fail back to a node that has come up. The failback happens
+    /// when the group's policy allows it.
     pub failback_due: bool,
     /// Whether the group has failed over too often and stays offline until the next retry.
     pub given_up: bool,

@@ -58,7 +58,8 @@ pub(super) struct Failover {
     /// The groups whose resources may need to be started or stopped. The set is processed and
     /// emptied before the failover manager returns to its caller.
     dirty: BTreeSet<GroupId>,
-    /// This node's outstanding proposals, by proposal number.
+    /// The global updates that this node has proposed and whose results are still outstanding. Each
+    /// entry maps the proposal's number to its purpose.
     proposals: BTreeMap<u32, ProposalPurpose>,
     last_proposal: u32,
     /// The node that each forwarded request was sent to, by request ID.
@@ -305,11 +306,11 @@ impl Failover {
         self.settle(step);
     }
 
-    /// Handles an accepted `NodeUp` update, which makes `node` a member.
+    /// Adds `node` to the members when a `NodeUp` update is accepted.
     ///
-    /// Every member calls this at the same point in the update order; the joining node does so
-    /// through `joined`. Groups that the node owned before it died become vacant, and groups that
-    /// prefer it may fail back.
+    /// Any group that the node owned before it went down now needs a new owner. Groups that prefer
+    /// the node may fail back to it. Every member calls this method at the same point in the
+    /// sequence of updates.
     pub(crate) fn node_up(&mut self, node: NodeId, step: &mut ClusterContext<'_>) {
         self.members.insert(node);
         self.paused.remove(node);

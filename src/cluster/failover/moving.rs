@@ -34,15 +34,18 @@ impl Failover {
         number
     }
 
-    /// Records an outstanding proposal and returns the number that its result will carry.
+    /// Remembers the purpose of a global update that this node is about to propose. Returns the
+    /// number that will identify the update's result.
     pub(super) fn expect_answer(&mut self, proposal: ProposalPurpose) -> u32 {
         self.last_proposal = self.last_proposal.wrapping_add(1);
         self.proposals.insert(self.last_proposal, proposal);
         self.last_proposal
     }
 
-    /// Applies an ownership update. The update is ignored if the group's generation has changed
-    /// since it was proposed.
+    /// Makes `node` the owner of the group `id`.
+    ///
+    /// `generation` is the value of the group's change counter when the update was proposed. If the
+    /// counter has moved on since then, the update is out of date and is ignored.
     pub(super) fn owner_changed(
         &mut self,
         id: GroupId,
@@ -246,7 +249,8 @@ impl Failover {
         self.propose(update, ProposalPurpose::Claim(id), step);
     }
 
-    /// Handles the result of a claim, scheduling another if the group is still vacant.
+    /// Handles the result of this node's attempt to take ownership of a group. If the group still
+    /// has no owner, schedules another attempt.
     pub(super) fn claim_answered(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
         let Some(group) = self.groups.get(&id) else { return };
         // Either the claim failed, or an earlier claim won and its node has since died.

@@ -62,8 +62,9 @@ impl Failover {
         order.into_iter().find(|&node| node != from && self.can_take(group, node))
     }
 
-    /// Returns the destination of an administrator's "best possible" move: the first suitable node
-    /// in the preference list.
+    /// Returns the node to which `group` goes when an administrator requests a move to the "best
+    /// possible" node. This is the first node in the group's order of preference, other than
+    /// `from`, that can take the group.
     pub(super) fn best_owner(
         &self,
         group: &Group,
@@ -74,7 +75,8 @@ impl Failover {
         list.find(|&node| node != from && self.can_take(group, node))
     }
 
-    /// Returns the candidates for a group whose owner has left, first choice first.
+    /// Returns the nodes that could take over a group whose owner has left the cluster, in order of
+    /// preference.
     pub(super) fn claim_candidates(
         &self,
         id: GroupId,

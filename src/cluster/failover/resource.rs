@@ -59,7 +59,7 @@ pub(super) struct Resource {
     pub reported_state: ResourceState,
     /// The times of the restarts within the restart period.
     pub restarts: VecDeque<SimTime>,
-    /// The results that the next LooksAlive and IsAlive polls will return.
+    /// The results that the resource's next health checks will return, as `(LooksAlive, IsAlive)`.
     pub health: (bool, bool),
     /// The time at which the resource went online. Poll times are counted from it.
     pub online_at: SimTime,

@@ -72,9 +72,9 @@ impl Failover {
         sound
     }
 
-    /// Returns `true` if `id` is the quorum resource and this node is stopping with no other node
-    /// to take the resource's group. In that case the resource stays online until the node has
-    /// written its last checkpoint.
+    /// Returns `true` if `id` is the quorum resource and must stay online until this node has
+    /// written its last checkpoint. This happens when the node is stopping and no other node can
+    /// take over the resource's group.
     pub(super) fn is_retained_quorum(&self, id: ResourceId) -> bool {
         let resource = &self.resources[&id];
         let group = self.groups.get(&resource.config.group);

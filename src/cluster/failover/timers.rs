@@ -9,7 +9,8 @@ use winstorm_base::SimTime;
 pub(super) enum Timer {
     /// A resource that is going online or offline has not reported for too long.
     Pending(ResourceId),
-    /// The next poll that will find a change in the resource's health.
+    /// A health poll of the resource is due. The timer is set only for a poll that will detect a
+    /// change in the resource's health.
     Poll(ResourceId),
     /// The restart delay has passed.
     Restart(ResourceId),
@@ -19,8 +20,8 @@ pub(super) enum Timer {
     Kill(ResourceId),
     /// A group's failback window opens.
     Failback(GroupId),
-    /// This node's turn has come to claim a group without an owner, unless a higher-ranked node has
-    /// already done so.
+    /// This node may now claim a group that has no owner, unless a higher-ranked node has already
+    /// claimed it.
     Claim(GroupId),
     /// A failed handover is retried.
     Handover(GroupId),

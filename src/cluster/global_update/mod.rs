@@ -74,7 +74,8 @@ pub(super) struct GlobalUpdates {
     seen: BTreeMap<NodeId, UpdateOrigin>,
     proposals: VecDeque<QueuedProposal>,
     next_number: u32,
-    /// The quorum owner to which the first queued proposal was forwarded.
+    /// The node to which the proposal at the front of the queue has been forwarded, if any.
+    /// Proposals are forwarded to the quorum owner.
     asked: Option<NodeId>,
     /// On the quorum owner, the database changes that other nodes have forwarded.
     forwarded: VecDeque<(UpdateOrigin, Update)>,

@@ -31,7 +31,8 @@ struct UpdateEnvironment {
 impl Harness for UpdateEnvironment {
     type Event = std::convert::Infallible;
 
-    /// Time does not advance here; the next event is chosen at random.
+    /// Does nothing. This harness has no timed events, because its tests choose the next event at
+    /// random without advancing time.
     fn handle_event(_: &mut UpdateLab, _: Self::Event) {}
 }
 

@@ -117,8 +117,8 @@ impl Membership {
         self.on_join_deadline(step);
     }
 
-    /// Reports to the sponsor that the snapshot is loaded, so that it can propose `NodeUp` for this
-    /// node.
+    /// Tells the sponsor, the member that is admitting this node, that its snapshot has been
+    /// loaded. The sponsor can then propose the `NodeUp` update for this node.
     pub(crate) fn on_snapshot_loaded(&mut self, sequence: u64, step: &mut ClusterContext<'_>) {
         let Some(joining) = &mut self.joining else { return };
         let JoinPhase::Loading { sponsor, sequence: arrived } = joining.phase else { return };
@@ -448,10 +448,11 @@ impl Membership {
         }
     }
 
-    /// Makes `node` a member after its `NodeUp` update has been applied.
+    /// Completes a join by making `node` a member. Called after the `NodeUp` update for `node` has
+    /// been applied.
     ///
-    /// If `node` is this node, it starts expecting heartbeats from the members in the snapshot.
-    /// Does nothing if a regroup has ended the join in the meantime.
+    /// If the local node is the one joining, it starts to expect heartbeats from the existing
+    /// members. Does nothing if a regroup has cancelled the join in the meantime.
     pub(crate) fn admit(&mut self, node: NodeId, step: &mut ClusterContext<'_>) {
         if node == step.me {
             let Some(joining) = self.joining.take() else { return };
@@ -566,7 +567,8 @@ impl Membership {
         }
     }
 
-    /// Forgets one join attempt, without disturbing a later attempt by the same node.
+    /// Forgets the joining node `joiner`, but only if `incarnation` identifies its current join
+    /// attempt. A later attempt by the same node is unaffected.
     fn forget_attempt(&mut self, joiner: NodeId, incarnation: u64) {
         let known = self.peers.get(index(joiner)).is_some_and(|p| p.incarnation == incarnation);
         if known && !self.members.contains(joiner) {

@@ -88,8 +88,8 @@ enum MemberMode {
 /// The state kept for another node.
 #[derive(Debug, Default)]
 struct Peer {
-    /// The number that identifies the run of the peer's service that is a member or is joining.
-    /// Zero if the peer is neither.
+    /// The incarnation number of the peer's cluster service, which distinguishes one start of that
+    /// service from another. Zero if the peer is neither a member nor joining.
     incarnation: u64,
     channel: Channel,
 }

@@ -41,11 +41,11 @@ pub(super) struct RegroupState {
     frozen: NodeSet,
     owners: NodeSet,
     won: NodeSet,
-    /// The union of the member sets that the participating nodes had before this regroup.
+    /// All nodes that at least one participant counted as a member before this regroup began.
     previous: NodeSet,
     left: NodeSet,
-    /// The nodes that take part in this regroup as members but that this node has not yet admitted
-    /// to its own member set.
+    /// The participants in this regroup that count as members although they are not yet in this
+    /// node's own member set.
     extra: NodeSet,
     proposal: Option<Proposal>,
     /// The latest report from each node.
@@ -438,8 +438,11 @@ impl Membership {
 }
 
 impl RegroupState {
-    /// Merges another node's packet into the state of the same regroup. If `hears` is `false`, this
-    /// node does not record that it can receive from the sender.
+    /// Merges the information in a regroup packet from node `from` into this state. The packet must
+    /// belong to the same regroup.
+    ///
+    /// If `hears` is `false`, the packet does not count as evidence that this node can receive from
+    /// the sender.
     fn merge(&mut self, from: NodeId, packet: &Regroup, hears: bool, step: &ClusterContext<'_>) {
         let reported = NodeSet::from_bits(packet.row_nodes).iter().zip(&packet.rows);
         for (node, &row) in reported {
@@ -484,9 +487,8 @@ impl RegroupState {
         }
     }
 
-    /// Returns `true` if every node connected to `me` has finished determining which nodes it
-    /// receives from. Connections count whether they are direct or indirect, and even if they work
-    /// in only one direction.
+    /// Returns `true` if every node connected to `me` has either left or finished working out which
+    /// nodes it can hear. Indirect and one-way connections count.
     fn is_matrix_final(&self, me: NodeId) -> bool {
         let mut either = self.rows.clone();
         for (node, row) in (1u8..).map(NodeId).zip(&self.rows) {

@@ -210,13 +210,14 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     ),
 ];
 
-/// The documented faults that a scenario expects to violate a cluster's invariants.
+/// A cluster and the documented Windows defects, such as Q289863, that the scenario expects to
+/// violate its invariants.
 pub(crate) struct ExpectedQuirks(pub ClusterRef, pub Vec<String>);
 
 const ONLINE_DOC: &str = "Groups are online: they have resources, and all of them are.";
 const CHECKPOINT_DOC: &str = "Checkpoints are as their owner has them.";
 const SEEN_DOC: &str = "A documented fault, such as Q289863, has broken a rule.";
-/// The value of `group_online`: a table, or group names alone.
+/// The forms that the value of `group_online` may take: a table, or just the names of groups.
 const ONLINE: &[Kind] = &[Table(&GROUP_ONLINE), Refs("group")];
 /// The value of `violation_only`: a list of articles, or a table that also names the cluster.
 const VIOLATION_ONLY: &[Kind] = &[List(&Text), Table(&VIOLATIONS)];
@@ -308,7 +309,8 @@ static VIOLATION: Spec = spec(
     ],
 );
 
-/// Builds a condition on a cluster that is either true or false at each instant.
+/// Builds a condition on the current state of a cluster. `now` returns whether the condition holds,
+/// and `found` describes the observed state.
 fn level(
     builder: &PlanBuilder<'_>,
     cluster: ClusterRef,
@@ -475,8 +477,10 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
     Some(Condition { about: Vec::new(), ..condition })
 }
 
-/// Returns whether a resource's checkpoint files match its owner's registry, or `None` if there is
-/// nothing to compare.
+/// Returns whether a resource's checkpoint files match the registry keys on the node that owns the
+/// resource. If `key` is given, only that key is compared.
+///
+/// Returns `None` if there is nothing to compare.
 fn checkpoint_equals(
     site: &ClusterSite,
     id: ResourceId,
@@ -564,11 +568,11 @@ fn no_violation(builder: &PlanBuilder<'_>, cluster: ClusterRef, except: Vec<Stri
     violation_condition(builder, cluster, description, except, false)
 }
 
-/// Builds a condition on a cluster's invariant violations. `by` lists documented faults by article
-/// number.
+/// Builds a condition that tests the causes of a cluster's invariant violations. `by` lists known
+/// Windows bugs by the numbers of the articles that document them.
 ///
-/// If `wanted` is `true`, the condition holds if one of those faults causes a violation. If it is
-/// `false`, the condition holds if no violation has any other cause.
+/// If `wanted` is `true`, the condition holds if a listed bug causes a violation. If `wanted` is
+/// `false`, the condition holds if all violations, if there are any, are caused by listed bugs.
 fn violation_condition(
     builder: &PlanBuilder<'_>,
     of: ClusterRef,

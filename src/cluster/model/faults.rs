@@ -159,8 +159,8 @@ static SLOWER: Spec = spec(
     ],
 );
 
-/// The key under which active faults that cut a host's adapter are counted. The adapter is repaired
-/// only when the last overlapping fault ends.
+/// The name of the counter that tracks how many active faults have disconnected a host's adapter.
+/// The adapter is reconnected only when the last of these faults ends.
 const ADAPTER: &str = "adapter";
 
 fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
@@ -227,8 +227,9 @@ fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, context: &mut A
 
 /// Builds a fault that affects shared disks of one cluster.
 ///
-/// `what` is the key under which overlapping faults of this kind are counted. `fault` returns the
-/// change to apply to each disk when the fault begins (`true`) or ends (`false`).
+/// `fault` returns the change to apply to a disk, and is passed `true` when the fault begins and
+/// `false` when it ends. `what` names the kind of fault, so that overlapping faults of the same
+/// kind can be counted.
 fn disks(
     builder: &mut PlanBuilder<'_>,
     node: &Item,

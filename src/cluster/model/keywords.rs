@@ -126,6 +126,6 @@ pub const PARAMETERS: Parameters<ClusterProfile> = parameters! {
     }
 };
 
-/// The kinds of value that select a cluster in a scenario: either `true`, for the only cluster, or
-/// a cluster's name.
+/// The values with which a scenario can select a cluster: the cluster's name, or `true` if the
+/// scenario has only one cluster.
 pub(super) const ANY_CLUSTER: &[Kind] = &[Kind::Switch, Kind::Ref("cluster")];

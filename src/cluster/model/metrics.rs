@@ -18,7 +18,8 @@ use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
 
 macro_rules! rules {
     ($($(#[$holds:meta])* $rule:ident = $name:literal,)*) => {
-        /// The names of the cluster invariants, which take the place of RULE in metric names.
+        /// The names of the cluster invariants. Each name replaces the placeholder `RULE` in the
+        /// names of that invariant's metrics.
         pub mod rule {
             $($(#[$holds])* pub const $rule: &str = $name;)*
         }
@@ -37,8 +38,10 @@ rules! {
     ONE_WRITER = "one-writer",
     /// Every node applies the same global update for a given sequence number, and none is skipped.
     UPDATE_ORDER = "update-order",
-    /// No confirmed database change is lost. A node that forms the cluster has every change that
-    /// was confirmed while any node was down, and the sequence number of such a change is never
+    /// No confirmed database change is lost.
+    ///
+    /// The rule covers changes that were confirmed while at least one node was down. A node that
+    /// later forms the cluster must have all of them, and their sequence numbers must never be
     /// reused.
     NOTHING_COMMITTED_LOST = "nothing-committed-lost",
     /// If a resource went offline gracefully, its checkpointed registry key is later restored
@@ -59,7 +62,8 @@ rules! {
     NOTHING_LEFT_BEHIND = "nothing-left-behind",
     /// At most one node watches a checkpointed key.
     ONE_WATCHER = "one-watcher",
-    /// If a key's checkpoint file is lost, the key keeps the node's local contents.
+    /// If the checkpoint file of a registry key is lost, the node's local copy of the key stays
+    /// unchanged.
     NOTHING_COMES_FROM_NOTHING = "nothing-comes-from-nothing",
     /// Every change to a watched registry key is saved once the save delay has passed, even if
     /// other saves happen in the meantime.
@@ -123,7 +127,8 @@ metrics! {
 /// A fact that the cluster oracle derives from a node's events and passes to the metrics collector.
 #[derive(Copy, Clone, Debug)]
 pub(super) enum ClusterFinding {
-    /// The node has taken a group. `awaited` is set if the group should be online but is not.
+    /// The node has taken ownership of a group. `awaited` is `true` if the group should be online
+    /// but is not.
     Taken { group: GroupId, awaited: bool },
     /// The group has a new owner, or none.
     Owner(GroupId, Option<NodeId>),
@@ -136,7 +141,7 @@ pub(super) enum ClusterFinding {
     /// An invariant was violated. The fields are the invariant's name and, if a documented defect
     /// may explain the violation, the number of its Knowledge Base article.
     Violation(&'static str, Option<&'static str>),
-    /// The run has ended while the group should be online.
+    /// The group was still supposed to be online when the run ended.
     StillWanted(GroupId),
 }
 
@@ -147,7 +152,8 @@ struct GroupMetrics {
     /// The time at which the group stopped being online. `None` if it is online or never was.
     down: Option<SimTime>,
     downtime: Distribution,
-    /// The time at which a node took the group. Cleared once the group is online.
+    /// The time at which a node took ownership of the group. Reset to `None` once the group is
+    /// online.
     taken: Option<SimTime>,
     /// The ownership history: time in seconds and node number, with 0 for no owner.
     owners: Vec<(f64, u8)>,
@@ -161,7 +167,7 @@ struct ClusterMetrics {
     arbitrate: Distribution,
     online: Distribution,
     recovery_point: Distribution,
-    /// The time at which a member fell silent, if no regroup has started since.
+    /// The time at which a cluster member stopped responding. Cleared when a regroup starts.
     silent_since: Option<SimTime>,
     /// Each node's view of the membership.
     members: BTreeMap<NodeId, NodeSet>,

@@ -167,7 +167,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
 
 /// The mask that is XORed into the signature of a replaced disk.
 const NEW_DISK: u32 = 0x5A5A_0000;
-/// The value of `start_cluster_service`: a table, or nodes alone.
+/// The forms that the value of `start_cluster_service` can take: a table of options, or just the
+/// nodes.
 const START_KINDS: &[Kind] = &[Table(&START), Hosts];
 const HANG_KINDS: &[Kind] = &[Table(&HANG), Hosts];
 
@@ -226,8 +227,8 @@ fn nodes_of(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<(ClusterRef, H
     Some((cluster, target))
 }
 
-/// Builds a step that runs `act` on the cluster service of each target node. `why_not` supplies a
-/// warning for nodes on which it has no effect.
+/// Builds a step that runs `act` on the cluster service of each target node. `why_not` returns the
+/// reason why the step has no effect on a node, or `None` if it has an effect.
 fn at_services(
     builder: &PlanBuilder<'_>,
     nodes: HostTarget,

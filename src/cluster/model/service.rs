@@ -46,8 +46,9 @@ pub(super) enum ScheduledWork {
     Answer(ClusterInput<'static>),
     /// A volume mount is ready to be completed.
     Mounted(Ticket, DiskId),
-    /// A resource DLL finishes an Online call (if `online` is set) or an Offline call. `call` is
-    /// the call's number; the work is ignored if a later call has superseded it.
+    /// A resource DLL finishes bringing the resource online (if `online` is set) or taking it
+    /// offline. `call` is the sequence number of the DLL call that started the work. The work is
+    /// ignored if the DLL has been called again since.
     Step { resource: ResourceId, call: u32, online: bool },
 }
 

@@ -46,7 +46,7 @@ pub struct ClusterSite {
     /// A counter that increases whenever the service account's password changes. Each cluster
     /// service uses the value from the time it started as its security token.
     pub(super) account: u32,
-    /// The last node to take each group, indexed by group.
+    /// The node that most recently took ownership of each group, indexed by group.
     pub(super) owners: Vec<Option<NodeId>>,
 }
 

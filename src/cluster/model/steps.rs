@@ -271,7 +271,7 @@ static QUORUM_LOG: Spec = spec(
 pub(super) const THROUGH: Key =
     key("through", Ref("host"), "The node that is asked. Default: the first that is up.");
 
-/// A cluster as seen by the node that receives a request.
+/// The view of the cluster from the node to which a scenario step sends its request.
 pub(super) struct RequestView<'a> {
     service: &'a ClusterNode,
     site: &'a ClusterSite,
@@ -351,8 +351,8 @@ fn stopped(state: ResourceState) -> bool {
     matches!(state, ResourceState::Offline | ResourceState::Failed)
 }
 
-/// Attaches a check to `step` that reports when the step has taken effect: once the resource `id`
-/// is offline, failed or without an owner.
+/// Adds a check to `step` that detects when the resource `id` has stopped. A resource has stopped
+/// if it is offline, has failed or has no owner.
 fn stops(step: Step, cluster: ClusterRef, id: ResourceId) -> Step {
     step.with_removal_check(move |world| {
         state_of(id, &world.clusters()[cluster.index()], world).is_none_or(stopped)
@@ -410,7 +410,8 @@ fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     }))
 }
 
-/// Reads the cluster, resource, key and `through` node of a checkpoint step.
+/// Reads the arguments of a checkpoint step. Returns the cluster, the resource, the registry key,
+/// and the node named by the optional `through` key.
 fn checkpoint(
     builder: &mut PlanBuilder<'_>,
     table: &Table,

@@ -139,8 +139,8 @@ impl ClusterHost {
         self.later(at, ScheduledWork::Answer(ClusterInput::File { ticket, result }));
     }
 
-    /// Performs an operation on a file that `owner` shares for the quorum of a majority node set
-    /// (KB 258750).
+    /// Performs a file operation on the copy of the quorum that the node `owner` stores. In a
+    /// majority node set, each node shares such a copy over the network (KB 258750).
     fn on_replica(
         &mut self,
         owner: NodeId,

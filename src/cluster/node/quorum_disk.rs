@@ -44,10 +44,11 @@ impl NodeService {
         }
     }
 
-    /// Transfers the quorum to the owner of the quorum resource's group after a regroup.
+    /// After a regroup, hands the quorum to the node that owns the group containing the quorum
+    /// resource.
     ///
-    /// `holder` is the node that won the quorum in the regroup. The quorum moves only if an earlier
-    /// update gave the group to a different node.
+    /// `holder` is the node that won the quorum in the regroup. Does nothing if `holder` already
+    /// owns that group.
     pub(super) fn quorum_follows_its_group(
         &mut self,
         holder: Option<NodeId>,
@@ -81,7 +82,8 @@ impl NodeService {
         }
     }
 
-    /// Performs a deferred release of the quorum disk once the regroup is over.
+    /// Releases the quorum disk if its release was postponed because of a regroup. Does nothing
+    /// while the regroup is still running.
     pub(super) fn release_deferred_quorum(&mut self, step: &mut ClusterContext<'_>) {
         if self.deferred_quorum_release.is_some()
             && !self.membership.is_in_regroup()

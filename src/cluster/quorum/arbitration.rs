@@ -21,7 +21,7 @@ pub(super) struct Arbitration {
     phase: ArbitrationPhase,
     /// The earliest time at which the current arbitration may be reported as won.
     earliest: SimTime,
-    /// The time at which an undecided arbitration is lost.
+    /// The deadline of the current arbitration. If there is no result by then, this node loses.
     latest: SimTime,
     /// The number of the latest SCSI command sent.
     command: u32,
@@ -37,11 +37,11 @@ pub(super) enum ArbitrationStrategy {
     Defend,
     /// The node holds the disk and expects no challenger.
     Keep,
-    /// The node holds the disk but lets any challenger take it.
+    /// The node holds the disk but does not defend it, so any challenger can take it.
     Yield,
     /// The node does not hold the disk.
     Challenge {
-        /// The delay between the bus reset and the reservation.
+        /// The time to wait after resetting the bus before trying to reserve the disk.
         wait: SimDuration,
     },
 }
@@ -52,13 +52,14 @@ enum ArbitrationPhase {
     Idle,
     /// The owner is checking that it still holds the disk.
     ///
-    /// If the check succeeds and `until` is `None`, the owner wins immediately. Otherwise the owner
-    /// goes on to defend the disk until that time.
+    /// After a successful check, the owner defends the disk until the time `until`. If `until` is
+    /// `None`, the owner wins immediately instead.
     Checking { until: Option<SimTime> },
-    /// The owner has kept the disk so far. At `until`, it checks its reservation once more to
-    /// decide the arbitration.
+    /// The owner still holds the disk and is waiting out any challenge. At `until`, the owner
+    /// checks its reservation one last time, and that check decides the arbitration.
     Defending { until: SimTime },
-    /// The owner has let the disk go, and takes it back at `until` if no challenger has claimed it.
+    /// The owner has stopped defending the disk. The owner takes the disk back at `until` unless a
+    /// challenger has claimed it by then.
     Yielding { until: SimTime },
     /// The bus reset is in progress.
     Resetting { wait: SimDuration },
@@ -66,7 +67,8 @@ enum ArbitrationPhase {
     Waiting { wait: SimDuration, until: SimTime },
     /// The reservation is in progress.
     Reserving { wait: SimDuration },
-    /// The reservation has succeeded, and the result is reported at `until`.
+    /// The disk has been reserved. The node waits until `until` before it reports that it has won
+    /// the arbitration.
     Settling { until: SimTime },
 }
 

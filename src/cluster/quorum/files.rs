@@ -175,8 +175,8 @@ impl Files {
 
     /// Handles the completion of a file operation that was performed on this node.
     ///
-    /// `again` is `true` if this node is giving up the quorum. In that case, a failed request that
-    /// originated on this node is retried with the next quorum owner.
+    /// Pass `true` for `again` if this node is giving up the quorum. If the operation failed and
+    /// this node requested it, it is then retried with the next quorum owner.
     pub(super) fn ended(
         &mut self,
         purpose: FileRequester,

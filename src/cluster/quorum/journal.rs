@@ -36,7 +36,8 @@ pub(super) struct QuorumJournal {
     number: u32,
     /// The size of the log in bytes.
     length: usize,
-    /// Whether the log on disk holds every change since its checkpoint.
+    /// Whether logging is active, meaning that the log on disk holds every change made since the
+    /// last checkpoint.
     logging: bool,
     /// Whether changes should be logged, because a node is down.
     pub logging_wanted: bool,
@@ -44,16 +45,16 @@ pub(super) struct QuorumJournal {
     is_torn: bool,
     /// The numbers of obsolete checkpoint files.
     old_checkpoints: Vec<u32>,
-    /// The number of the last change record in the log. Changes are numbered from 1 after each
-    /// checkpoint.
+    /// The number of changes logged since the last checkpoint. Changes are numbered from 1, so this
+    /// is also the number of the last change record.
     pub count: u64,
     jobs: VecDeque<JournalJob>,
     activity: Option<JournalActivity>,
     /// Recent changes that may not have been applied to the database yet, as
-    /// `(sequence number, encoded change)`. Each has been logged or needed no logging.
+    /// `(sequence number, encoded change)`.
     ///
-    /// The changes are kept because a checkpoint made before they are applied does not contain
-    /// them. The list stays short, because only one global update is in flight at a time.
+    /// A checkpoint of the database could miss these changes, so they are kept here even after they
+    /// are logged. The list stays short, because only one global update is in progress at a time.
     recent: Vec<(u64, Vec<u8>)>,
     /// The maximum log size in bytes, if the cluster has been configured with one.
     max: Option<u32>,
@@ -127,7 +128,8 @@ struct PendingCheckpoint {
 /// An event that the journal reports to the quorum component.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum JournalEvent {
-    /// The forming node's checkpoint has been written, or has failed with a Windows error.
+    /// The node that is forming the cluster has finished writing its checkpoint. The field holds
+    /// the Windows error if the write failed.
     Formed(Result<(), ClusterError>),
 }
 
@@ -137,10 +139,10 @@ impl QuorumJournal {
         self.is_open
     }
 
-    /// Opens the log for writing by this node.
+    /// Opens the quorum log for writing by this node.
     ///
-    /// `number` is the number of the last checkpoint, and `old` lists obsolete checkpoint files.
-    /// `logging` is whether the log is complete up to its end.
+    /// `number` identifies the last checkpoint, and `old` lists obsolete checkpoint files.
+    /// `logging` is `true` if no changes are missing from the log.
     pub(super) fn open(
         &mut self,
         number: u32,
@@ -171,7 +173,8 @@ impl QuorumJournal {
         self.jobs.push_front(JournalJob::Checkpoint(why));
     }
 
-    /// Queues a record of the new owner ahead of all other jobs.
+    /// Queues a job that records the new quorum owner in the log. The job runs before all other
+    /// queued jobs.
     pub(crate) fn owner_first(&mut self) {
         self.jobs.push_front(JournalJob::Owner);
     }
@@ -184,10 +187,10 @@ impl QuorumJournal {
         self.jobs.push_back(JournalJob::Change { sequence, body });
     }
 
-    /// Remembers a change that this node does not need to write to the log.
+    /// Keeps in memory a change that this node does not need to write to the log.
     ///
-    /// The change is kept until it has been applied, because a checkpoint made before then does not
-    /// contain it.
+    /// The change is kept until it has been applied to the database, because a checkpoint taken
+    /// before that point would not contain it.
     pub(crate) fn skip_change(&mut self, sequence: u64, body: Vec<u8>, database: &Database) {
         self.forget_saved(database);
         self.recent.retain(|(other, _)| *other < sequence);
@@ -206,12 +209,14 @@ impl QuorumJournal {
         self.recent.retain(|(sequence, _)| *sequence > saved);
     }
 
-    /// Returns `true` if every skipped or logged change has been applied.
+    /// Returns `true` if `database` contains every change that the journal has handled, whether or
+    /// not the change was written to the log.
     pub(super) fn is_settled(&self, database: &Database) -> bool {
         self.recent.iter().all(|(sequence, _)| *sequence <= database.sequence)
     }
 
-    /// Switches logging on or off after a membership change. `gone` is whether any node has left.
+    /// Switches quorum logging on or off after a membership change. `wanted` is `true` if changes
+    /// should now be logged, and `gone` is `true` if a node has left the cluster.
     pub(crate) fn nodes_changed(&mut self, wanted: bool, gone: bool, step: &ClusterContext<'_>) {
         self.logging_wanted = wanted;
         if !self.is_open {
@@ -233,13 +238,16 @@ impl QuorumJournal {
         self.jobs.push_back(JournalJob::Close);
     }
 
-    /// Queues the release of the disk. `last` means that no other node is there to take it.
+    /// Queues a job that releases the disk. `last` is `true` if no other node is left to take over
+    /// the disk.
     pub(super) fn release(&mut self, disk: DiskId, orderly: bool, last: bool) {
         self.jobs.push_back(JournalJob::Release { disk, orderly, last });
     }
 
-    /// Resets the journal when this node loses the quorum. Pending changes are reported as logged,
-    /// since they need not be logged here.
+    /// Resets the journal after this node has lost the quorum.
+    ///
+    /// This node no longer needs to log its pending changes, so each of them is reported as
+    /// successfully logged.
     pub(super) fn forget(&mut self, step: &mut ClusterContext<'_>) {
         let done = self.activity.take();
         let jobs = std::mem::take(&mut self.jobs);

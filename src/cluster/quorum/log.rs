@@ -53,12 +53,12 @@ pub(super) enum LogRecord {
     },
     /// The hive was saved in its state as of this record's sequence number.
     Checkpoint(LogCheckpoint),
-    /// Changes are not logged from here on, because every node is up.
+    /// Marks the point at which the logging of changes was turned off because every node was up.
     Off,
-    /// The given node owns the quorum from here on.
+    /// The given node owns the quorum from this point in the log onwards.
     ///
-    /// The node had applied every update up to this record's sequence number. Changes that appear
-    /// earlier in the log with a higher sequence number were never applied.
+    /// The record's sequence number is that of the last update the node had applied. If an earlier
+    /// log record holds a change with a higher number, that change was never applied.
     Owner(NodeId),
     /// The quorum resource is new, and its first checkpoint is still being written.
     New,
@@ -242,16 +242,20 @@ pub(super) fn replay(log: Log, keeps_earlier: bool) -> Replay {
 }
 
 impl Replay {
-    /// Returns the change number of the last change whose sequence number is at most `sequence`, or
-    /// 0 if there is none. Change numbers restart after each checkpoint.
+    /// Finds the last change logged at or before `sequence`, and returns its change number, or 0 if
+    /// there is none.
+    ///
+    /// A change number is separate from the log's sequence number, and restarts after each
+    /// checkpoint.
     pub(super) fn applied(&self, sequence: u64) -> u64 {
         let both = self.changes.iter().zip(&self.numbers);
         both.filter(|((s, _), _)| *s <= sequence).map(|(_, number)| *number).max().unwrap_or(0)
     }
 
-    /// Removes changes from the end of the replay for as long as
-    /// `is_so(sequence number, change number)` returns `true`. Used to discard changes that were
-    /// logged but never applied.
+    /// Discards trailing changes that were logged but never applied.
+    ///
+    /// `is_so` receives the sequence number and change number of the last change, and returns
+    /// `true` to discard that change. This repeats until it returns `false`.
     fn undo(&mut self, is_so: impl Fn(u64, u64) -> bool) {
         while let (Some((sequence, _)), Some(number)) = (self.changes.last(), self.numbers.last())
             && is_so(*sequence, *number)

@@ -51,11 +51,12 @@ pub(super) struct Quorum {
     /// Whether this node has formed or joined a cluster.
     in_cluster: bool,
     owner: Option<NodeId>,
-    /// The membership epoch in which this node acquired or released the quorum. This is the latest
-    /// epoch for which the node knows everything that was written to the quorum.
+    /// The membership epoch in which this node last acquired or released the quorum. The node knows
+    /// everything that was written to the quorum up to this epoch, but may have missed later
+    /// writes.
     held_in_epoch: u64,
-    /// The membership epoch that was current when this node last arbitrated. It is recorded at
-    /// arbitration because the quorum component is otherwise told of a new epoch only later.
+    /// The membership epoch at the time of this node's last arbitration. The epoch is saved here
+    /// because this component does not otherwise learn of it until later.
     arbitrated_in_epoch: u64,
     /// Whether this node has closed the log while still holding the disk.
     is_closed: bool,
@@ -65,13 +66,14 @@ pub(super) struct Quorum {
     volume: QuorumVolume<FilePurpose>,
     journal: QuorumJournal,
     files: Files,
-    /// Whether the disk is being released, in which case failures on it are expected.
+    /// Whether this node is releasing the quorum disk. Disk operations are expected to fail during
+    /// that time.
     is_leaving: bool,
     /// The networks on which this node's adapter has failed.
     failed_networks: Vec<NetworkId>,
 }
 
-/// The originator of a file operation, which receives its result.
+/// The component that requested a file operation and is to receive the result.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum FilePurpose {
     Journal,
@@ -86,10 +88,11 @@ impl Quorum {
         self.switches = switches;
     }
 
-    /// Challenges for or defends the quorum, and reports the result in an `Arbitrated` notice.
+    /// Starts arbitration for the quorum: this node defends the quorum if it holds it, and
+    /// otherwise tries to take it. The result is reported in an `Arbitrated` notice.
     ///
-    /// `members` are the nodes of this partition. Only one of them arbitrates: the quorum owner, if
-    /// it is among them. `epoch` is the epoch of the previous membership.
+    /// `members` are the nodes in this node's partition. Only one member arbitrates, and it is the
+    /// quorum owner if the owner is a member. `epoch` is the epoch of the previous membership.
     pub(crate) fn arbitrate(
         &mut self,
         (members, epoch): (NodeSet, u64),
@@ -270,7 +273,8 @@ impl Quorum {
 
     /// Prepares for the release of a disk, and returns `true` if it can be released now.
     ///
-    /// Otherwise the log is closed first, and the `GiveDisk` notice is raised again afterwards.
+    /// Returns `false` if the quorum log on the disk must be closed first. The `GiveDisk` notice is
+    /// then raised again once the log is closed.
     pub(crate) fn prepare_release(
         &mut self,
         disk: DiskId,
@@ -409,7 +413,7 @@ impl Quorum {
         }
     }
 
-    /// Handles the completion of one of this component's SCSI commands.
+    /// Handles the completion of a SCSI command that was issued to arbitrate for the quorum disk.
     pub(crate) fn scsi(
         &mut self,
         ticket: Ticket,
@@ -424,8 +428,8 @@ impl Quorum {
         }
     }
 
-    /// Mounts the disk immediately if this node has just won a challenge in a running cluster,
-    /// because changes are waiting to be logged.
+    /// Mounts the quorum disk if this node has just won it from another node in a running cluster.
+    /// The disk is mounted immediately because changes are waiting to be logged.
     fn arbitrated(
         &mut self,
         was_running: bool,

@@ -40,7 +40,7 @@ pub(super) enum OpeningPhase {
     ReadingLog,
     /// A checkpoint is being read.
     ReadingCheckpoint { replay: Replay, named: Option<LogCheckpoint> },
-    /// A log that marks the quorum as new is being written.
+    /// A fresh quorum log is being written, which marks the quorum as newly created.
     NewLog { database: Box<Database> },
     /// The forming node's first checkpoint is being written.
     Writing { database: Box<Database> },
@@ -51,7 +51,7 @@ pub(super) enum OpeningPhase {
 pub(super) enum LogRemedy {
     /// Use the node's local copy of the database.
     Own,
-    /// Read this checkpoint and apply the log to it.
+    /// Read the checkpoint with the given `number`, then replay the logged changes on top of it.
     Load { replay: Replay, number: u32, named: Option<LogCheckpoint> },
     /// No cluster can be formed.
     Refuse(ClusterError),
@@ -62,7 +62,7 @@ pub(super) enum LogRemedy {
 pub(super) enum FoundLog {
     /// The quorum holds neither a log nor a checkpoint.
     Empty,
-    /// The log is missing, or a tombstone invalidates it.
+    /// The log file is missing, or has been marked as invalid by a tombstone.
     Missing,
     /// The log cannot be parsed.
     Damaged(LogError),
@@ -71,7 +71,8 @@ pub(super) enum FoundLog {
 }
 
 impl QuorumOpening {
-    /// Creates the state for a quorum whose disk has yet to be mounted.
+    /// Creates the initial state for opening the quorum, before its disk is mounted. `forms` is
+    /// `true` if this node is forming a cluster.
     pub(super) fn new(forms: bool) -> QuorumOpening {
         QuorumOpening { forms, phase: OpeningPhase::Mounting, names: Vec::new() }
     }
@@ -175,7 +176,8 @@ pub(super) enum ReplayedLog {
     Database(Box<Database>),
     /// The node's local copy must be used.
     Own,
-    /// A damaged checkpoint has replaced the node's local copy and cannot be loaded (Q216064).
+    /// The database is lost. A damaged checkpoint overwrote the node's local copy and cannot be
+    /// loaded (Q216064).
     Destroyed,
     /// No cluster can be formed.
     Refuse(ClusterError),

@@ -21,8 +21,8 @@ use winstorm_base::LittleEndian;
 /// The path of the file that holds the epoch of a majority node set.
 const EPOCH: &str = r"MSCS\epoch";
 
-/// The highest ticket number that the volume uses for its file requests. Higher numbers identify
-/// the lock requests of [`super::votes`].
+/// The highest ticket number for the volume's file requests. Higher numbers are reserved for the
+/// lock requests that [`super::votes`] sends.
 pub(super) const TICKETS_MAX: u32 = 0x7FFF_FFFF;
 
 const MAGIC: [u8; 4] = *b"WSQR";
@@ -39,15 +39,19 @@ pub(super) struct QuorumVolume<P> {
     operations: BTreeMap<u32, VolumeOperation<P>>,
 }
 
-/// The state of the coordinator of a majority node set.
+/// The state kept by the node that coordinates the replicated quorum files in a majority node set
+/// cluster.
 #[derive(Debug)]
 struct Replicas<P> {
-    /// The coordinator's epoch. `None` until a majority has stored it.
+    /// The epoch number that this node uses as coordinator, or `None` until a majority of the
+    /// replicas has stored the number.
     epoch: Option<u64>,
     version: u64,
-    /// The log as last read or written, kept because a replica is always written whole.
+    /// The contents of the quorum log as last read or written. The contents are kept in memory
+    /// because every write replaces a replica's whole file.
     log: Vec<u8>,
-    /// Operations that wait for the epoch to be established.
+    /// The file operations that are postponed until a majority of the nodes has stored the
+    /// coordinator's epoch.
     waiting: Vec<(P, String, FileOperation)>,
 }
 
@@ -63,8 +67,8 @@ struct VolumeOperation<P> {
     answer: Consensus,
 }
 
-/// The combined result of a file operation, built from the successful answers of the locations that
-/// hold the quorum's files.
+/// The result of a file operation on the quorum. The quorum's files may be stored in several
+/// locations, and this value combines the answers of those that succeeded.
 #[derive(Debug)]
 enum Consensus {
     Done,
@@ -216,11 +220,12 @@ impl<P> QuorumVolume<P> {
         }
     }
 
-    /// Handles a completed step in establishing the coordinator's epoch. The stored epoch is first
-    /// read, and then written back incremented.
+    /// Continues incrementing the coordinator's stored epoch number after a read or write of that
+    /// number has completed.
     ///
-    /// Once the write has succeeded, the waiting operations are started. If either step fails, they
-    /// are returned with that failure.
+    /// A successful read starts the write of the next number. A successful write starts the file
+    /// operations that were waiting for the new epoch. If the read or the write fails, the waiting
+    /// operations are returned, each with the error.
     fn epoch_ended(
         &mut self,
         purpose: &VolumePurpose<P>,
@@ -252,8 +257,8 @@ impl<P> QuorumVolume<P> {
 }
 
 impl<P> Replicas<P> {
-    /// Returns the bytes to store in each replica of a file for the operation `work`, or `None` if
-    /// the operation is not a write.
+    /// Encodes the new contents of a file after the operation `work`, in the form that each replica
+    /// stores. Returns `None` if `work` is not a write.
     fn write(&mut self, is_log: bool, work: &FileOperation) -> Option<Vec<u8>> {
         let content = match work {
             FileOperation::Replace(bytes) | FileOperation::Overwrite(bytes) => bytes.clone(),

@@ -49,7 +49,7 @@ enum VotePhase {
     /// The node is collecting votes in order to form a cluster. It wins no sooner than `earliest`,
     /// and loses if it has no majority by `latest`.
     Voting { earliest: SimTime, latest: SimTime },
-    /// The node holds the quorum, and renews all locks at `next`.
+    /// The node holds the quorum. `next` is the time at which it renews all of its locks.
     Holding { next: SimTime },
 }
 
@@ -110,18 +110,19 @@ impl Votes {
         self.voters.len() / 2 + 1
     }
 
-    /// Brings the next renewal forward, because a folder was unreachable and its lock may be lost.
+    /// Schedules an early renewal of the locks on the shared folders. Called when a folder was
+    /// unreachable, because the lock on that folder may have been lost.
     pub(crate) fn renew_soon(&mut self, step: &ClusterContext<'_>) {
         if let VotePhase::Holding { next } = &mut self.phase {
             *next = (*next).min(step.now.time + SHORT_ROUND);
         }
     }
 
-    /// Handles a file operation that failed to reach a majority of the shared folders. The
-    /// coordinator halts unless the current cluster members make up a majority of the voters.
+    /// Handles a file operation that failed to reach a majority of the shared folders.
     ///
-    /// There is no time to verify the locks first, because another node can win the quorum within
-    /// the minimum arbitration time.
+    /// If this node holds the quorum and the current members are not a majority of the voters, the
+    /// node halts. It does not check its locks first, because another node could win the quorum in
+    /// the meantime.
     pub(super) fn failed(&self, members: NodeSet, step: &mut ClusterContext<'_>) {
         let is_holding = matches!(self.phase, VotePhase::Holding { .. });
         if is_holding && members.intersection(self.voters).len() < self.majority() {
@@ -173,7 +174,8 @@ impl Votes {
         step.notice(Notice::Arbitrated { won });
     }
 
-    /// Decides the vote or renews the locks if the timer has expired.
+    /// Handles an expired timer. A node that is collecting votes decides whether it has won. A node
+    /// that holds the quorum renews its locks.
     pub(super) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let now = step.now.time;
         match self.phase {
@@ -188,7 +190,8 @@ impl Votes {
         }
     }
 
-    /// Returns the time of the next decision or renewal, or `None` if idle.
+    /// Returns the time at which the vote is decided or the quorum locks must be renewed. Returns
+    /// `None` if this node is neither collecting votes nor holding the quorum.
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
         match self.phase {
             VotePhase::Idle => None,

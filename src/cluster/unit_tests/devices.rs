@@ -26,7 +26,8 @@ pub(crate) struct Storage {
     resets: BTreeMap<usize, usize>,
     pub reset_log: Vec<usize>,
     pub files: BTreeMap<String, Vec<u8>>,
-    /// The number of writes until power fails, and how much of the last one survives.
+    /// A planned power cut: the number of writes until it happens, and how much of the interrupted
+    /// write reaches the disk.
     pub cut: Option<(u32, Tear)>,
     pub writes: u32,
     /// The capacity of the quorum disk in bytes. `None` if unlimited.

@@ -22,7 +22,8 @@ pub(crate) trait Harness: Sized {
     /// Handles an event that is due.
     fn handle_event(lab: &mut Lab<Self>, what: Self::Event);
 
-    /// Returns the earliest deadline that is not in the queue, with its event.
+    /// Returns the time and event of the harness's own next timer, if any. Such timers are kept
+    /// outside the test bench's event queue.
     fn deadline(&self) -> Option<(SimTime, Self::Event)> {
         None
     }

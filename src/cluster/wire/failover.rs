@@ -8,7 +8,8 @@ use winstorm_base::SimTime;
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[expect(missing_docs, reason = "each kind says what its fields are")]
 pub enum FailoverMessage {
-    /// Asks a group's owner to carry out a request that the sender received and numbered `request`.
+    /// Forwards a request to the node that owns the group. `request` is the number that the sender
+    /// gave the request, and `what` is the action to perform.
     Request { request: u32, what: OwnerRequest },
     /// Reports the result of the request numbered `request`.
     Answer { request: u32, result: Result<(), ClusterError> },
@@ -71,11 +72,13 @@ layout!(struct OwnerTable { members, paused, stopping, groups });
 /// updates.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OwnerRow {
-    /// The group's owner, or `None` if the owner has left the cluster or the `vacant` flag is set.
+    /// The node that owns the group. `None` if the owner has left the cluster, or has failed and
+    /// rejoined before any node claimed the group (see `vacant`).
     pub owner: Option<NodeId>,
     /// The number of times that the group has changed owner.
     pub generation: u32,
-    /// Whether the owner failed and came back before any node claimed the group.
+    /// Whether the group needs a new owner even though its former owner is a member again. This
+    /// happens if the owner fails and rejoins before any node has claimed the group.
     pub vacant: bool,
     /// The times at which the group failed over because of a resource failure. Only times within
     /// the group's failover period are kept.

@@ -8,7 +8,8 @@ use super::{ClusterError, NodeId, Update};
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[expect(missing_docs, reason = "each kind says what its fields are")]
 pub enum UpdateMessage {
-    /// Asks the quorum owner to send a database change on the requester's behalf.
+    /// Asks the quorum owner to distribute a database change to the members. `origin` identifies
+    /// the request.
     Ask { origin: UpdateOrigin, update: Update },
     /// Reports the result of an update to the node that requested it. `start` and `number` identify
     /// the request, as in `UpdateOrigin`.
@@ -89,7 +90,7 @@ pub struct UpdateOrder {
     pub locker: Option<NodeId>,
     /// The sequence number of the last update.
     pub sequence: u64,
-    /// The origin of each node's most recent update.
+    /// For each node, the identity of the most recent update that the node proposed.
     pub seen: Vec<UpdateOrigin>,
 }
 layout!(struct UpdateOrder { locker, sequence, seen });

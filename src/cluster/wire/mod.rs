@@ -79,7 +79,7 @@ pub enum RpcKind {
     GlobalUpdate,
     /// Groups and resources: a [`FailoverMessage`].
     Failover,
-    /// Files of the quorum resource: a [`FileMessage`].
+    /// The component that manages the quorum resource's files. The message is a [`FileMessage`].
     QuorumFile,
     /// Checkpointed registry keys that another node must save: a [`CheckpointMessage`].
     Checkpoint,

@@ -73,8 +73,8 @@ pub struct Regroup {
     pub proposal: Proposal,
     /// A mask of the nodes for which `rows` has an entry.
     pub row_nodes: u64,
-    /// The connectivity rows, one per bit of `row_nodes`. Each row is the set of nodes from which
-    /// that node receives messages.
+    /// The connectivity of each node in `row_nodes`, with one entry per node. An entry is a bit
+    /// mask of the nodes from which that node receives messages.
     pub rows: Vec<u64>,
 }
 

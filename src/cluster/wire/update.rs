@@ -46,7 +46,7 @@ pub enum OwnerChange {
     /// The owner handed the group over because a resource failed too often. Each such change counts
     /// towards the group's failover threshold (Q197047).
     FailedOver,
-    /// The owner is gone, and the new owner claims the group.
+    /// The previous owner is gone, so another node has claimed the group.
     Claimed,
 }
 

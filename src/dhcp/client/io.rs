@@ -40,7 +40,7 @@ pub enum ClientInput<'a> {
 /// The way in which a lease was obtained.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum LeaseOrigin {
-    /// The client had no lease, or now has a different address.
+    /// The lease is new: the client either had no lease before, or had one for a different address.
     New,
     /// A server extended the existing lease, possibly with different options.
     Renewed,

@@ -270,7 +270,9 @@ impl DhcpClient {
         self.check(if again { LeaseOrigin::Renewed } else { LeaseOrigin::New }, now, out);
     }
 
-    /// Resumes the lease from before the restart, without confirmation from its server.
+    /// Resumes using the lease that the client held before it restarted, although no server has
+    /// confirmed that lease. If the profile requires it, first checks that no other host has the
+    /// address.
     pub(super) fn check_address(&mut self, now: Now, out: &mut ClientOut) {
         self.check(LeaseOrigin::Kept, now, out);
     }

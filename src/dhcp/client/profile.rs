@@ -75,7 +75,7 @@ const fn secs<const N: usize>(waits: [u64; N]) -> [SimDuration; N] {
 /// last timeout continues the doubling, which makes one minute in total.
 static DOUBLING: [SimDuration; 4] = secs([4, 8, 16, 32]);
 
-/// The timeouts for a first try and four retries (Q147872).
+/// Reply timeouts of two seconds each, for a first try and four retries (Q147872).
 static EVERY_TWO: [SimDuration; 5] = secs([2, 2, 2, 2, 2]);
 
 /// Reply timeouts of four seconds per try, as used by Windows for Workgroups (Q147872). The number

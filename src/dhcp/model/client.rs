@@ -94,7 +94,7 @@ fn profile_of(version: HostProfile) -> ClientProfile {
 struct ClientService {
     client: DhcpClient,
     remembered: Option<Lease>,
-    /// Whether the host was moved to another subnet and has not run since.
+    /// Whether the host has been moved to another subnet since it last ran.
     was_moved: bool,
 }
 

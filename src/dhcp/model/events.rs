@@ -6,7 +6,8 @@ use winstorm_sim::LogEntry;
 pub(super) const NO_SERVER: LogEntry = entry(1003, "no DHCP server answered");
 /// The client's entry when it receives a DHCPNAK (Q163055).
 pub(super) const WAS_REFUSED: LogEntry = entry(1006, "a DHCP server refused the lease");
-/// The client's entry for an address conflict (Q162396).
+/// The event log entry that a client writes when another host is using its leased address
+/// (Q162396).
 pub(super) const IN_USE: LogEntry = entry(1008, "somebody else uses the leased address");
 /// The server's entry when it sends a DHCPNAK (Q163055).
 pub(super) const HAS_REFUSED: LogEntry = entry(1011, "the DHCP server refused a client");

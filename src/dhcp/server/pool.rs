@@ -34,8 +34,9 @@ pub(super) struct Pool {
     reserved_for: BTreeMap<ClientId, Ipv4Addr>,
     /// The addresses below `fresh` that were once in use and are free again.
     freed: BTreeSet<Ipv4Addr>,
-    /// The lowest address that the search for a free address has not passed yet, as a number. From
-    /// this address upwards, every leasable address without a binding or reservation is free.
+    /// The start of the part of the pool that has not yet been searched for free addresses, as a
+    /// numeric address. From here upwards, every leasable address without a binding or reservation
+    /// is free.
     fresh: u32,
     /// Leases and bad addresses, ordered by the time at which they become available again.
     ends: BTreeSet<(WallTime, Ipv4Addr)>,

@@ -71,8 +71,8 @@ pub struct ResolverProfile {
     pub smb_order: SourceOrder,
     /// The NetBIOS suffix used in lookups for socket programs.
     pub sockets_suffix: Suffix,
-    /// The time after which the next stage starts even if DNS has not responded, or `None` to wait
-    /// for DNS.
+    /// How long the resolver waits for DNS before it also starts the next lookup method. If `None`,
+    /// the resolver waits until DNS has finished.
     pub head_start: Option<SimDuration>,
     /// The schedule for querying DNS servers.
     pub retries: RetrySchedule,

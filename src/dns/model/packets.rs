@@ -48,8 +48,9 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
     })
 }
 
-/// Returns the trace objects that `name` refers to. NetBIOS forms are included because lookups are
-/// identified by NetBIOS name.
+/// Returns the names under which a trace lists activity about `name`: the DNS name itself, and its
+/// first label with the NetBIOS suffixes `<20>` and `<00>`. The NetBIOS forms are needed because
+/// traces identify lookups by NetBIOS name.
 pub(super) fn about(name: &DnsName) -> Vec<String> {
     let short = name.first_label().as_str().to_uppercase();
     vec![name.to_string(), format!("{short}<20>"), format!("{short}<00>")]

@@ -244,11 +244,10 @@ pub(super) fn describe_record(data: &ZoneData) -> String {
     }
 }
 
-/// Returns the NetBIOS forms of the names that `records` define, each with the host or address that
-/// it should resolve to. Aliases are followed to their targets.
+/// Returns the names defined by the DNS `records`, converted to NetBIOS names. Each is paired with
+/// the host or address that it should resolve to, after following aliases.
 ///
-/// The oracles count a lookup that returns such a host or address as correct, as they do for a
-/// static WINS mapping.
+/// The result is used to decide whether a lookup returned a correct answer.
 pub(super) fn names_defined_by(plan: &WorldPlan, records: &ZoneRecords) -> Vec<NameAssignment> {
     /// The maximum number of records followed in an alias chain.
     const DEPTH: usize = 8;
@@ -292,7 +291,8 @@ pub(super) fn note_aliases(plan: &mut WorldPlan, given: &[NameAssignment]) {
     }));
 }
 
-/// Returns the two NetBIOS names, `<00>` and `<20>`, that the DNS name `label` can substitute for.
+/// Returns the NetBIOS names that correspond to the DNS label `label`, both assigned to `holder`.
+/// The names consist of the label with the suffixes `<00>` and `<20>`.
 pub(super) fn short_names(plan: &WorldPlan, label: &str, holder: Assignee) -> Vec<NameAssignment> {
     let names = [Suffix::WORKSTATION, Suffix::SERVER]
         .map(|suffix| NetbiosName::new_in(label, suffix, plan.code_page));

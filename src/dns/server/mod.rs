@@ -21,8 +21,8 @@ use zone::{AnswerLocation, ttl_seconds};
 const FORWARDER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
 /// The maximum length of an alias chain. A longer chain is treated as a loop.
 const ALIASES_MAX: usize = 8;
-/// The maximum number of requests that can be outstanding at forwarders and WINS servers. The same
-/// limit applies to the number of client requests that wait for each of those requests. Excess
+/// The maximum number of unanswered requests that this server may have sent to forwarders and WINS
+/// servers. Also the maximum number of client requests that may wait for the same answer. Excess
 /// requests are dropped.
 const WAITING_MAX: usize = 1024;
 /// The maximum number of names in a zone. A full zone refuses to register new names.
@@ -194,8 +194,8 @@ impl DnsServer {
         reply(asker, DnsBody::Updated(DnsStatus::Done), out);
     }
 
-    /// Starts an upstream request, or adds the waiting clients to an identical request that is
-    /// already pending.
+    /// Sends a request to a forwarder or WINS server. If an identical request is already pending,
+    /// the waiting clients are added to that request instead.
     fn start_upstream_request(
         &mut self,
         mut errand: PendingUpstreamRequest,

@@ -90,9 +90,8 @@ impl CausalTrace {
         self.message_indices.get(&number).map(|&place| &self.actions[place])
     }
 
-    /// Returns an excerpt of the trace around the action at index `place`. The excerpt starts at
-    /// the time of the action `before` positions earlier, and ends at the time of the action
-    /// `after` positions later.
+    /// Returns an excerpt of the trace around the action at index `place`. The excerpt covers the
+    /// time from action `place - before` to action `place + after`.
     pub(super) fn excerpt(&self, place: usize, before: usize, after: usize) -> Option<Excerpt> {
         let at = |place: usize| {
             self.actions.get(place).or(self.actions.last()).map(|action| action.incident.at)

@@ -15,10 +15,10 @@ use winstorm_scenario::metrics::{
     ComparisonRun, NoPassingRun, Reason, RunDivergence, RunResult, Verdict,
 };
 
-/// The total number of simulation events to spend on searching for a passing run. The budget
-/// applies separately to the runs with one fault removed and to the runs with other seeds.
+/// The number of simulation events that a search for a passing run may use. There are two searches,
+/// each with this budget: one removes a fault at a time, and one tries other seeds.
 ///
-/// `SEARCH_RUNS` sets a minimum and a maximum number of runs, which override this budget.
+/// Regardless of this budget, the number of runs stays within the bounds in `SEARCH_RUNS`.
 const SEARCH_EVENTS: u64 = 30_000_000;
 const SEARCH_RUNS: (usize, usize) = (2, 100);
 

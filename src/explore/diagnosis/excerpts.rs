@@ -10,10 +10,10 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::Excerpt;
 
-/// The number of message diagram rows recorded at the start of the run. A row takes about 80 bytes
-/// on the report page.
+/// The number of rows of the message diagram that are recorded at the start of the run. A row takes
+/// about 80 bytes on the report page.
 ///
-/// The excerpts around faults and steps share a further `ROWS_AROUND` rows.
+/// The excerpts around faults and steps have a separate, shared limit of `ROWS_AROUND` rows.
 const ROWS_AT_START: usize = 6_000;
 const ROWS_AROUND: usize = 18_000;
 /// The maximum number of points in time around which an excerpt is recorded. These points are the
@@ -26,8 +26,8 @@ const LEAD: SimDuration = SimDuration::from_secs(2);
 /// A tracer that records excerpts of a run.
 pub struct ExcerptRecorder {
     trace: CausalTrace,
-    /// The schedule of the row budget. When the run reaches one of these times, the given number of
-    /// additional rows may be recorded.
+    /// The number of additional rows that may be recorded, keyed by the time at which they become
+    /// available.
     allowances: BTreeMap<SimTime, usize>,
     /// The earliest time in `allowances`.
     next: SimTime,

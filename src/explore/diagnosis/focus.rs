@@ -9,10 +9,10 @@ use std::collections::BTreeSet;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, mentions};
 
-/// The number of recent actions used to decide which hosts are involved in a failure.
+/// The number of recent actions that are examined to find the hosts involved in a failure.
 ///
-/// Only actions on the objects that the failure mentions, such as names or groups, are counted. The
-/// hosts that performed or received those actions are considered involved.
+/// An action counts only if it concerns something that the failure mentions, such as a name or a
+/// group. A host is involved if it performed or received such an action.
 const INVOLVING_ACTIONS: usize = 12;
 
 /// How relevant an action is to a failure, from least to most.
@@ -21,8 +21,8 @@ pub(super) enum Relevance {
     /// The action was performed by a host that the failure does not mention, but that recently
     /// interacted with the hosts or objects that it does mention.
     Involved,
-    /// The action was performed or received by a host that the failure mentions, but concerns no
-    /// object that the failure mentions.
+    /// The action was performed or received by a host that the failure mentions. However, the
+    /// action concerns none of the objects, such as names or groups, that the failure mentions.
     Host,
     /// The action concerns an object, such as a name or a group, that the failure mentions.
     Object,
@@ -40,12 +40,11 @@ pub(super) struct Focus {
     objects: Vec<String>,
     hosts: BTreeSet<ActorId>,
     involved: BTreeSet<ActorId>,
-    /// The hosts that are expected to take over from an unreachable host, and the time of the last
-    /// action on an object that the failure mentions.
+    /// The hosts that should have taken over from an unreachable host, and the time from which they
+    /// were identified. Their later actions help explain why no takeover happened.
     ///
-    /// A host is included if, since that time, it sent a message to a host in `involved` and the
-    /// message was lost. The later actions of these hosts explain why nothing further happened to
-    /// the objects.
+    /// The time is that of the last action on an object that the failure mentions. The set holds
+    /// each host that has since sent a lost message to a host in `involved`.
     survivors: (BTreeSet<ActorId>, SimTime),
 }
 

@@ -13,12 +13,12 @@ use winstorm_sim::net::DropCause;
 /// any protocol.
 const LATE: SimDuration = SimDuration::from_millis(250);
 
-/// The number of recent clues that are checked for a duplicate of an action. A duplicate is
-/// reported as a repetition count instead of as a separate clue.
+/// The number of recent clues to search for a duplicate before a new clue is added. A duplicate
+/// increases the repetition count of the earlier clue instead of being listed again.
 const REPEATS_WITHIN: usize = 8;
 
-/// The number of earlier relevant actions to search when a host's timer has expired. The search
-/// looks for the message that the host was waiting for.
+/// The number of earlier relevant actions to search for the message that a host was waiting for
+/// when its timer expired.
 const AWAITED_WITHIN: usize = 30;
 
 /// The bonus added to an action's ranking as a cause of a failure if the action mentions the topic
@@ -30,12 +30,12 @@ pub(super) struct Clue {
     pub reason: Reason,
     /// The index of the action in the causal trace.
     pub index: usize,
-    /// The actor's name and the action's description, with times and counts removed. Clues with the
-    /// same text here are treated as repetitions.
+    /// The text used to detect repeated clues. It consists of the actor's name and the action's
+    /// description, without times or counts.
     pub shape: String,
-    /// The same text as `shape`, but with the host's name replaced by its role, such as `desk` for
-    /// `desk-7`. The name is kept if the failure mentions that host. Used to avoid listing the same
-    /// action for many similar hosts.
+    /// A copy of `shape` in which the host's name is replaced by its role, such as `desk` for
+    /// `desk-7`. Comparing this text avoids listing the same action for many similar hosts. The
+    /// name is not replaced if the failure mentions that host.
     pub role_shape: String,
     /// How informative the reason is; higher is better.
     pub weight: i32,

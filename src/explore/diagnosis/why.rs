@@ -18,8 +18,7 @@ use winstorm_scenario::metrics::{
 };
 use winstorm_scenario::{ConditionEvaluation, Selection};
 
-/// The number of reasons listed in the short explanation of a failure. The constant `CHAIN` is the
-/// number listed in the standard explanation.
+/// The number of reasons listed in the short explanation of a failure.
 const BRIEF: usize = 3;
 const CHAIN: usize = 14;
 
@@ -29,8 +28,7 @@ const CHAIN: usize = 14;
 const TRIAL_EVENTS: u64 = 4_000_000;
 const TRIALS_MAX: usize = 16;
 
-/// The number of message diagram rows shown before the failure. The constant `ROWS_AROUND` is the
-/// number of rows shown before and after each reason for the failure.
+/// The number of rows that the message diagram shows before the failure.
 const ROWS_BEFORE: usize = 3_000;
 const ROWS_AROUND: usize = 60;
 
@@ -38,9 +36,11 @@ const ROWS_AROUND: usize = 60;
 /// failure.
 const SAME_WITHIN: SimDuration = SimDuration::from_secs(30);
 
-/// The ranking weight of a fault or step without which the failure does not occur.
+/// The weight given to a fault or step that is necessary for the failure, when possible causes are
+/// ranked.
 ///
-/// This weight, `TOUCHING` and `UNRELATED` use the same scale as the weights of host actions.
+/// All ranking weights share one scale, including `TOUCHING`, `UNRELATED` and the weights of host
+/// actions.
 const NEEDED: i32 = 100;
 const TOUCHING: i32 = 9;
 const UNRELATED: i32 = -100;
@@ -93,13 +93,11 @@ impl Diagnosis<'_> {
         Ok(Explanation { failure: self.failure.clone(), at, brief, chain, all, warnings, excerpts })
     }
 
-    /// Returns the clue for the last message that was lost while the fault `root` was active. A
-    /// network fault acts only by losing messages, so that message is the link between the fault
-    /// and the failure.
+    /// Returns the clue for the last message lost while the fault `root` was active. That message
+    /// shows how a network fault led to the failure.
     ///
-    /// Returns `None` unless `root` is a network fault without which the failure does not occur.
-    /// Also returns `None` if an invariant failed, because an invariant must hold no matter which
-    /// messages are lost.
+    /// Returns `None` unless `root` is a network fault that is necessary for the failure. Also
+    /// returns `None` if the failure is an invariant violation, which lost messages never excuse.
     fn message_lost_to<'c>(
         &self,
         root: &Clue,

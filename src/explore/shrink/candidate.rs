@@ -6,8 +6,8 @@ use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::{DrawnActions, Plan};
 
-/// The prefix of the label given to a `loss` fault that the shrinker adds in place of the random
-/// packet loss of a link or subnet.
+/// The label prefix for `loss` faults that the shrinker creates. Each such fault replaces the
+/// random packet loss of a link or subnet.
 pub(super) const BACKGROUND_LOSS_LABEL: &str = "the usual loss on";
 
 /// A scenario together with a run of it that shows the failure.
@@ -17,7 +17,8 @@ pub(super) struct Counterexample {
     pub plan: Arc<Plan>,
     pub seed: u64,
     pub drawn: DrawnActions,
-    /// The number of faults that were scheduled, including those withheld by a budget.
+    /// The number of faults that were due in the run, including those that were skipped to stay
+    /// within a fault budget.
     pub faults_due: usize,
     pub fingerprint: Fingerprint,
     pub violated_at: SimTime,
@@ -39,8 +40,8 @@ pub(super) struct Counterexample {
 pub(super) enum PropertyKind {
     /// An invariant, which must hold under any faults.
     Invariant,
-    /// An expectation that was written for the scenario's particular faults. The shrinker must not
-    /// make any fault end later.
+    /// An expectation, which is meant to hold only under the faults that its scenario specifies.
+    /// The shrinker must therefore not make any fault end later.
     Expectation,
     /// An expectation that something happens at least once, or often enough. The shrinker must not
     /// make any fault end later or make the run shorter.

@@ -20,22 +20,23 @@ use winstorm_scenario::{Boot, DrawnFault, Selection, WorkloadAction, WorkloadRef
 const FAULTS_MAX: usize = 2000;
 /// The maximum number of hosts whose random boot times the shrinker replaces with fixed times.
 const BOOTS_MAX: usize = 12;
-/// The number of occurrences of a repeating fault that the shrinker tries as the target of an
-/// expectation's reference.
+/// The maximum number of occurrences of a repeating fault that the shrinker tries giving the
+/// fault's label to.
 ///
-/// When each occurrence becomes its own entry, only one of them can keep the label that the
-/// expectation uses. The last few occurrences before the failure are tried in turn.
+/// The shrinker splits a repeating fault into one entry per occurrence. If an expectation refers to
+/// the fault by its label, only one entry can keep that label. The last few occurrences before the
+/// failure are tried in turn.
 const REFERENTS_MAX: usize = 4;
-/// The times, in seconds before the failure, at which the shrinker tries starting a total loss of
-/// packets.
+/// The lead times, in seconds, that the shrinker tries for a fault that drops all packets. Each
+/// value is how long before the failure the fault starts.
 const LOSS_LEADS_S: [u64; 4] = [10, 60, 600, 3600];
-/// The number of scenario variants that the shrinker tries before it allows variants that make the
-/// file longer or the faults more severe.
+/// The number of variants that the shrinker tries with conservative changes only. Later variants
+/// may also make the scenario file longer or the faults more severe.
 const PLAIN_VARIANTS: u64 = 24;
 const CERTAIN: &str = "100%";
 
-/// Returns candidates in which every fault occurrence is an entry with its own time, duration and
-/// targets.
+/// Returns candidates that replace the scenario's faults with those that actually occurred in the
+/// failing run. Each occurrence becomes a separate entry with a fixed time, duration and targets.
 pub(super) fn faults_as_drawn(best: &Counterexample) -> Vec<Candidate> {
     let hits_hosts = |it: &DrawnFault| best.plan.faults[it.fault.index()].what.hosts.is_some();
     let happened = best.drawn.faults.iter().filter(|it| !it.hosts.is_empty() || !hits_hosts(it));
@@ -167,8 +168,8 @@ pub(super) fn boots_as_drawn(best: &Counterexample) -> Vec<Candidate> {
     })]
 }
 
-/// Returns candidates that replace the background loss of a link or subnet with total loss from
-/// shortly before the failure.
+/// Returns candidate scenarios in which the random packet loss of one link or subnet is replaced by
+/// a fault. The fault drops every packet, starting shortly before the failure.
 pub(super) fn losses_as_faults(best: &Counterexample) -> Vec<Candidate> {
     let mut all = Vec::new();
     for path in best.scenario.paths(|it| it.key == "loss" && matches!(it.kind, Kind::Odds)) {
@@ -224,9 +225,11 @@ pub(super) fn fixed_ranges(best: &Counterexample) -> Vec<Candidate> {
     all
 }
 
-/// Returns a candidate that randomly modifies the counterexample `of`, in the hope that the result
-/// fails with more seeds. The candidate replaces ranges with fixed values and shifts times.
-/// `number` seeds the random choices.
+/// Returns a random variant of the counterexample `of`, as an attempt to make it fail with more
+/// seeds.
+///
+/// The variant replaces ranges with fixed values and shifts times. `number` seeds the random
+/// choices.
 pub(super) fn variant(of: Arc<Counterexample>, number: u64) -> Candidate {
     Candidate::new(format!("less left to the seed, variant {number}"), move |scenario| {
         let mut stream = RngFactory::new(number).stream("shrink/variant");

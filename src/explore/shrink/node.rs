@@ -37,8 +37,8 @@ pub(super) struct ScenarioNode {
     /// Whether this node is a suspected cause of the failure. Suspect nodes are left out of the
     /// control scenario, the variant that must pass.
     pub is_suspect: bool,
-    /// The children that the control scenario adds to this node, or to which it gives a different
-    /// value.
+    /// The child nodes to add or replace when building the control scenario, which is the variant
+    /// of the scenario that must pass.
     pub control_overrides: Vec<ScenarioNode>,
 }
 
@@ -186,8 +186,8 @@ impl ScenarioNode {
         Vec::from_iter(names).join(".")
     }
 
-    /// Applies `change` to this node and all descendants, including those that only the control
-    /// scenario has.
+    /// Applies `change` to this node and all of its descendants. The nodes in `control_overrides`
+    /// count as descendants.
     pub(crate) fn change_all(&mut self, change: &mut impl FnMut(&mut ScenarioNode)) {
         change(self);
         self.children
@@ -196,10 +196,12 @@ impl ScenarioNode {
             .for_each(|it| it.change_all(change));
     }
 
-    /// Removes the nodes at `paths`. A parent that loses a required child is removed too, as is a
-    /// parent that becomes empty, unless it is a table of settings.
+    /// Removes the descendants at `paths`.
     ///
-    /// Returns `true` if this node itself should be removed for one of these reasons.
+    /// A parent is also removed if it loses a required child or becomes empty. An empty table of
+    /// settings is kept, because it still installs its service.
+    ///
+    /// Returns `true` if the caller should remove this node under the same rules.
     pub(super) fn cut(&mut self, paths: &[impl AsRef<[usize]>]) -> bool {
         let (mut place, mut is_void) = (0, false);
         self.children.retain_mut(|part| {
@@ -214,7 +216,8 @@ impl ScenarioNode {
         is_void || self.children.is_empty() && !matches!(self.kind, Kind::Table(_))
     }
 
-    /// Marks the nodes in which this scenario differs from `control`.
+    /// Compares this scenario with the scenario `control`, and marks each node that differs as a
+    /// suspect. The values that `control` has instead are saved in `control_overrides`.
     pub(crate) fn contrast(&mut self, control: &ScenarioNode) {
         if self.form == NodeForm::List {
             return self
@@ -239,7 +242,8 @@ impl ScenarioNode {
         self.control_overrides = control.children.iter().filter(differs).cloned().collect();
     }
 
-    /// Returns the control scenario, which lacks the suspect nodes.
+    /// Returns a copy of the scenario without the parts that are suspected of causing the failure.
+    /// The copy serves as an experimental control.
     pub(super) fn control(&self) -> ScenarioNode {
         let mut control = self.clone();
         control.change_all(&mut |node| {

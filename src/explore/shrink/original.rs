@@ -18,9 +18,9 @@ use winstorm_scenario::{
 
 /// The key under which every protocol lists the bugs that can be injected into it.
 const INJECTED_BUGS_KEY: &str = "planted";
-/// The factor and the minimum that determine how much a goal's deadline is extended, to test
-/// whether the goal was merely reached late. The extension is the deadline multiplied by the
-/// factor, but at least the minimum.
+/// The extra time that a goal is given to test whether it was merely reached late, as
+/// `(factor, minimum)`. The extra time is the goal's deadline multiplied by `factor`, but at least
+/// `minimum`.
 const MORE_TIME: (u64, SimDuration) = (3, SimDuration::from_secs(3600));
 
 impl From<Rejection> for ShrinkError {
@@ -32,8 +32,8 @@ impl From<Rejection> for ShrinkError {
     }
 }
 
-/// Loads `file` with `overrides` applied. Removes the keys `seed`, `small`, `kb` and `background`,
-/// which do not concern the run being shrunk.
+/// Loads the scenario in `file` and applies `overrides`. The scenario keys `seed`, `small`, `kb`
+/// and `background` are removed, because shrinking does not need them.
 fn load_with_overrides(
     plugins: &Plugins,
     file: &Path,
@@ -93,10 +93,11 @@ fn property_kind_of(plan: &Plan, failure: &ExpectationResult) -> PropertyKind {
     }
 }
 
-/// Returns a copy of the scenario for each possible cause of the failure, paired with a description
-/// of that cause. In each copy, the nodes of the cause are marked as suspect.
+/// Lists the settings that may have caused the failure. The candidates are the injected bugs, each
+/// `--set` override alone, and all overrides together.
 ///
-/// The possible causes are the injected bugs, each single override, and all overrides together.
+/// Each item holds a description of the candidate and a copy of the scenario in which the
+/// candidate's settings are marked as suspect.
 fn suspects(
     plugins: &Plugins,
     scenario: &ScenarioNode,
@@ -122,8 +123,10 @@ fn suspects(
     all.filter(|(_, marked)| !marked.control().has_same_content(marked))
 }
 
-/// Returns the control runs: the changes that make the original counterexample `it` pass. If a
-/// control works by removing nodes, those nodes are marked as suspect in `it`.
+/// Returns the control runs for the original counterexample `it`. A control run is a variation of
+/// the scenario in which the failure does not occur.
+///
+/// If a control run omits parts of the scenario, those parts are marked as suspect in `it`.
 pub(super) fn controls_of(
     trial: &Trial<'_>,
     it: &mut Counterexample,

@@ -65,8 +65,8 @@ pub struct TriedChange {
 
 /// A smaller scenario with the same failure.
 pub struct ShrunkScenario {
-    /// The fingerprint of the shrunk scenario's failure. Its phase can be lower than in the
-    /// original fingerprint, if the original phase was due to a fault unrelated to the failure.
+    /// The fingerprint of the shrunk scenario's failure. Its phase may differ from that of the
+    /// original failure if shrinking removed an unrelated fault.
     pub fingerprint: Fingerprint,
     /// The size of the original scenario.
     pub before: ScenarioSize,
@@ -75,8 +75,8 @@ pub struct ShrunkScenario {
     /// The result of a final test with seeds that the search did not use. The first number counts
     /// the seeds that failed in the same way, and the second counts all seeds tried.
     pub seeds: (u64, u64),
-    /// The changes that make both this scenario and the original pass, such as
-    /// `without its faults`.
+    /// Descriptions of the changes that remove the failure from both the shrunk and the original
+    /// scenario, such as `without its faults`.
     pub passes: Vec<String>,
     /// Caveats for the user, as sentences.
     pub warnings: Vec<String>,

@@ -52,8 +52,8 @@ pub(super) fn load_repaired(
     Err(why)
 }
 
-/// Returns the paths of the nodes at the byte `offsets` of `text`, except those in expectations and
-/// the swarm table.
+/// Returns the paths of the scenario nodes to remove, given their byte `offsets` in the scenario's
+/// `text`. Nodes within an expectation or the swarm table are never returned.
 fn to_cut(scenario: &ScenarioNode, text: &str, offsets: &[u32]) -> Vec<NodePath> {
     if offsets.is_empty() {
         return Vec::new();

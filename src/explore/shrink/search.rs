@@ -53,13 +53,15 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Keeps at most one candidate of `reduction`. Returns whether one was kept.
+    /// Tries the candidates that `reduction` generates, and adopts the first that still fails.
+    /// Returns `true` if a candidate was adopted.
     pub(crate) fn reduce_once(&mut self, reduction: Reduction, tries: u64) -> bool {
         self.keep_first(&reduction(&self.best), 0, tries, self.best.failing_seeds).is_some()
     }
 
-    /// Counts the panel seeds (`1..=PANEL`) with which the best counterexample fails. From then on,
-    /// a candidate that fails with fewer of these seeds is rejected.
+    /// Makes the search reject any later candidate that fails less reliably than the best
+    /// counterexample. Reliability is the number of seeds in `1..=PANEL` with which a scenario
+    /// fails.
     pub(crate) fn require_reproducibility(&mut self) {
         self.best.failing_seeds = count_failing_seeds(&self.trial, &self.best, 0).unwrap_or(0);
     }
@@ -82,8 +84,10 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Tries up to `variants` variations of the scenario's values and times, and keeps those that
-    /// fail with more of the panel seeds (`1..=PANEL`). Stops once every panel seed fails.
+    /// Changes the scenario so that it fails with more of the seeds `1..=PANEL`.
+    ///
+    /// Tries up to `variants` variations of the scenario's values and times, and keeps each one
+    /// that makes more seeds fail. Stops once all of the seeds fail.
     pub(crate) fn improve_reproducibility(&mut self, variants: u64) {
         let first = Arc::new(self.best.clone());
         // Derive half of the variants from the starting point, because `best` has no ranges left to
@@ -115,7 +119,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Makes `other` the best counterexample, and returns the previous one.
+    /// Replaces the best counterexample found so far with `other`, and returns the replaced one.
+    /// The change is logged under `description`.
     pub(super) fn switch_to(&mut self, other: Counterexample, description: &str) -> Counterexample {
         (self.log)(&TriedChange {
             description: description.to_string(),
@@ -125,8 +130,10 @@ impl Shrinker<'_> {
         std::mem::replace(&mut self.best, other)
     }
 
-    /// Finds the first candidate, at or after the index `from`, that fails with at least `needed`
-    /// of the panel seeds (`1..=PANEL`). Makes it the best counterexample and returns its index.
+    /// Finds the first candidate that still fails, searching from index `from`. Keeps it as the
+    /// best counterexample and returns its index.
+    ///
+    /// A candidate must fail with at least `needed` of the fixed test seeds `1..=PANEL`.
     fn keep_first(&mut self, all: &[Candidate], from: u64, tries: u64, needed: u64) -> Option<u64> {
         let mark = |place: u64| (all[place as usize].description.clone(), place, tries);
         let places =
@@ -202,8 +209,8 @@ fn attempt(
     Err(nearest)
 }
 
-/// Returns the number of panel seeds (`1..=PANEL`) with which the counterexample `it` fails.
-/// Returns a rejection as soon as that number can no longer reach `needed`.
+/// Runs the counterexample `it` with each seed in `1..=PANEL`, and returns how many of the runs
+/// fail. Stops early with a rejection once it is certain that fewer than `needed` will fail.
 fn count_failing_seeds(
     trial: &Trial<'_>,
     it: &Counterexample,

@@ -26,9 +26,9 @@ use std::sync::atomic::Ordering;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
-/// The share of the budget, in percent, at which the minimizing phase must end. The constants that
-/// follow are the limits of the later phases. Cheap reductions that are sure to help may use nearly
-/// the whole budget.
+/// The percentage of the shrinking budget by which the first phase, which makes the scenario small,
+/// must end. Cheap reductions that are sure to help are exempt, and may use nearly the whole
+/// budget.
 const SMALL_UNTIL: u32 = 60;
 const STEADY_UNTIL: u32 = 80;
 const TIDY_UNTIL: u32 = 95;
@@ -40,7 +40,8 @@ const MANY_TRIES: u64 = 64;
 /// The largest number of faults that is still easy to understand at a glance. The shrinker spends
 /// extra effort on a scenario that has more.
 const FEW_FAULTS: usize = 3;
-/// The number of variants searched for one that fails with every seed.
+/// The number of scenario variants that the shrinker tries while looking for a variant that fails
+/// with every seed.
 const VARIANTS: u64 = 1000;
 /// The seeds for the final test of the result. The search uses none of them.
 const FRESH_SEEDS: std::ops::Range<u64> = 10_001..10_051;
@@ -116,9 +117,11 @@ pub fn shrink(
     }
 }
 
-/// Shrinks the topology of a failure that only some seeds cause. This must happen while the faults
-/// are still random, so that another seed can serve as the passing control. Afterwards, only
-/// faults, steps and workloads may change.
+/// Shrinks the network and hosts of a scenario that fails only with some seeds.
+///
+/// Call this while the faults are still random, because the shrinker checks each smaller scenario
+/// by confirming that it passes with another seed. After this call, only faults, steps and
+/// workloads may be shrunk.
 fn make_world_small(search: &mut Shrinker<'_>) {
     search.trial.stop_at = SMALL_UNTIL;
     for tries in [1, SOME_TRIES] {
@@ -158,9 +161,10 @@ fn make_small(search: &mut Shrinker<'_>, coarse: &[Reduction]) {
     }
 }
 
-/// Replaces random faults and workloads with the explicit actions that they produced, and applies
-/// the `coarse` reductions. Faults are replaced first. Workloads are replaced only after the
-/// reductions have cut down the hosts and the duration.
+/// Replaces random faults and workloads with the explicit actions that they produced.
+///
+/// Faults are replaced first. The `coarse` reductions then cut down the hosts and the duration, and
+/// finally the workloads are replaced.
 fn write_out(search: &mut Shrinker<'_>, coarse: &[Reduction], tries: u64) {
     search.reduce_once(faults_as_drawn, tries * SOME_TRIES);
     search.reduce(coarse, tries);

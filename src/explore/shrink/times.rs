@@ -15,8 +15,8 @@ const DAY: u64 = 24 * HOUR;
 /// The granularities to which times are rounded, coarsest first.
 const GRAINS: [u64; 10] =
     [DAY, HOUR, 10 * MINUTE, MINUTE, 10 * SECOND, SECOND, 100 * MILLI, 10 * MILLI, MILLI, 1000];
-/// A pause is worth shortening only if it is at least the duration of the run divided by this
-/// number.
+/// The divisor that determines which pauses the shrinker tries to shorten. A pause qualifies if it
+/// lasts at least `1 / PAUSES_MAX` of the run.
 const PAUSES_MAX: u64 = 8;
 
 /// Formats a time to the nanosecond, such as `1h 5min 0.25s`.
@@ -48,7 +48,8 @@ pub(super) fn time_at(table: &ScenarioNode, key: &str) -> Option<u64> {
     ends_of(table.get(key)?).filter(|(low, high)| low == high).map(|(low, _)| low)
 }
 
-/// Returns the coarsest granularity that does not exceed `time`.
+/// Returns the largest rounding unit, such as a day, an hour or a second, that is not longer than
+/// `time`. Both values are in nanoseconds.
 pub(super) fn grain_within(time: u64) -> u64 {
     GRAINS.into_iter().find(|&grain| grain <= time).unwrap_or(1)
 }
@@ -138,7 +139,8 @@ fn retime(scenario: &mut ScenarioNode, moved: impl Fn(u64) -> u64) {
     scenario.set("duration", time_form(moved(end)));
 }
 
-/// Returns the fixed times and fault durations that belong to no expectation.
+/// Returns the path and value of each time and fault duration in the scenario. Random ranges and
+/// the times inside expectations are left out.
 fn free_times(scenario: &ScenarioNode) -> Vec<(NodePath, u64)> {
     let paths = scenario.paths(|it| is_moment(it) || it.key == "lasts");
     let paths = paths.into_iter().filter(|path| scenario.section(path) != EXPECT);
@@ -176,10 +178,11 @@ pub(super) fn rounder_times(best: &Counterexample) -> Vec<Candidate> {
     all
 }
 
-/// Shifts a randomly chosen time by a random amount, from milliseconds to minutes. If the time is
-/// the start of a fault or step, all later faults and steps may be shifted with it.
+/// Picks one of the scenario's times at random and moves it by a random amount, from milliseconds
+/// to minutes. If that time starts a fault or step, all later faults and steps may move with it.
 ///
-/// A shift can restore a race that disappeared when something before it was removed.
+/// Removing part of a scenario can change its timing so that a race no longer occurs. Moving a time
+/// can bring the race back.
 pub(super) fn shift(scenario: &mut ScenarioNode, demand: PropertyKind, stream: &mut RngStream) {
     let times = free_times(scenario);
     let Some((path, time)) = times.get(stream.below(times.len().max(1) as u64) as usize) else {

@@ -20,22 +20,25 @@ use winstorm_scenario::{DrawnActions, Plan, Plugins, Undo};
 /// The number of seeds tried when looking for a seed with which the scenario passes.
 pub(super) const OTHER_SEEDS: u64 = 8;
 
-/// A change that makes the original scenario pass.
+/// A change to a failing scenario, such as removing its faults, that makes the scenario pass.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum ControlRun {
-    /// The nodes suspected of causing the failure are removed. The string describes these nodes.
+    /// The parts of the scenario file that are suspected of causing the failure are removed. The
+    /// string describes those parts.
     Without(String),
-    /// The faults inherited from the original have no effect.
+    /// The faults that come from the original scenario are disabled.
     NoFaults,
-    /// The deadlines of goals are extended by this many nanoseconds.
+    /// Every goal in the scenario gets this many additional nanoseconds to be reached.
     MoreTime(u64),
-    /// A different seed is used. This control applies only until the scenario's random choices are
-    /// replaced with explicit values.
+    /// The scenario runs with a different seed. This check is used only while the scenario still
+    /// makes random choices.
     OtherSeed,
 }
 
-/// The reason why a candidate is not kept. If several tries of a candidate are rejected, the log
-/// shows the reason that is declared last here.
+/// The reason why the shrinker discards a candidate.
+///
+/// The order of the variants matters: if a candidate is rejected for several reasons, the log shows
+/// the one that comes last.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 pub(super) enum Rejection {
     #[error("the same as before")]
@@ -65,13 +68,13 @@ pub(super) struct Trial<'a> {
     pub controls: Vec<ControlRun>,
     /// Returns the share of the budget spent, in percent.
     pub spent: &'a (dyn Fn() -> u32 + Sync),
-    /// The share of the budget, in percent, at which runs are aborted.
+    /// The percentage of the shrinking budget after which trial runs are aborted.
     pub stop_at: u32,
     pub runs: AtomicU64,
 }
 
 impl ControlRun {
-    /// Describes the control as a phrase that follows "it passes".
+    /// Describes this change as a phrase that completes "it passes", such as "with another seed".
     pub(super) fn describe(&self) -> String {
         match self {
             ControlRun::Without(what) => format!("without {what}"),
@@ -177,8 +180,9 @@ impl Trial<'_> {
 
     /// Checks that the counterexample `it` fails for the same reason as `before`.
     ///
-    /// An expectation can fail in several ways, so the two failure messages are compared. Most of
-    /// their words must match. If there are no control runs, all of their words must match.
+    /// An expectation can fail in several ways, so the two failure messages are compared word by
+    /// word. The messages must use the same words. If the trial has control runs, which are
+    /// variants of the scenario that must pass, it is enough that most words match.
     ///
     /// # Errors
     ///

@@ -23,11 +23,10 @@ const NETBIOS_LEN: usize = 15;
 /// After this many attempts, the word need not be pronounceable. After twice as many, it may also
 /// be a word that occurs in a real name.
 const DRAWS: usize = 50;
-/// The number of random attempts after which a replacement that is already in use is accepted for a
-/// word of non-ASCII letters.
+/// The maximum number of random attempts to find an unused replacement for a word of non-ASCII
+/// letters. After this many attempts, a replacement that is already in use is accepted.
 ///
-/// This is needed only if names contain letters outside the code page, because only then can there
-/// be more words than replacements.
+/// Replacements can run out only if names contain letters outside the code page.
 const FOREIGN_DRAWS_MAX: usize = 10_000;
 
 #[derive(Copy, Clone, PartialEq)]

@@ -31,7 +31,7 @@ enum NameTask {
     AnsweredNoise,
 }
 
-/// A client's query that gives rise to a task about a name, as
+/// A client's query that calls for a task in the audit report, as
 /// `((task, name), client address, query)`.
 ///
 /// A name with the suffix `<00>` stands for both its `<00>` and `<20>` forms.

@@ -4,7 +4,8 @@ use crate::traffic::{NoiseRule, SeenAnswers, SeenQuestion, SeenTraffic, is_host_
 use std::net::Ipv4Addr;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The verdict on one client's queries for one name, most urgent first.
+/// A classification of what would happen without WINS to one client's queries for one name. The
+/// variants are ordered from most to least urgent.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum NameVerdict {
     ThroughDns,

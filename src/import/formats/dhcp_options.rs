@@ -81,8 +81,8 @@ impl OptionFacts {
         Ok(())
     }
 
-    /// Returns the issue to report for an option that applies only to a class of clients. Such
-    /// options are never imported, so the result is always an error.
+    /// Returns the issue to report for a DHCP option that applies only to one class of clients. The
+    /// importer does not support such options, so this function always returns `Err`.
     pub(super) fn of_class(vendor: &str, code: u16, values: &[&str]) -> LineResult {
         OptionFacts::default().set(vendor, code, values).and(Err(CLASS_OPTION_IGNORED))
     }

@@ -13,7 +13,8 @@ const NESTING_MAX: usize = 32;
 /// The elements that only contain other elements.
 const LISTS: &str =
     "DHCPServer IPv4 Scopes OptionValues Reservations ExclusionRanges Policies Policy Leases";
-/// The elements that are read as part of their parent.
+/// The names of the XML elements that hold a single field of their parent element, separated by
+/// spaces.
 const FIELDS: &str = "ScopeId SubnetMask Name StartRange EndRange State LeaseDuration IPAddress";
 
 struct DhcpXml<'a> {

@@ -43,7 +43,8 @@ pub(super) fn lines(text: &str) -> impl Iterator<Item = ExportLine<'_>> {
     all.filter(|line| !line.text.is_empty())
 }
 
-/// Returns the index of the server that matches `is_it`, appending one from `new` if there is none.
+/// Returns the index of the first server for which `is_it` returns `true`. If there is none, calls
+/// `new` to create a server, appends it and returns its index.
 pub(super) fn find_or_insert<T>(
     servers: &mut Vec<T>,
     is_it: impl Fn(&T) -> bool,

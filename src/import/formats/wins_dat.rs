@@ -72,10 +72,11 @@ fn read_record(line: ExportLine, written: i64, export: &mut Export) -> LineResul
     )
 }
 
-/// Completes `record` from its nmbd `flags` and its expiry time, and adds it to `export`.
+/// Fills in the remaining fields of `record` and adds it to `export`.
 ///
-/// `stop_kind` is the expiry time in seconds since 1970, or 0 for a static record. If the record is
-/// one of the server's own names, its address is also recorded as the server's address.
+/// `flags` holds the record's flags as nmbd stores them. `stop_kind` is the expiry time in seconds
+/// since 1970, or 0 for a static record. If the record is one of the server's own names, its
+/// address is also recorded as the server's address.
 pub(super) fn add(
     mut record: RecordFact,
     flags: u8,

@@ -262,10 +262,11 @@ impl ImportedNetwork {
             .is_some_and(|it| MODERN_SERVER_PROFILES.contains(&it))
     }
 
-    /// Assigns the identifiers that hosts and subnets have in the scenario file.
+    /// Assigns each host and subnet its identifier in the scenario file.
     ///
-    /// Hosts whose computer name is already a valid identifier get their identifiers first. A host
-    /// without a computer name is never given an identifier that equals the name of a WINS record.
+    /// If several hosts compete for an identifier, a host whose computer name is already a valid
+    /// identifier has priority. A host without a computer name gets a numbered identifier that
+    /// differs from the name of every WINS record.
     pub(super) fn assign_ids(&mut self) {
         let mut ids =
             IdAllocator { taken: RESERVED_IDS.map(String::from).into(), counts: BTreeMap::new() };
@@ -306,8 +307,8 @@ impl ImportedNetwork {
 
 /// Returns the servers that must be configured manually on a host.
 ///
-/// `own` lists the servers that the host is known to use. It is returned unless the host's DHCP
-/// lease already supplies all of them, in which case the result is `None`.
+/// `own` lists the servers that the host is known to use. Returns `None` if the host's DHCP lease
+/// already supplies all of these servers, and `own` otherwise.
 fn manual_servers(
     own: Option<Vec<Ipv4Addr>>,
     lease: &Option<Vec<Ipv4Addr>>,

@@ -78,10 +78,11 @@ impl ImportedNetwork {
         zones.find_map(|it| it.records.get(&label)).or(self.global_names.get(&label))
     }
 
-    /// Returns `true` if `lookup` must bypass DNS in the scenario in order to reproduce the
-    /// observed result.
+    /// Returns `true` if the generated scenario must skip DNS for `lookup` to give the result that
+    /// was observed.
     ///
-    /// Also records a contradiction if DNS was seen to deny a name that the imported zones contain.
+    /// If DNS answered "no such name" although the imported zones contain the name, this method
+    /// also records the contradiction.
     pub(super) fn must_bypass_dns(&mut self, lookup: &LookupFact) -> bool {
         let LookupFact { at, client, name, .. } = lookup;
         if let Some((by, data)) = self.dns_answer(lookup).filter(|_| lookup.dns_denied).cloned() {
@@ -152,8 +153,9 @@ impl ImportedNetwork {
         all.into_iter().map(|(label, _)| label.to_uppercase()).collect()
     }
 
-    /// Explains why the simulation may fail to show that `lookup` depends on WINS, even though only
-    /// WINS answered it in the capture. Returns `None` if there is no such reason.
+    /// Returns the reason why `lookup` may behave the same in the simulation with and without WINS,
+    /// although only WINS answered it in the capture. For example, DNS may also have the name.
+    /// Returns `None` if there is no such reason.
     fn hidden_dependency_reason(&self, lookup: &LookupFact) -> Option<&'static str> {
         let client = self.primary_address(lookup.client);
         let subnet = |address| self.subnet_of(address).map(|it| it.prefix);

@@ -9,7 +9,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_wire::Suffix;
 
-/// Maximum number of rows in each of the three tables.
+/// The maximum number of rows in each table of the overview (sites, servers and odd machines).
 const ROWS_MAX: usize = 7;
 
 impl ImportedNetwork {

@@ -198,8 +198,9 @@ impl CurrentFile {
 }
 
 impl SeenTraffic {
-    /// Returns the addresses at which two computers were seen, in different files or VLANs or with
-    /// different network cards.
+    /// Returns each IP address that was used by two different computers, with the names of both.
+    /// The computers count as different only if they were seen in different capture files, on
+    /// different VLANs, or with different network cards.
     pub(crate) fn shared_addresses(&self) -> Vec<(Ipv4Addr, [NetbiosName; 2])> {
         let shared = self.hosts.iter().filter_map(|(&address, host)| {
             let mut computers = host.names.iter().filter(|(name, seen)| {

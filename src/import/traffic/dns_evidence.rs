@@ -86,7 +86,8 @@ fn add_answer(tables: &mut SeenTables, client: Ipv4Addr, short: NetbiosName, ful
     });
 }
 
-/// Applies `change` to the client's queries for the name with suffixes `<00>` and `<20>`.
+/// Calls `change` on the recorded queries that `client` made for the name `short`, in both its
+/// `<00>` and `<20>` forms.
 fn each_short(
     tables: &mut SeenTables,
     client: Ipv4Addr,

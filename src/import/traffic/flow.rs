@@ -20,8 +20,8 @@ pub struct TcpFlow {
 }
 
 impl TcpFlow {
-    /// Returns `true` if a segment with this sequence number and SYN flag opens a new connection
-    /// between the same ports.
+    /// Returns `true` if a segment with this sequence number and SYN flag ends the flow by opening
+    /// a new connection on the same ports.
     pub(crate) fn is_ended_by(&self, (sequence, syn): (u32, bool)) -> bool {
         syn && self.first != Some(sequence.wrapping_add(1))
     }

@@ -13,7 +13,8 @@ const DUPLICATE_WINDOW: SimDuration = SimDuration::from_millis(5);
 /// `DUPLICATE_WINDOW`.
 const DUPLICATE_CAPACITY: usize = 1 << 12;
 
-/// The times at which recent keys were last marked. Keys are hashes from [`key_of`].
+/// A fixed-size cache of recently seen keys, each with the time at which it was last seen. Keys are
+/// hashes from [`key_of`].
 #[derive(Debug)]
 pub(super) struct RecentKeys(Vec<[(u64, WallTime); WAYS]>);
 

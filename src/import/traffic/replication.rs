@@ -28,8 +28,8 @@ const WAITING_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of unanswered record requests tracked per stream. Partners send one at a
 /// time.
 const REQUESTS_MAX: usize = 256;
-/// The number of bytes in a record's member list and scope that count as one extra record towards
-/// the limit on stored records.
+/// The number of bytes that count as one record toward the limit on stored records. A record with a
+/// long member list or scope therefore counts as several.
 const RECORD_BYTES: usize = 200;
 
 type StreamEnds = (SocketAddrV4, SocketAddrV4);

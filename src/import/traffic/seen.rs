@@ -106,7 +106,8 @@ pub struct SeenName {
     pub is_group: bool,
     /// Whether the name was last seen being released or rejected.
     pub is_given_up: bool,
-    /// A hash of the file, VLAN and sender's hardware address with which the name was first seen.
+    /// A hash that identifies where the name was first seen. The hash covers the capture file, the
+    /// VLAN and the sender's hardware address.
     pub origin: u32,
 }
 
@@ -194,7 +195,8 @@ pub struct SeenAnswers {
     pub addresses: Box<[Ipv4Addr]>,
 }
 
-/// The reason why a query is no evidence of a dependence on WINS.
+/// A reason to treat a captured query as noise, meaning that the query does not show that the
+/// client depends on WINS.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum NoiseRule {
     /// Automatic discovery of a web proxy.

@@ -8,9 +8,10 @@ use std::net::Ipv4Addr;
 use winstorm_base::WallTime;
 use winstorm_wire::{NetbiosName, SniffedPacket, is_host_address};
 
-/// The size limit of an observation table, as `(description, maximum number of rows)`.
+/// The size limit of a table of observations from captured traffic, as
+/// `(table description, maximum number of rows)`.
 ///
-/// The measurement in `results/audit` fills all the large tables to their limits at once.
+/// See `results/audit` for a measurement taken with all the large tables full.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct TableBound(pub &'static str, pub usize);
 
@@ -18,10 +19,10 @@ const HOSTS: TableBound = TableBound("hosts", 30_000);
 const NAMES: TableBound = TableBound("names of hosts", 180_000);
 const SERVERS: TableBound = TableBound("WINS servers", 1_000);
 pub(super) const QUESTIONS: TableBound = TableBound("questions", 200_000);
-/// The number of rows up to which the query table accepts unanswered queries.
+/// The table size at which unanswered queries are no longer added to the table of captured queries.
 ///
-/// The remaining rows are reserved for answered queries, so that noise cannot crowd out evidence of
-/// a dependence on WINS.
+/// The remaining space is reserved for answered queries, because those show which clients depend on
+/// WINS.
 pub(super) const OPEN_QUESTIONS: TableBound =
     TableBound("questions that wait for an answer", 140_000);
 pub(super) const DNS_QUESTIONS: TableBound = TableBound("questions to DNS", 120_000);
@@ -36,7 +37,7 @@ const LIST: TableBound = TableBound("servers or suffixes of one host", 12);
 /// The maximum number of addresses kept per answer, as many as WINS keeps for a name.
 const ADDRESSES_MAX: usize = 25;
 
-/// The size limits that observation tables have reached while the captures were read.
+/// The tables that became full while the captures were read, each identified by its size limit.
 #[derive(Default, Debug)]
 pub(super) struct FullTables(pub BTreeSet<TableBound>);
 

@@ -40,8 +40,7 @@ pub struct WinsInstall {
     /// Whether the server belongs to a cluster. A clustered server starts only as a resource and
     /// keeps its database on a shared disk.
     pub clustered: bool,
-    /// Whether the simulated database is a real `redb` file even though it is on the host's own
-    /// disk. If `false`, a server that is not clustered uses a lightweight model of the database
-    /// instead.
+    /// Whether a server that is not clustered stores its database in a real `redb` file. If
+    /// `false`, such a server uses a lightweight model of the database.
     pub has_file: bool,
 }

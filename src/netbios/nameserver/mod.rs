@@ -83,7 +83,8 @@ pub trait Effects {
     /// Reports that the host's NetBT client, rather than the WINS server, answered a request about
     /// the host's own names.
     fn host_answered(&mut self) {}
-    /// Reports that a claim to one of the host's own names was refused.
+    /// Reports that this host refused another node's attempt to register one of the host's own
+    /// names.
     fn host_defended(&mut self) {}
 }
 
@@ -127,7 +128,8 @@ struct HostedWins {
     submitted: u64,
     /// Number of store operations that are durable.
     durable: u64,
-    /// The number of store operations that will be durable when the commit in progress completes.
+    /// The value that `durable` will have when the commit in progress completes, or `None` if no
+    /// commit is in progress.
     in_flight: Option<u64>,
     /// The responses that wait for the commit in progress.
     waiting: HeldAnswers,
@@ -365,10 +367,11 @@ impl NameHost {
         }
     }
 
-    /// Completes the commit in progress and sends the responses that waited for it.
+    /// Handles the completion of a database commit by sending the responses that were waiting for
+    /// it.
     ///
-    /// `next` is `true` if another commit, containing everything stored before this call, has
-    /// already started.
+    /// Pass `true` for `next` if the caller has already started the next commit. That commit must
+    /// contain every change stored so far.
     pub fn made_durable(&mut self, next: bool, now: Now, fx: &mut impl Effects) {
         let Some(server) = &mut self.server else { return };
         let Some(ticket) = server.in_flight.take() else { return };

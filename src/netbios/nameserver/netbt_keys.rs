@@ -112,11 +112,11 @@ impl NetBtKeys {
         NetBtKeys { numbers, servers, scope }
     }
 
-    /// Returns the configuration and name servers with which the client starts. `self` holds the
-    /// registry values at setup, and `now` holds the current values.
+    /// Returns the configuration and name servers with which the client starts.
     ///
-    /// The result is the installed configuration with the differences between the two applied. A
-    /// deleted value is treated as if it had never been set.
+    /// Starts from the installed configuration and applies every registry change made since setup.
+    /// `self` holds the registry values at setup, and `now` holds the current ones. A deleted value
+    /// is treated as if it had never been set.
     pub(super) fn startup_config(
         &self,
         now: &NetBtKeys,

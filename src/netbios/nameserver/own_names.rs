@@ -33,12 +33,13 @@ const CLAIM_LEN: usize = 68;
 pub(super) enum Addressee {
     /// The datagram is for the WINS server, and needs the given kind of processor work.
     Server(CpuWork),
-    /// The host's own NetBT, for a node status request.
+    /// The datagram is a node status request, which the host's own NetBT client handles.
     Host,
     /// The datagram is a response. Both the NetBT client and the WINS server receive it, because
     /// either may have sent the request.
     Answer,
-    /// A claim to, or a release of, a name the host holds.
+    /// The datagram registers or releases a name that this host holds itself. The fields are the
+    /// kind of processor work needed and the name.
     Claim(CpuWork, OwnedName),
 }
 
@@ -93,10 +94,10 @@ fn is_in(scope: &ScopeId, bytes: &[u8]) -> bool {
     }
 }
 
-/// Builds the negative response to a claim or release of a name that the host holds.
+/// Builds a negative response to a request that claims or releases one of this host's own names.
 ///
-/// Returns `None` if the request may go to the server, for example because it is from another
-/// member of a group or registers the host's own address.
+/// Returns `None` if the request should be passed to the WINS server instead. This is the case, for
+/// example, if the request joins a group or registers this host's own address.
 pub(super) fn refusal(bytes: &[u8], held: OwnedName, own: Ipv4Addr) -> Option<Vec<u8>> {
     // Every subnet has a master browser of its own.
     if held.name.suffix() == Suffix::LOCAL_MASTER {

@@ -151,8 +151,8 @@ pub(super) fn write_setup_values(
     unusable.into_iter().try_for_each(|(path, name, value)| registry.set(&path, &name, value))
 }
 
-/// Updates `config` from `now`, the current registry settings. Only values that differ from the
-/// installed configuration are applied.
+/// Applies the registry settings `now` to `config`. Settings that `config` already reflects are
+/// skipped.
 pub(crate) fn apply_registry(config: &mut WinsConfig, now: &WinsSettings) {
     let installed = all_settings_of(config);
     apply_parameters(config, &installed.parameters, &now.parameters);
@@ -162,7 +162,8 @@ pub(crate) fn apply_registry(config: &mut WinsConfig, now: &WinsSettings) {
     }
 }
 
-/// Returns the current registry value if it differs from the installed one.
+/// Returns the current registry value `is` if it differs from `was`, the value at installation.
+/// Returns `None` otherwise.
 fn changed<T: PartialEq + Clone>(was: &Option<T>, is: &Option<T>) -> Option<T> {
     is.clone().filter(|_| is != was)
 }

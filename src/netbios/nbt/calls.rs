@@ -108,8 +108,9 @@ impl NbtClient {
         }
     }
 
-    /// Tells another service that its claims to the local name at `index` were refused by the host
-    /// at address `by`. Removes the name from the table if no other service uses it.
+    /// Reports a refused name claim to the local services that requested it. `index` identifies the
+    /// name in the name table, and `by` is the address of the host that refused. The name is
+    /// removed from the table if no service uses it any longer.
     pub(super) fn report_refused(
         &mut self,
         index: usize,

@@ -37,12 +37,13 @@ pub struct NbtClient {
     pub(super) stray_responses: u32,
     /// `nbtstat -RR` is refused before this time.
     release_refresh_at: SimTime,
-    /// The earliest timer, as last computed by [`NbtClient::run_due_timers`].
+    /// The time at which the next timer expires, as last computed by [`NbtClient::run_due_timers`].
     next_due: SimTime,
     pub(super) address: Ipv4Addr,
     next_id: u16,
     lifecycle: NbtLifecycle,
-    /// Whether any server has granted a time to live since startup.
+    /// Whether a name server has accepted a registration, and so assigned a time to live, since the
+    /// client started.
     pub(super) granted: bool,
     /// Whether the `<20>` name of the Server service can no longer be registered. This models the
     /// bug of Q139932, in which the name is not registered again once the service has stopped.
@@ -73,9 +74,9 @@ enum NbtTimer {
 impl NbtClient {
     /// Creates a client that has not started yet.
     ///
-    /// `addresses` are the host's addresses; the first is used for everything that a single-adapter
-    /// host does. `servers` are the configured name servers in order. `first_id` is the first
-    /// transaction ID, which should differ between hosts.
+    /// `addresses` are the host's addresses, with the primary address first. `servers` are the
+    /// configured name servers in order. `first_id` is the first transaction ID, which should
+    /// differ between hosts.
     pub fn new(
         config: Arc<NbtConfig>,
         identity: &Identity,
@@ -604,7 +605,8 @@ impl NbtClient {
         }
     }
 
-    /// Starts the claim or refresh that an idle name was waiting for.
+    /// Handles the expiry of the timer of the idle name at `index`, by claiming or refreshing the
+    /// name as its state requires.
     fn begin_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let held = &self.names[index];
         match held.state {

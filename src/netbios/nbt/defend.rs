@@ -66,7 +66,8 @@ impl NbtClient {
         }
     }
 
-    /// Returns the index of `name` if it is held on the adapter nearest to `from`.
+    /// Returns the index of `name` in the local name table, if this host holds the name on the
+    /// adapter nearest to the sender `from`.
     fn held_for(&self, name: &NetbiosName, from: SocketAddrV4) -> Option<usize> {
         self.find_on(name, self.adapter_near(*from.ip()))
             .filter(|&index| self.names[index].is_held())

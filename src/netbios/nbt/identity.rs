@@ -92,7 +92,8 @@ pub struct Identity {
     pub computer: NetbiosName,
     /// The domain or workgroup; its suffix does not matter.
     pub domain: NetbiosName,
-    /// A user who is logged on at start-up; the suffix does not matter.
+    /// The name of the user who is logged on at start-up, if any. The name's NetBIOS suffix is
+    /// ignored.
     pub user: Option<NetbiosName>,
     pub role: Role,
     /// Whether the host claims the names of its subnet's local master browser: domain `<1D>` and

@@ -57,11 +57,12 @@ pub(super) struct LocalName {
     pub server: u8,
     /// Number of servers that were tried before the current one.
     pub servers_tried: u8,
-    /// Times the request was sent to this server, or broadcast.
+    /// The number of times that the request has been sent to the current server or, for a broadcast
+    /// request, has been broadcast.
     pub tries: u8,
-    /// The adapter that has the name, or `ALL_ADAPTERS`.
+    /// The index of the adapter on which the name is registered, or `ALL_ADAPTERS`.
     pub adapter: u8,
-    /// Index of the host address that the request refers to.
+    /// The index, among the host's addresses, of the address that the current request is about.
     pub address: u8,
     /// Number of services that use the name.
     pub users: u8,

@@ -36,7 +36,8 @@ pub(super) struct CallerClaim {
 pub(super) struct LmhostsScan {
     /// The transaction ID of the waiting query, or `None` when preloading `#PRE` lines.
     pub query: Option<u16>,
-    /// The servers of included files that have been tried so far, and whether each answered.
+    /// The file servers that have been contacted so far for files that LMHOSTS includes. The flag
+    /// is `true` if the server answered.
     pub tried: Vec<(FileServer, bool)>,
 }
 
@@ -50,14 +51,14 @@ impl LmhostsScan {
 /// The reason for a node status request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum StatusPurpose {
-    /// Another service asked for the remote host's names. The value is the request number of that
-    /// call.
+    /// Another service on this host asked for the remote host's names. The field is that service's
+    /// request number.
     Call(u32),
-    /// The request checks whether the remote host is a domain master browser. The value is the
-    /// number of the `NameCall::DomainMasters` request that is being answered.
+    /// The request checks whether the remote host is a domain master browser, on behalf of a
+    /// `NameCall::DomainMasters` call. The value is the request number of that call.
     DomainList(u32),
-    /// The request checks whether the remote host is reachable, because it serves a file that
-    /// LMHOSTS includes.
+    /// The request checks whether a file server is reachable. The server holds a file that LMHOSTS
+    /// includes.
     File(LmhostsScan),
 }
 

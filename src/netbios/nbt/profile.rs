@@ -14,7 +14,8 @@ use winstorm_base::SimDuration;
 pub enum ReturnRule {
     /// The client stays with the server in use until that server fails.
     Never,
-    /// The primary is considered dead for this long, and is then used again without being probed.
+    /// The client avoids the primary server for the given time, and then returns to it without
+    /// probing it first.
     After(SimDuration),
     /// The client probes the primary every `interval`, up to `tries` times. After that, it does not
     /// contact the primary again until a refresh is due (Q247559).
@@ -51,9 +52,8 @@ pub struct NbtProfile {
     /// Number of requests sent to a server before it is considered unresponsive
     /// (NameSrvQueryCount).
     pub server_tries: u8,
-    /// Retry settings for implementations such as Samba, whose timeouts and retry counts depend on
-    /// whether the name daemon or a user program sends the request. If set, these override
-    /// `server_timeout` and `server_tries` for the requests that they cover.
+    /// Separate retry settings for the name daemon and for user programs, as in Samba. Where these
+    /// settings apply, they override `server_timeout` and `server_tries`.
     pub daemon: Option<NameDaemon>,
     /// Whether an H-node claims its names by broadcast as well as at its name server. Such a node
     /// holds its names even if no server responds (measured on nmbd 4.17).
@@ -62,8 +62,8 @@ pub struct NbtProfile {
     pub broadcast_timeout: SimDuration,
     /// Number of times a request is broadcast (BcastNameQueryCount).
     pub broadcast_tries: u8,
-    /// Whether every second broadcast is followed by no wait, giving broadcasts at 0, 2, 2 and 4 s
-    /// (measured on nmbd 4.17).
+    /// Whether the client skips the wait after every second broadcast. The broadcasts are then sent
+    /// at 0, 2, 2 and 4 s (measured on nmbd 4.17).
     pub broadcasts_in_pairs: bool,
     /// Whether a broadcast request is received on two sockets and therefore answered twice
     /// (measured on nmbd 4.17).
@@ -80,11 +80,11 @@ pub struct NbtProfile {
     /// with a server, in seconds. The value comes from packet captures. WINS ignores the requested
     /// value and grants its own renewal interval (Q176505).
     pub name_ttl: u32,
-    /// The number of zero bytes appended to a node status response. Packet captures show that
-    /// Windows XP appends as many as three more names would take.
+    /// The number of zero bytes appended to a node status response. In packet captures of Windows
+    /// XP, the padding is as long as three name entries.
     pub status_padding: u8,
-    /// Whether a datagram for the domain controllers is sent only by broadcast if the controllers
-    /// were found by a broadcast query. NT does this before 4.0 SP6 (Q233517).
+    /// Whether a host that found the domain controllers by a broadcast query then sends its
+    /// datagrams to them by broadcast only. NT does this before 4.0 SP6 (Q233517).
     pub trusts_broadcast_answers: bool,
     /// Whether a datagram to a group goes only to the first member that answered (Q136458,
     /// TCP/IP-32 3.11b).
@@ -97,8 +97,11 @@ pub struct NbtProfile {
     /// The default has no published source. It was chosen to exceed the number of hosts that a
     /// client contacts within ten minutes.
     pub cache_capacity: u16,
-    /// The refresh timeout used until a server has granted one (InitialRefreshT.O.). A name that no
-    /// server has accepted is retried after an eighth of this time (Q154409).
+    /// The interval for refreshing names that applies until a server grants a time to live.
+    /// Corresponds to the `InitialRefreshT.O.` setting.
+    ///
+    /// If no server has accepted a name, its registration is retried after an eighth of this
+    /// interval (Q154409).
     pub initial_refresh: SimDuration,
     /// The interval of the refresh sweep, in which the client refreshes several names together. A
     /// sweep includes the names that will be due within this interval. A failed refresh is also
@@ -109,9 +112,11 @@ pub struct NbtProfile {
     pub refresh_every: Option<SimDuration>,
     /// Upper bound on the refresh interval, or `None` for no bound (measured on nmbd 4.17).
     pub refresh_max: Option<SimDuration>,
-    /// Whether a single name that failed to register causes all names to be refreshed at every
-    /// sweep (Q164308). The article does not say which service pack fixed this. SP3 is assumed,
-    /// because it fixed the bug of Q164309.
+    /// Whether the client refreshes all its names in every periodic refresh pass after one name has
+    /// failed to register (Q164308).
+    ///
+    /// The article does not say which service pack fixed this bug. SP3 is assumed, because it fixed
+    /// the bug in Q164309.
     pub failure_refreshes_all: bool,
     /// Whether a routine refresh is sent to the next configured server instead of the server in
     /// use, so that the client switches servers at each refresh. NT has this bug before 4.0 SP3
@@ -146,7 +151,8 @@ pub struct NbtProfile {
     pub negative_wait: SimDuration,
     /// Maximum number of configured servers that are used (Q870623).
     pub servers_max: u8,
-    /// The policy for returning to the configured primary.
+    /// The rule that decides when the client switches back to its primary name server after using
+    /// another server.
     pub return_rule: ReturnRule,
     /// Whether the client refreshes all its names at the configured primary as soon as a probe
     /// shows that the primary is back. If `false`, each name is refreshed there when it is next
@@ -167,8 +173,8 @@ pub struct NbtProfile {
     /// Whether release and conflict demands are ignored unless they come from a configured server
     /// (NoNameReleaseOnDemand, Q269239).
     pub ignores_foreign_demands: bool,
-    /// Whether a client with a single server stops using it for good once it fails to answer a
-    /// claim. Q155501 says that this happens "sometimes", so the simulator sets the flag at random.
+    /// Whether a client that has only one name server stops using that server permanently after the
+    /// server fails to answer a name claim. Q155501 says that this happens "sometimes".
     pub single_server_stays_b: bool,
     /// Whether the client pings the addresses of a multihomed name and uses the first that answers
     /// (Q161425, from 4.0 SP2). If `false`, the client picks one of the nearest addresses at
@@ -207,7 +213,8 @@ pub struct NbtProfile {
     pub swaps_for_each_name: bool,
     /// Whether names with several addresses are never refreshed (Q150144).
     pub skips_multihomed_refresh: bool,
-    /// Whether shutting down releases only the first address (Q184832).
+    /// Whether a multihomed host releases its names only for its first address when it shuts down
+    /// (Q184832).
     pub releases_first_adapter: bool,
     /// Whether `nbtstat -RR` registers only the first address (Q304559).
     pub reregisters_first_adapter: bool,
@@ -454,10 +461,10 @@ impl NbtProfile {
         })
     }
 
-    /// Returns the delay before retrying a name that no server has accepted.
+    /// Returns how long to wait before trying again to register a name that no server has accepted.
     ///
-    /// `granted` is whether any server has granted the client a time to live since startup. If so,
-    /// the delay is the sweep interval. Otherwise, it is an eighth of the initial refresh timeout.
+    /// The delay is `sweep` if `granted` is `true`, meaning that a server has granted this client a
+    /// time to live since startup. Otherwise, the delay is an eighth of `initial_refresh`.
     pub(crate) fn retry_wait(&self, granted: bool) -> SimDuration {
         if granted { self.sweep } else { self.initial_refresh / 8 }
     }

@@ -11,11 +11,13 @@ use winstorm_wire::name_calls::LookupSources;
 pub(super) enum QueryOwner {
     /// A user program.
     Program(u32),
-    /// A user program that goes through the host's resolver.
+    /// A user program that makes the lookup through the host's resolver. The fields are the request
+    /// number and the sources that the lookup may consult.
     Resolver(u32, LookupSources),
     /// Another service on the host.
     Service(u32),
-    /// Another service on the host, which is building the list of domain masters.
+    /// The query was made by another service on the host, in order to build the list of domain
+    /// master browsers.
     DomainList(u32),
     /// The proxy agent, which only needs the answer to be cached.
     Proxy,

@@ -121,8 +121,9 @@ impl NbtClient {
         true
     }
 
-    /// Returns the index of the name whose outstanding request has this `id` and may be answered by
-    /// `from`.
+    /// Returns the index of the local name that is waiting for a response with this `id` and
+    /// `name`. Returns `None` if there is no such name, or if the request was sent to a server
+    /// other than `from`.
     fn outstanding_name(&self, id: u16, name: &NetbiosName, from: Ipv4Addr) -> Option<usize> {
         let index = self.names.iter().position(|held| held.id == id && held.name == *name)?;
         let held = &self.names[index];

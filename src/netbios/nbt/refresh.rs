@@ -46,11 +46,11 @@ impl NbtClient {
         }
     }
 
-    /// Returns the index of the server to which a refresh is sent first. `failed` is whether the
+    /// Returns the index of the server to which a refresh is sent first. `failed` is `true` if the
     /// previous refresh failed.
     ///
-    /// Versions with the bug of Q164309 skip to the next server, unless the previous refresh
-    /// failed.
+    /// Versions with the bug described in Q164309 switch to the next server if the previous refresh
+    /// succeeded.
     fn refresh_server(&self, failed: bool) -> u8 {
         let count = self.server_count().max(1);
         let server = self.choice.refresh_start(self.config.profile.return_rule, count);

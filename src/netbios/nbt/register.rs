@@ -29,7 +29,8 @@ impl NbtClient {
         held.failed = false;
     }
 
-    /// Begins a claim by the procedure of the node type.
+    /// Starts registering the name at `index`. The node type determines whether the registration is
+    /// broadcast or sent to a name server.
     pub(super) fn begin_claim(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let can_ask = self.can_use_servers_now(now);
         let held = &mut self.names[index];
@@ -58,7 +59,9 @@ impl NbtClient {
         }
     }
 
-    /// Falls back to broadcast after an H-node has reached no server for a claim.
+    /// Handles an H-node's name claim that no server answered. Claims the name by broadcast
+    /// instead, or schedules a retry if the name is already held by broadcast and the profile does
+    /// not repeat such claims.
     fn claim_without_server(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         if self.names[index].is_by_broadcast() && !self.config.profile.repeats_broadcast_claim {
             self.retry_later(index, now);
@@ -145,7 +148,7 @@ impl NbtClient {
         self.restart_request(index, self.names[index].server, now, out);
     }
 
-    /// Returns the contents of a request packet for the name at `index`.
+    /// Returns the fields of a request that claims the local name at `index` for `address`.
     pub(super) fn claim_of(&self, index: usize, address: Ipv4Addr, broadcast: bool) -> Claim<'_> {
         let (held, profile) = (&self.names[index], &self.config.profile);
         Claim {

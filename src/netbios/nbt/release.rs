@@ -37,7 +37,8 @@ impl NbtClient {
         }
     }
 
-    /// Starts the release procedure of the node type from the beginning.
+    /// Starts releasing the name at `index` from the beginning. The node type determines whether
+    /// the release is broadcast, sent to a name server, or both.
     pub(super) fn restart_release(
         &mut self,
         index: usize,
@@ -70,7 +71,9 @@ impl NbtClient {
         }
     }
 
-    /// Returns the node type whose procedure is currently used to release the name.
+    /// Returns the NetBIOS node type that determines how the name at `index` is released. This is
+    /// normally the type used to claim the name. At shutdown, versions that do not broadcast
+    /// releases act as a P node.
     fn releases_as(&self, index: usize) -> NodeType {
         let tells_subnet = self.is_running() || self.config.profile.broadcasts_at_shutdown;
         if tells_subnet { self.claims_as(index) } else { NodeType::P }

@@ -147,7 +147,8 @@ impl NbtClient {
         self.query_next(index, now, out);
     }
 
-    /// Moves a query to the next server, or past the servers if none is left.
+    /// Sends the query at `index` to the next name server. If all servers have been tried, an H
+    /// node falls back to a broadcast, and other node types treat the name as not found.
     fn query_next(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let count = self.server_count();
         let query = &mut self.queries[index];
@@ -341,8 +342,8 @@ impl NbtClient {
         }
     }
 
-    /// Records that a server answered a query, and switches to that server if the one in use did
-    /// not respond.
+    /// Records that a name server answered the query at `index`. If the client's current server had
+    /// failed to answer this query, the client may switch to the server that did.
     fn note_server_response(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let query = &mut self.queries[index];
         query.server_responded = true;

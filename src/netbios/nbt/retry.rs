@@ -4,11 +4,11 @@ use super::profile::NbtProfile;
 use super::servers::nonzero_wait;
 use winstorm_base::SimDuration;
 
-/// Retry settings for an implementation such as Samba, in which a daemon holds the names and user
-/// programs query the name servers directly.
+/// Retry settings for a name service daemon such as Samba's nmbd.
 ///
-/// In such an implementation, the daemon sends its own queries to only one server. The pause after
-/// all servers have failed to respond applies to user programs, but not to the daemon.
+/// The daemon holds the host's names, while user programs query the name servers directly. The
+/// daemon sends its own queries to only one server. Only user programs pause after all servers have
+/// failed to respond.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct NameDaemon {
     /// Number of refresh requests sent to the server in use.
@@ -25,7 +25,7 @@ pub struct NameDaemon {
     pub program_broadcast: SimDuration,
 }
 
-/// The classes of request for which some version uses different retry counts or timeouts.
+/// The kind of a request, which determines its retry count and timeout.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum RetryPolicy {
     Broadcast,
@@ -33,7 +33,7 @@ pub(super) enum RetryPolicy {
     Change,
     /// A refresh at the server in use.
     Refresh,
-    /// A claim, release or refresh at a fallback server.
+    /// A name claim, release or refresh that is sent to a server other than the one in use.
     Fallback,
     /// A query that a user program sends to a server.
     ProgramQuery,

@@ -8,19 +8,23 @@
 use super::profile::ReturnRule;
 use winstorm_base::{SimDuration, SimTime};
 
-/// The client's progress in returning to its configured primary.
+/// The state of a client's attempts to switch back to its primary name server after it has changed
+/// to another server.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum FailbackState {
-    /// The configured primary is in use, or the version does not probe it.
+    /// The client is using its configured primary server, or its Windows version never probes the
+    /// primary.
     Primary,
-    /// Another server is in use, and this many probes of the primary remain.
+    /// The client is using another server, but still probes the primary. The field is the number of
+    /// probes that remain.
     Grace(u8),
     /// A server other than the primary is in use, and probing has stopped. The client tries the
     /// primary again at the next refresh.
     Hold,
 }
 
-/// The selection of a name server. Servers are identified by their index in the configured list.
+/// The state that determines which name server a client uses. Servers are identified by their index
+/// in the configured list.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct ServerChoice {
     /// The server in use.
@@ -32,7 +36,8 @@ pub(super) struct ServerChoice {
     /// The number of refresh attempts since a server last answered. Used by [`ReturnRule::Cycle`]
     /// to decide which server to try.
     pub attempts: u8,
-    /// When the primary is next probed, or used again without a probe.
+    /// The time at which the client next probes its primary name server. A version that does not
+    /// probe switches back to the primary at this time.
     pub probe_at: SimTime,
     /// No server is asked before this time.
     pub down_until: SimTime,
@@ -57,7 +62,8 @@ impl ServerChoice {
         now < self.down_until
     }
 
-    /// Suspends server requests for `wins_down` after all servers have failed to respond.
+    /// Records that no server responded, and suspends requests to servers for the duration
+    /// `wins_down`.
     pub(crate) fn mark_all_down(&mut self, now: SimTime, wins_down: SimDuration) {
         self.down_until = now + wins_down;
     }
@@ -68,7 +74,8 @@ impl ServerChoice {
         self.begin_grace(if server == 0 { ReturnRule::Never } else { rule }, now);
     }
 
-    /// Starts a series of probes of the primary, if the version probes at all.
+    /// Schedules the client's return to its primary name server, as `rule` specifies. Depending on
+    /// the rule, the client probes the primary, returns after a fixed time, or schedules nothing.
     pub(crate) fn begin_grace(&mut self, rule: ReturnRule, now: SimTime) {
         match rule {
             ReturnRule::Probe { interval, tries } if tries > 0 => {
@@ -84,8 +91,8 @@ impl ServerChoice {
         }
     }
 
-    /// Counts a probe and schedules the next one. After the last probe, the client waits for the
-    /// next refresh.
+    /// Records that a probe was sent to the primary server, and schedules the next probe. If no
+    /// probes are left, the client does not contact the primary again until the next refresh.
     pub(crate) fn spend_probe(&mut self, rule: ReturnRule, now: SimTime) {
         match (self.failback, rule) {
             (FailbackState::Grace(left @ 2..), ReturnRule::Probe { interval, .. }) => {

@@ -99,7 +99,7 @@ pub enum NbtInput<'a> {
     },
     /// A service stops using a name. The name is released when its last user stops.
     RemoveName { name: NetbiosName },
-    /// A call from the browser service, which [`NbtOutput::Reply`] answers.
+    /// A request from the browser service. The client answers it with [`NbtOutput::Reply`].
     Call(NameCall),
     /// A user logs on, and the client claims the user's `<03>` name.
     LogOn {
@@ -177,7 +177,8 @@ pub enum AnswerSource {
 }
 
 impl AnswerSource {
-    /// Converts the source to the protocol-independent `LookupOutcome`.
+    /// Returns the protocol-independent `LookupOutcome` for a lookup that got the result
+    /// `resolution` from this source.
     pub fn way(self, resolution: Resolution) -> LookupOutcome {
         match self {
             _ if resolution == Resolution::NotFound => LookupOutcome::DnsNotAsked,
@@ -283,8 +284,8 @@ pub enum NbtOutput {
     },
     /// An entry for the host's event log (Q120752).
     Event {
-        /// 4319 for a duplicate name detected during a claim, or 4320 for a demand to release the
-        /// name.
+        /// The event ID: 4319 if a claim detected a duplicate name, or 4320 if another host
+        /// demanded the release of the name.
         id: u16,
         /// The affected name.
         name: NetbiosName,

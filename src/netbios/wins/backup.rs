@@ -22,8 +22,8 @@ impl Backups {
         self.schedule(core, now);
     }
 
-    /// Cancels the schedule when the service stops. Also requests a final backup if `at_stop` is
-    /// `true` and the profile enables backups at stop.
+    /// Cancels the scheduled backups because the service is stopping. A final backup is requested
+    /// only if both the `at_stop` argument and the profile's backup settings call for one.
     pub(super) fn stop(&mut self, at_stop: bool, ctx: &mut Ctx<'_>) {
         *self = Backups::default();
         if at_stop && ctx.core.profile.backup.is_some_and(|backup| backup.at_stop) {

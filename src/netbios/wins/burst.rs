@@ -13,14 +13,15 @@ use super::profile::WinsProfile;
 pub enum Admission {
     /// Queue the request.
     Queue,
-    /// The queue is too long. Pass the request to the server immediately, so that the server can
-    /// answer it ahead of its turn.
+    /// The queue is too long for the request to wait. The caller should pass the request to the
+    /// server immediately for an early answer.
     Early {
         /// The number of requests ahead of this one, including those answered early, for
         /// [`super::WinsInput::Overflow`].
         queued: u32,
-        /// Whether to queue the request as well. If so, the server registers the name when the
-        /// request's turn comes and responds again. The client ignores that second response.
+        /// Whether the request is also queued, in addition to being answered early. A queued
+        /// request is processed normally when its turn comes. This produces a second response,
+        /// which the client ignores.
         keep: bool,
     },
     /// Drop the request.

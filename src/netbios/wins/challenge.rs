@@ -59,8 +59,10 @@ impl WinsServer {
         self.begin(Cause::Request(request), name, scope, addresses, now, out);
     }
 
-    /// Starts the challenges and release demands that replication has requested. Challenges beyond
-    /// the server's limit stay queued, and release demands beyond their limit are discarded.
+    /// Starts the challenges and release demands that replication has requested.
+    ///
+    /// The number of each that can be in progress is limited. Excess challenges stay queued,
+    /// whereas excess release demands are discarded.
     pub(super) fn begin_wanted(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
         if self.core.challenges_wanted.is_empty() && self.core.demands_wanted.is_empty() {
             return;

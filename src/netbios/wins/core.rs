@@ -43,7 +43,7 @@ pub struct Core {
     pub verifications_wanted: Vec<Owner>,
     /// Statistics since the service started.
     pub counters: Counters,
-    /// Whether each change of a record comes with a [`WinsOutput::Undo`].
+    /// Whether the server emits a [`WinsOutput::Undo`] for each change to a record.
     pub(super) emits_undo: bool,
     /// The names that can only have static mappings.
     pub(super) static_only: Vec<String>,
@@ -52,9 +52,11 @@ pub struct Core {
     /// Received replicas that are neither stored nor rejected yet, because they wait for a
     /// challenge or for a version.
     undecided: BTreeSet<(Owner, VersionId)>,
-    /// The highest version pulled from each owner that still has replicas in `undecided`. The
-    /// version is written to the database only after all of those replicas are stored or rejected.
-    /// A server that restarts before then pulls them again.
+    /// The highest version pulled from each owner, for owners that still have replicas in
+    /// `undecided`.
+    ///
+    /// Writing this version to the database is postponed until all of those replicas are stored or
+    /// rejected. If the server restarts in the meantime, it therefore pulls the replicas again.
     held_back: BTreeMap<Owner, VersionId>,
 }
 
@@ -83,9 +85,9 @@ pub struct OwnChanges {
     pub increments: u32,
     /// Number of owned names whose address changed.
     pub address_changes: u32,
-    /// Number of times that one of this server's active `<1C>` records clashed with another owner's
-    /// tombstone (Q216585). After such a clash, the server must notify its partners and ask them to
-    /// propagate the notification.
+    /// Number of conflicts that require an urgent notification to the partners, who are asked to
+    /// pass the notification on. Such a conflict occurs between an active `<1C>` record of this
+    /// server and another owner's tombstone (Q216585).
     pub urgent: u32,
 }
 
@@ -102,7 +104,8 @@ pub struct ReplicaChallenge {
 /// The outcome of a challenge.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ChallengeOutcome {
-    /// No address responded, or a holder responded that it does not hold the name.
+    /// The name is free. Either none of the challenged addresses responded, or the response denied
+    /// holding the name.
     Free,
     /// A holder answered that it holds the name.
     Held {
@@ -226,8 +229,8 @@ impl Core {
         self.versions.available()
     }
 
-    /// Returns this server's maximum version as announced to partners. It is the version counter,
-    /// which never decreases.
+    /// Returns the highest version ID that this server reports to its partners for its own records.
+    /// The value is taken from the version counter, so it never decreases.
     pub fn own_maximum(&self) -> VersionId {
         self.versions.last()
     }
@@ -274,7 +277,9 @@ impl Core {
         }
     }
 
-    /// Clears a replica's undecided mark just before it is decided or deferred again. Call
+    /// Removes `replica` from the set of replicas that are waiting to be stored or rejected.
+    ///
+    /// Call this just before storing, rejecting or again postponing the replica, and call
     /// `Core::settle_maximum` afterwards.
     pub fn decide(&mut self, replica: &NameRecord) {
         self.undecided.remove(&(replica.owner, replica.version));

@@ -6,7 +6,7 @@
 use super::io::RequestKind;
 use winstorm_base::WallTime;
 
-/// A count split into unique (including multihomed) and group names.
+/// A pair of counters, one for unique and multihomed names and one for group names.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct KindCounts {
     /// Unique and multihomed names.

@@ -32,8 +32,8 @@ macro_rules! events {
                 match self { $(Self::$name => events!(@written $($never)?),)* }
             }
 
-            /// Returns the event's IDs in 3.5 and in later versions, or `None` where an ID is not
-            /// public.
+            /// Returns the event's ID in NT 3.5, followed by its ID in later versions. An ID is
+            /// `None` if it is not publicly documented.
             pub const fn numbers(self) -> (Option<u16>, Option<u16>) {
                 match self { $(Self::$name => (events!(@number $old), events!(@number $new)),)* }
             }

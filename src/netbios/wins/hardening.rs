@@ -17,11 +17,14 @@ use winstorm_base::{Outbox, RngStream, WallTime};
 use winstorm_wire::NetbiosName;
 
 impl WinsServer {
-    /// Enables the defences for a real network. Call this before [`super::WinsInput::Start`].
+    /// Enables protection against attacks on a real network. Call this before
+    /// [`super::WinsInput::Start`].
     ///
-    /// Challenges and release demands draw their transaction IDs from `ids`, and only an address
-    /// that was asked can answer them. The ASCII names in `static_only` can only have static
-    /// mappings, whatever their letter case, padding, DNS domain, suffix or scope.
+    /// Challenges and release demands then use random transaction IDs from `ids`, and accept a
+    /// response only from an address that was asked.
+    ///
+    /// `static_only` lists ASCII names that can only have static mappings. Matching ignores letter
+    /// case, padding, DNS domain, suffix and scope.
     pub fn harden(&mut self, ids: RngStream, static_only: &[String]) {
         self.challenges.random_ids = Some(Box::new(ids));
         self.core.static_only =

@@ -34,7 +34,8 @@ pub enum WinsInput<'a> {
         /// The payload.
         bytes: &'a [u8],
     },
-    /// A datagram that the host has already decoded, because its own NetBT reads it too.
+    /// A datagram arrived and is passed in decoded form. The host has already decoded it for its
+    /// own NetBT client.
     Decoded {
         /// The sender.
         from: SocketAddrV4,
@@ -75,7 +76,8 @@ pub enum WinsInput<'a> {
         /// The payload.
         bytes: &'a [u8],
     },
-    /// The first `ticket` operations submitted to the store since the start are now durable.
+    /// The store has written more operations to disk. Counting from the server's start, the first
+    /// `ticket` operations are now durable.
     Durable {
         /// Number of durable operations.
         ticket: u64,
@@ -251,8 +253,8 @@ pub enum StoreOp {
     },
     /// Remove an owner that has no records left.
     ForgetOwner { owner: Owner },
-    /// Record that this server's versions up to `upto` may be in use, so that a restart begins
-    /// above them.
+    /// Reserve this server's version IDs up to `upto`. After a restart, the server assigns only
+    /// higher IDs, so no ID is used twice.
     ReserveVersions {
         /// The highest reserved version ID.
         upto: VersionId,
@@ -274,7 +276,8 @@ pub enum RequestKind {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct EventSubject {
     pub name: Option<NetbiosName>,
-    /// The client, the partner, or the owner of records.
+    /// The address that the entry refers to. Depending on the event, this is a client, a
+    /// replication partner, or a server that owns records.
     pub peer: Option<Ipv4Addr>,
 }
 
@@ -287,7 +290,8 @@ impl EventSubject {
         EventSubject { name: None, peer: Some(peer) }
     }
 
-    /// Creates the subject of an entry about a name that `peer` claimed, holds or sent.
+    /// Creates the subject of an event log entry that concerns both a name and a peer. `peer` is
+    /// the host that claimed, holds or sent the name.
     pub const fn name(name: NetbiosName, peer: Ipv4Addr) -> EventSubject {
         EventSubject { name: Some(name), peer: Some(peer) }
     }
@@ -381,8 +385,8 @@ pub enum Observation {
         /// Whether the stored record was kept.
         kept: bool,
     },
-    /// This server learned that `owner` has assigned versions up to `version`. This server holds
-    /// all the records up to that version that it received.
+    /// This server has learned that `owner` has assigned versions up to `version`, and has finished
+    /// processing the records that it received for those versions.
     CaughtUp {
         owner: Owner,
         /// The highest version of `owner` that this server now knows.
@@ -410,11 +414,12 @@ pub enum Observation {
     /// static mapping ([`super::WinsServer::harden`]).
     NameBlocked {
         name: NetbiosName,
-        /// The sender of the registration, the owner of the replica, or the stored address.
+        /// The address behind the rejected name: the sender of a registration, the owner of a
+        /// replica, or the address in a stored record.
         from: Ipv4Addr,
     },
-    /// A server that is not a partner pulled a range of records. The static mappings in that range
-    /// were left out of the response.
+    /// Static mappings were withheld from the response to a pull, because the pulling server is not
+    /// a partner.
     StaticsKept {
         /// The server that pulled.
         from: Ipv4Addr,

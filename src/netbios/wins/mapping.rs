@@ -10,17 +10,19 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 /// A static mapping type in the WINS user interface. One mapping may create several records.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum StaticType {
-    /// A single host: the names `<00>`, `<03>` and `<20>` (Q172734).
+    /// A single host. The mapping creates records with the suffixes `<00>`, `<03>` and `<20>`
+    /// (Q172734).
     Unique,
-    /// A normal group: the name `<1E>` (NBTE `<3>`).
+    /// A normal group. The mapping creates one record, with the suffix `<1E>` (MS-NBTE, note 3).
     Group,
     /// A domain: the name `<1C>` with an address list. Called an internet group in 3.5 and 3.51
     /// (Q140064).
     DomainName,
-    /// A user-defined internet group: the names `<00>`, `<03>` and `<20>` with an address list.
-    /// Before 4.0 this type is the same as a domain name.
+    /// A user-defined internet group. The mapping creates records with the suffixes `<00>`, `<03>`
+    /// and `<20>`, each with an address list. Before NT 4.0, this type is the same as `DomainName`.
     InternetGroup,
-    /// A single host with several addresses: the names `<00>`, `<03>` and `<20>` (Q249866).
+    /// A single host with several addresses. The mapping creates records with the suffixes `<00>`,
+    /// `<03>` and `<20>` (Q249866).
     Multihomed,
 }
 
@@ -107,7 +109,8 @@ impl StaticType {
 }
 
 impl StaticMapping {
-    /// Creates a mapping that has no scope and uses the suffixes of its type.
+    /// Creates a mapping without a NetBIOS scope. `kind` determines the suffixes with which `name`
+    /// is registered.
     pub fn new(name: NetbiosName, kind: StaticType, addresses: Vec<Ipv4Addr>) -> StaticMapping {
         StaticMapping { name, scope: ScopeId::none(), kind, exact: false, addresses }
     }
@@ -120,8 +123,9 @@ impl StaticMapping {
         exact.then_some(name).into_iter().chain(several)
     }
 
-    /// Splits the mapping into mappings that each fit in one record. When they are entered in
-    /// order, later addresses displace the oldest (Q140064).
+    /// Splits the mapping into several mappings, each with few enough addresses to fit in one
+    /// record. If the mappings are added to the database in order, later addresses replace the
+    /// oldest ones (Q140064).
     pub(super) fn split_to_fit(self) -> Vec<StaticMapping> {
         let addresses = self.addresses.chunks(super::MEMBERS_MAX);
         addresses.map(|part| StaticMapping { addresses: part.to_vec(), ..self.clone() }).collect()

@@ -48,7 +48,8 @@ struct VersionKey {
     slot: u32,
 }
 
-/// A 12-byte index key that sorts by timestamp and slot.
+/// A 12-byte key for the index that orders name records by timestamp. Ties are broken by the
+/// record's slot number.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct StampKey {
     stamp: (u32, u32),
@@ -221,7 +222,8 @@ impl NameTable {
         event
     }
 
-    /// Replaces the maximum versions of all owners except `own`. Unlisted owners are reset to zero.
+    /// Sets the highest known version of each owner to the value given in `maxima`, or to zero if
+    /// the owner is not listed there. The entry for `own`, this server, is left unchanged.
     pub(crate) fn set_maxima(&mut self, own: Owner, maxima: &[(Owner, VersionId)]) {
         for (&owner, maximum) in &mut self.maxima {
             if owner != own {

@@ -53,7 +53,8 @@ impl Core {
     }
 }
 
-/// Returns when the state of an inserted record expires, assuming that it enters that state now.
+/// Returns the expiry time for a record that an operator inserts. The lifetime starts at `now` and
+/// depends on the record's state and owner. Static records never expire.
 fn stamp_of(core: &Core, put: &PutRecord, owner: Owner, now: Now) -> WallTime {
     let profile = &core.profile;
     let own = owner == core.own;

@@ -81,7 +81,8 @@ impl GroupMask {
         Some(GroupMask(mask))
     }
 
-    /// Returns whether the mask makes the 16-byte `name` a special group.
+    /// Returns `true` if the 16-byte `name` matches this mask, so that WINS treats the name as a
+    /// special group. A zero byte in the mask matches any byte.
     pub fn matches(&self, name: &[u8; 16]) -> bool {
         self.0.iter().zip(name).all(|(&mask, &byte)| mask == 0 || mask == byte)
     }
@@ -121,8 +122,8 @@ profile! {
     scavenge_chunk: u32 = 500;
     /// The pause between two steps of a scavenging pass.
     scavenge_pause: SimDuration = SimDuration::from_millis(50);
-    /// Uptime required before tombstones of other owners are deleted: 3 days from W2K on (RAIW
-    /// 3.1.4.3).
+    /// How long the server must have been running before it deletes tombstones owned by other
+    /// servers. The default is 3 days in Windows 2000 and later (RAIW 3.1.4.3).
     replica_tombstones_wait: SimDuration = SimDuration::from_days(if from(W2k, 0) { 3 } else { 0 });
     /// Whether the server also delays deleting its own tombstones until its uptime reaches
     /// `replica_tombstones_wait`. Samba does this, but Windows is not documented to.
@@ -146,8 +147,8 @@ profile! {
     challenge_tries: u8 = 3;
     /// `InitChlRetryInterval`: wait after the first query of a challenge.
     challenge_interval: SimDuration = SimDuration::from_millis(500);
-    /// Whether the wait doubles after each further query of a challenge (the hotfix of Q173519, in
-    /// 4.0 SP4).
+    /// Whether the wait for a response doubles each time a challenge query is repeated. The hotfix
+    /// in Q173519 introduced this behaviour, and NT 4.0 SP4 includes it.
     challenge_doubles: bool = from(Nt40, 4);
     /// Whether a record becomes multihomed when its challenged holder responds with a list that
     /// includes the address being registered. The record then has both the stored and the new
@@ -202,20 +203,24 @@ profile! {
     burst_queue_size: u32 = 500;
     /// The registration queue length beyond which requests are dropped (Q184693).
     registration_queue_max: u32 = 25_000;
-    /// Whether burst handling answers a registration that overflows the queue with an ordinary
-    /// positive response, without storing the name. Versions before 4.0 SP4 do this (Q154410).
-    /// Later versions grant short TTLs that increase in steps.
+    /// Whether the server responds to a full registration queue with ordinary positive responses,
+    /// without storing the names. Versions before 4.0 SP4 do this (Q154410). Later versions instead
+    /// grant short TTLs that increase in steps.
     burst_answers_in_full: bool = !from(Nt40, 4);
-    /// Whether a registration that burst handling has answered early stays in the queue, so that
-    /// the name is stored later. Q184693 can be read as saying so, but Q154410 contradicts that
-    /// reading. Off by default.
+    /// Whether the server later stores a name whose registration it acknowledged early under burst
+    /// handling. Off by default.
+    ///
+    /// The sources disagree: Q184693 suggests that the name is stored, while Q154410 indicates that
+    /// it is not.
     burst_enters_later: bool = false;
-    /// The TTL, in seconds, of the first early responses in burst mode. The TTL then increases by
-    /// this amount after every `burst_rung` requests.
+    /// The step, in seconds, by which the TTL of burst mode responses increases. The first
+    /// `burst_rung` responses get a TTL of one step, the next get two steps, and so on.
     burst_ttl_step: u32 = 300;
-    /// Number of early responses in burst mode that get the same TTL before the TTL increases.
+    /// The number of requests that the server answers in burst mode before it raises the TTL in its
+    /// responses by one step.
     burst_rung: u32 = 100;
-    /// Number of TTL steps in burst mode. After the last step, the TTL returns to its lowest value.
+    /// The number of different TTLs that burst mode cycles through in its early responses. After
+    /// the highest TTL, the cycle restarts at the lowest.
     burst_rungs: u32 = 10;
 
     /// The policy for when positive responses are sent.
@@ -226,14 +231,14 @@ profile! {
     /// `RplOnlyWCnfPnrs`: whether the server refuses to replicate with servers that are not
     /// configured as its partners.
     only_configured_partners: bool = true;
-    /// Whether a pulling server that is not a configured partner receives static records (MS-WINSRA
-    /// `<7>`: until W2K).
+    /// Whether this server sends static records to servers that are not its configured partners.
+    /// Versions up to Windows 2000 do so (MS-WINSRA `<7>`).
     statics_to_strangers: bool = !from(W2k3, 0);
     /// Whether replication connections (associations) can stay open between exchanges (W2K and
     /// later, MS-WINSRA 3.1.5.1).
     persistent_associations: bool = from(W2k, 0);
-    /// Whether an active replica replaces an owned active record without a challenge to its holder
-    /// (3.5x, Q136571).
+    /// Whether an active replica replaces an active record that this server owns, without first
+    /// challenging the name's holder. NT 3.5x behaves this way (Q136571).
     replica_beats_own: bool = !from(Nt40, 0);
     /// Whether an active multihomed replica is never replaced by another owner's replica (Q135277,
     /// until 3.51 SP2).
@@ -247,12 +252,12 @@ profile! {
     /// different address. The article does not describe the fix, so later versions are assumed to
     /// use the first adapter's address.
     pulls_by_route: bool = !from(Nt351, 4);
-    /// Whether a static and a dynamic `<1C>` record that meet in replication are merged (3.5x;
-    /// Q219295 for 4.0 SP4).
+    /// Whether replication merges a static and a dynamic `<1C>` record of the same name. NT 3.5x
+    /// and NT 4.0 SP4 (Q219295) do this.
     static_1c_merges: bool = !from(Nt40, 0) || (version == Nt40 && service_pack == 4);
-    /// Whether the server sends a release demand to a name's holder that did not answer a challenge
-    /// caused by a conflicting replica. MS-WINSRA specifies the demand, but Windows Server 2003 was
-    /// observed not to send it.
+    /// Whether the server sends a release demand to a name's holder that fails to answer a
+    /// challenge. This applies to challenges caused by a conflicting replica. MS-WINSRA specifies
+    /// the demand, but Windows Server 2003 was observed not to send it.
     demand_after_silence: bool = !from(W2k3, 0);
     /// Whether the owner of a special group record can change when the server merges a replica into
     /// the record (4.0 SP4, Q168076).
@@ -268,11 +273,12 @@ profile! {
     /// a new version ID even if no member was added. The first fix for Q168076 introduced this bug
     /// (Q190506). Off by default in every version.
     merge_always_takes_ownership: bool = false;
-    /// Whether the scavenger gives verified replicas a version from this server's counter while
-    /// keeping their owner (Q187555, 4.0 until SP4).
+    /// Whether the scavenger has the bug of assigning a new local version ID to each replica that
+    /// it verifies. The replica keeps its original owner. The bug affects NT 4.0 before SP4
+    /// (Q187555).
     scavenge_raises_replicas: bool = from(Nt40, 0) && !from(Nt40, 4);
-    /// Whether the release of a `<1D>` name also reaches the NetBT of the server's own host
-    /// (Q162696). The service pack of the fix is not listed; SP4 is assumed.
+    /// Whether the WINS server also passes a release of a `<1D>` name to the NetBT client on the
+    /// same host (Q162696). The article does not say which service pack fixes this; SP4 is assumed.
     release_1d_reaches_netbt: bool = from(Nt351, 0) && !from(Nt40, 4);
     /// Whether a stored record and a conflicting replica can be merged into one multihomed record
     /// when the name's holder answers the challenge. This was observed on Windows Server 2003.
@@ -284,15 +290,17 @@ profile! {
     /// Whether every registration triggers a notification, regardless of `UpdateCount` (Q126132,
     /// 3.5).
     update_count_ignored: bool = !from(Nt351, 0);
-    /// Whether a propagated notification announces every owner and omits its initiator, so that it
-    /// can circle a ring forever (Q129816, 3.5).
+    /// Whether a propagated push notification can circulate forever in a ring of servers. This
+    /// happens in NT 3.5, where such a notification lists every owner and does not name the server
+    /// that initiated it (Q129816).
     propagation_circulates: bool = !from(Nt351, 0);
     /// Whether a partner's request for a range without records is rejected (Q129113, 3.5).
     empty_range_is_error: bool = !from(Nt351, 0);
-    /// Maximum number of partners; any further ones never replicate (Q191428, 30 until 4.0 SP3).
+    /// The maximum number of replication partners. Partners beyond the limit never replicate. The
+    /// limit is 30 up to NT 4.0 SP3 (Q191428).
     partners_max: usize = if from(Nt40, 4) { usize::MAX } else { 30 };
-    /// `ReplicationType` 1 for all partners: only `<1B>` names and special groups are replicated
-    /// (Q251221).
+    /// Whether only `<1B>` names and special groups are replicated. This corresponds to setting
+    /// `ReplicationType` to 1 for all partners (Q251221).
     only_domain_names: bool = false;
     /// Whether `ReplicationType` is supported (from 4.0, Q251221).
     knows_replication_type: bool = from(Nt40, 0);
@@ -307,14 +315,15 @@ profile! {
     /// Whether a pull ends at the first record whose state is invalid for a replica (Q190506, until
     /// 4.0 SP3).
     bad_replica_stops_pull: bool = !from(Nt40, 4);
-    /// Whether a merged special group never ages (Q190506, until 4.0 SP3).
+    /// Whether a special group's record never expires once it has been merged with a replica. This
+    /// bug exists up to NT 4.0 SP3 (Q190506).
     merged_groups_never_age: bool = !from(Nt40, 4);
     /// Whether a response with a name field over 255 bytes is discarded (from W2K, MS-WINSRA
     /// `<8>`).
     long_names_refused: bool = from(W2k, 0);
-    /// Whether a replication message that lacks the bits identifying it as a WINS message is
-    /// answered as if it were an empty name query (observed on W2K). Earlier versions log and drop
-    /// such a message (event 4196 in 3.5).
+    /// Whether the server responds to a replication message whose header lacks the bits that
+    /// identify WINS messages. The response is the same as to an empty name query (observed on
+    /// W2K). Earlier versions log the message and drop it (event 4196 in 3.5).
     answers_strange_messages: bool = from(W2k, 0);
     /// `PersonaNonGrata`: owners whose records are never pulled (Q135922).
     persona_non_grata: Vec<Ipv4Addr> = Vec::new();
@@ -324,7 +333,7 @@ profile! {
     /// 4.0 SP3).
     persona_max: usize = if from(Nt40, 4) { usize::MAX } else { 99 };
     /// Whether the service fails to start if the `PersonaNonGrata` list has more than 99 entries
-    /// and contains a duplicate (Q191775). This bug remains after 4.0 SP4.
+    /// and contains a duplicate (Q191775). NT 4.0 has this bug even with SP4 or later.
     persona_twice_fails: bool = !from(W2k, 0);
     /// Whether the `PersonaNonGrata` and `PersonaGrata` lists are searched as if they were sorted.
     /// Lookups then miss entries in an unsorted list (Q281445, 4.0).
@@ -334,7 +343,8 @@ profile! {
     persona_members_pass: bool = version == Nt40;
     /// `CommRetryCount`: retries of a failed pull.
     pull_retries: u32 = 3;
-    /// `LogDetailedEvents`: notifications accepted and records pulled are logged too (Q176498).
+    /// Whether the server also logs each notification that it accepts and the records that it pulls
+    /// (`LogDetailedEvents`, Q176498).
     detailed_events: bool = false;
     /// Maximum number of owners that a server can know; further ones are refused (Q219315).
     owners_max: usize = match version {
@@ -356,7 +366,8 @@ profile! {
     checks_renumber: bool = version == Nt40 && service_pack < 4;
     /// Maximum number of records verified in one consistency check (Q154410).
     verify_records_max: u32 = 30_000;
-    /// `UseRplPnrs`: verify with a pull partner instead of the owner.
+    /// `UseRplPnrs`: whether replicas are verified with a pull partner instead of with the server
+    /// that owns them.
     verify_with_partners: bool = false;
     /// The settings for multicast announcements (3.51 and later), or `None` to send no
     /// announcements. Windows always sends them. Here they are off by default, because they matter
@@ -365,7 +376,8 @@ profile! {
     /// `UseSelfFndPnrs`: whether servers that announce themselves by multicast automatically become
     /// push and pull partners.
     use_found_partners: bool = false;
-    /// `InitTimePause`: nothing is answered before the first pull (Q193887).
+    /// Whether the server answers no requests until its first pull from a partner (`InitTimePause`,
+    /// Q193887).
     pause_until_replicated: bool = false;
     /// The bugs that the scenario has injected.
     planted: Vec<WinsInjectedBug> = Vec::new();

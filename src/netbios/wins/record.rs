@@ -175,10 +175,9 @@ impl NameRecord {
     }
     /// Returns `true` if the server `own` treats `member` as valid at time `wall`.
     ///
-    /// A member is invalid only if it has expired, was registered at `own`, and belongs to an
-    /// active internet group or multihomed record. Static members never expire. Members registered
-    /// at other servers stay valid past their expiry time, because refreshes are not replicated. A
-    /// record with one holder and one address expires as a whole, when it is scavenged.
+    /// Members expire individually only in active internet group and multihomed records, and only
+    /// at the server where they registered. Other servers keep treating them as valid, because
+    /// refreshes are not replicated. Static members never expire.
     pub fn is_live(&self, member: &Member, own: Owner, wall: WallTime) -> bool {
         let listed = matches!(self.kind, NameKind::InternetGroup | NameKind::Multihomed);
         !listed || !self.is_active() || member.owner != own || member.stamp > wall

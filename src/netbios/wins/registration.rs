@@ -92,8 +92,8 @@ pub(super) fn decide(
     }
 }
 
-/// Decides how to handle a request when the stored record is static. `same` is `true` if `address`
-/// is a live member of the record.
+/// Decides how to handle a registration request for a name whose stored record is static. `same` is
+/// `true` if the record already has `address` as a valid member.
 fn decide_static(
     core: &Core,
     stored: &NameRecord,
@@ -142,11 +142,11 @@ fn decide_static(
 }
 
 impl Core {
-    /// Handles a registration or refresh. `waits` is `true` if the request is already waiting for a
-    /// challenge.
+    /// Handles a registration or refresh request. `waits` is `true` if a challenge is already
+    /// pending for this request.
     ///
-    /// Returns the request if the current holder of the name must be challenged, or `None` if it
-    /// has been handled.
+    /// Returns `None` if the request has been fully handled. Gives the request back if the name's
+    /// current holder must be challenged first.
     pub(super) fn register(
         &mut self,
         request: NameRequest,
@@ -344,8 +344,9 @@ impl Core {
 
     /// Adds the requested address to the record of a multihomed host.
     ///
-    /// Called when the challenged holder listed the requested address among its own. Stored
-    /// addresses that are not in `listed` are removed.
+    /// Called when the name's current holder answers a challenge with a list of its addresses,
+    /// `listed`, that includes the requested address. Stored addresses that are not in `listed` are
+    /// removed.
     fn join_multihomed(
         &mut self,
         request: &NameRequest,

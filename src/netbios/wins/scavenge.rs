@@ -62,7 +62,7 @@ pub(super) struct Scavenger {
     /// The time at which to start a queued pass, set when the previous pass ends.
     resume_at: Option<SimTime>,
     pass: Option<Pass>,
-    /// The first of this server's version IDs that was still unassigned when the last pass ended.
+    /// The version ID that this server was due to assign next when the last scavenging pass ended.
     /// With the `scavenger_starts_wrong` bug, the next pass starts at this version.
     first_unscanned: VersionId,
 }

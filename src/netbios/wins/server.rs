@@ -40,7 +40,8 @@ pub struct LoadedStore {
     pub records: Vec<NameRecord>,
     /// The highest version recorded for each other owner ([`super::StoreOp::OwnerMaximum`]).
     pub maxima: Vec<(Owner, VersionId)>,
-    /// The end of the last reserved block of versions ([`super::StoreOp::ReserveVersions`]).
+    /// The highest version ID that the server has reserved for its own records
+    /// ([`super::StoreOp::ReserveVersions`]).
     pub reserve: VersionId,
 }
 

@@ -7,12 +7,11 @@
 
 use super::record::VersionId;
 
-/// The minimum number of version IDs that a server reserves in its database at a time. The next
-/// block is requested when half of the current block is used.
+/// The minimum size of a block of version IDs that a server reserves in its database. The server
+/// reserves the next block once half of the current one is used.
 ///
-/// The remaining half must cover the registrations that arrive during one commit, even with a full
-/// queue of 25,000 requests (Q154410). In exchange, each restart skips one block of the 2^64
-/// possible versions.
+/// Half a block must last for one commit, even with a full queue of 25,000 requests (Q154410). A
+/// large block costs little: each restart skips one block, but there are 2^64 possible versions.
 pub const VERSION_RESERVE: u64 = 65_536;
 
 /// An allocator of version ids.
@@ -20,9 +19,8 @@ pub const VERSION_RESERVE: u64 = 65_536;
 pub(super) struct VersionCounter {
     last: VersionId,
     durable_reserve: VersionId,
-    /// A reservation that has not reached the disk yet, if any. The first element is the last
-    /// reserved version. The second is the ticket (sequence number) of the database write that
-    /// stores the reservation.
+    /// The block of version IDs whose reservation is still being written to disk, if any. The pair
+    /// holds the last version in the block and the ticket (sequence number) of the write.
     pending_reserve: Option<(VersionId, u64)>,
 }
 
@@ -52,12 +50,13 @@ impl VersionCounter {
         self.durable_reserve.0.saturating_sub(self.last.0)
     }
 
-    /// Returns the last version of the next block to reserve, or `None` if no new block is needed
+    /// Returns the highest version ID to reserve next, or `None` if no new reservation is needed
     /// yet.
     ///
-    /// The block size grows with `records`, the number of records in the database. After a large
-    /// pull, a commit writes every page of the database. A larger block keeps clients from waiting
-    /// for a slow disk to finish that commit.
+    /// Version IDs are reserved in blocks, whose size grows with `records`, the number of records
+    /// in the database. A commit can be slow in a large database, because after a large pull it
+    /// writes every page. A larger block lets the server keep answering clients during such a
+    /// commit.
     pub(crate) fn next_reservation(&self, records: usize) -> Option<VersionId> {
         let block = VERSION_RESERVE.max(2 * records as u64);
         let due = self.pending_reserve.is_none() && self.available() <= block / 2;

@@ -130,7 +130,8 @@ pub struct OwnerRecord {
 pub struct Notification {
     /// Whether the receiver should notify its own partners in turn (opcodes 5 and 9).
     pub propagate: bool,
-    /// Whether the receiver should pull over a persistent association of its own (opcodes 8 and 9).
+    /// Whether the receiver should pull the updates over a persistent association that it opens
+    /// itself. Opcodes 8 and 9 request this.
     pub persistent: bool,
     /// The sender's owner-version map.
     pub owners: Vec<OwnerRecord>,

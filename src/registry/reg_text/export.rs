@@ -24,8 +24,8 @@ pub enum ExportError {
     #[error("`{name}` of key `{path}` cannot be written in the ANSI code page; use version 5.00")]
     NotAnsi {
         path: KeyPath,
-        /// The name of the value that cannot be written. Empty if that value is the key's default
-        /// value, or if the key's path is what cannot be written.
+        /// The name of the value that cannot be written. The name is empty if the problem is in the
+        /// key's default value or in the key's path.
         name: String,
     },
 }

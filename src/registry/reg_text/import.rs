@@ -286,8 +286,8 @@ struct Parser<'a> {
     section: Section,
     changes: Vec<RegChange>,
     skipped: Vec<SkippedSections>,
-    /// The first components of the key paths that were reported for lacking a root key. Further
-    /// paths with the same first component are not reported again.
+    /// The invalid root keys for which an error has already been reported, so that each is reported
+    /// only once. Each is the first component of a key path.
     no_roots: Vec<&'a str>,
     errors: Vec<RegParseError>,
 }

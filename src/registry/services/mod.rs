@@ -260,7 +260,7 @@ macro_rules! parameters {
                 Self { $( $field: self.$field.or(other.$field), )* }
             }
 
-            /// Keeps only the values that are also present in `other`.
+            /// Returns these settings with every field cleared that is unset in `other`.
             pub fn only(self, other: &Self) -> Self {
                 Self { $( $field: self.$field.filter(|_| other.$field.is_some()), )* }
             }

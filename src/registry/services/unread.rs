@@ -33,7 +33,7 @@ pub struct ServiceKey {
 /// A value, or a whole subtree, that the service does not read.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UnreadEntry {
-    /// The unread key, or the key that contains the unread value.
+    /// The path of the key that the service ignores, or of the key that contains the ignored value.
     pub path: KeyPath,
     /// The value's name, or `None` if the whole key is unread.
     pub value: Option<String>,

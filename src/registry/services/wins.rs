@@ -104,7 +104,7 @@ parameters! {
         time_interval: u32 = TIME_INTERVAL "TimeInterval";
         /// The time of day of the first check.
         start_time: TimeOfDay = START_TIME "SpTime";
-        /// The number of records after which a check stops.
+        /// The maximum number of records that one consistency check examines.
         records_max: u32 = RECORDS_MAX "MaxRecsAtATime";
         /// Whether the check queries a replication partner instead of the server that owns the
         /// records.

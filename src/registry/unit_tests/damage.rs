@@ -194,7 +194,8 @@ fn bytes_with_the_right_checksum_must_keep_the_rules_too() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(2_000)))]
 
-    /// Any bytes that pass all checks are exactly what saving the resulting tree produces.
+    /// Checks that if a file is restored without error, saving the restored tree reproduces the
+    /// file.
     #[test]
     fn accepted_bytes_are_canonical(
         changes in proptest::collection::vec((24usize..2_000, 0u8..=255), 0..4),

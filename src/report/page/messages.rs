@@ -23,8 +23,9 @@ struct DiagramData<'a> {
     plan: &'a Plan,
     texts: Interner<String>,
     transactions: Interner<Option<u64>>,
-    /// The hosts that appear in the diagram, by host index. Each value is the host's name and an
-    /// index into `texts` for the name of the scenario entry that defines the host.
+    /// The hosts that appear in the diagram, keyed by host index. Each value holds the host's name
+    /// and the name of the scenario entry that defines the host. The entry's name is stored as an
+    /// index into `texts`.
     hosts: BTreeMap<u32, (&'a str, usize)>,
     rows: Vec<Value>,
     micros: u64,
@@ -81,7 +82,8 @@ pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
 }
 
 impl DiagramData<'_> {
-    /// Advances to `at`, and returns the microseconds since the previous row.
+    /// Sets the diagram's current time to `at`, and returns the number of microseconds since the
+    /// previous row.
     fn step_to(&mut self, at: SimTime) -> u64 {
         (at.0 / 1000).saturating_sub(std::mem::replace(&mut self.micros, at.0 / 1000))
     }

@@ -104,9 +104,10 @@ impl BlockList {
         from..=until
     }
 
-    /// Returns the range of seeds that the sweep covers. `head` is the range from the sweep's
-    /// header, and is used only while no range has been requested through a `.wanted` file. This
-    /// allows the initial range to be withdrawn like any later one.
+    /// Returns the range of seeds that the sweep covers, as requested by its `.wanted` files.
+    ///
+    /// If there are no such files, returns `head`, the range in the sweep's header. Otherwise
+    /// `head` is ignored, so that the initial range can be withdrawn like any later one.
     pub(super) fn seeds_or(&self, head: &RangeInclusive<u64>) -> RangeInclusive<u64> {
         self.seeds_with(self.wanted.first().unwrap_or(head))
     }
@@ -155,13 +156,15 @@ impl BlockList {
         gaps
     }
 
-    /// Returns the number of claims and temporary files that overlap `block`.
+    /// Returns the number of claim files and temporary files whose range of seeds overlaps `block`.
     pub(super) fn claims(&self, block: SeedBlock) -> usize {
         self.begun.iter().filter(|(begun, _)| begun.overlaps(block)).count()
     }
 
-    /// Returns the file name for the next claim on `block`. Processes that saw the same list get
-    /// the same name, so only one of them succeeds in creating the file.
+    /// Returns the name of the file that a process must create to claim `block`.
+    ///
+    /// Processes that saw the same list of files get the same name, so only one of them succeeds in
+    /// creating the file.
     pub(super) fn free_claim(&self, block: SeedBlock) -> String {
         let names = (self.claims(block) + 1..).map(|nth| block.claim_name(nth));
         let mut free = names.filter(|name| self.begun.iter().all(|(_, taken)| taken != name));

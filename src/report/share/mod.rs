@@ -47,7 +47,8 @@ pub enum ShareError {
     /// A file could not be read or written, or the folder has foreign contents.
     #[error(transparent)]
     Output(#[from] OutputError),
-    /// The folder, or a block in it, belongs to another scenario or version.
+    /// The shared folder, or a block of results in it, was written for another scenario or by
+    /// another version.
     #[error("`{}` {why}", path.display())]
     Other {
         /// The path of the folder or file.
@@ -70,10 +71,11 @@ pub enum ShareError {
 pub struct SharedSweep {
     dir: PathBuf,
     blocks: PathBuf,
-    /// The sweep without any runs, as the first process defined it.
+    /// The sweep's definition, without any run results. The process that started the shared sweep
+    /// wrote this definition.
     definition: Sweep,
-    /// The blocks that this process's threads are running. Only the claims on these blocks are
-    /// known to be live, because any other claim may have been left by a process that has died.
+    /// The blocks of seeds that this process's threads are currently running. A claim on any other
+    /// block may have been left behind by a process that has died.
     held: Mutex<Vec<SeedBlock>>,
 }
 
@@ -335,9 +337,10 @@ impl MergeGuard<'_> {
         stamp.is_ok_and(|stamp| stamp == self.stamp(list, metrics)) && is_complete(&self.share.dir)
     }
 
-    /// Opens the shared folder for writing new results, and marks the existing results as out of
-    /// date. If [`MergeGuard::mark_merged`] is not called afterwards, the next process writes the
-    /// results again.
+    /// Opens the shared folder so that new results can be written to it.
+    ///
+    /// The existing results count as out of date until [`MergeGuard::mark_merged`] is called. If
+    /// that call never happens, the next process writes the results again.
     ///
     /// # Errors
     ///

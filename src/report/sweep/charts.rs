@@ -42,7 +42,8 @@ fn subtitle(sweep: &Sweep) -> String {
     format!("{} · {}{settings}", sweep.title, pluralize(seeds, "seed"))
 }
 
-/// Returns a strip chart for each selected metric, with the values of the seeds by combination.
+/// Returns one strip chart per metric in `chosen`, or for a default selection if `chosen` is empty.
+/// Each chart shows the value from every run, grouped by combination of settings.
 fn strips(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
     let wanted = |s: &&ComparedMetric| {
         if chosen.is_empty() {
@@ -184,7 +185,8 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
     finish(all.into_iter().map(|(_, chart)| chart).collect(), until)
 }
 
-/// Returns whether a chart has a single constant value in all settings, including its close-up.
+/// Returns `true` if all lines of the chart, including those in its close-up view, have the same
+/// constant value.
 fn is_flat(chart: &Chart) -> bool {
     let lines = || chart.lines.iter().chain(&chart.close_up_lines);
     let points =
@@ -208,10 +210,10 @@ fn common_faults(sweep: &Sweep) -> Vec<FaultSpan> {
     if let CommonFaults::Same(spans) = known { spans } else { Vec::new() }
 }
 
-/// Chooses the fault around which to draw a close-up of `chart`, and returns its index in `faults`.
+/// Chooses the fault to show in a close-up of `chart`, and returns its index in `faults`.
 ///
-/// The result is the last fault for which every run recorded close-up values. That is either the
-/// first fault, or the fault that was the most informative in every run.
+/// Picks the last fault for which every run recorded close-up data, or the first fault if there is
+/// none.
 fn common_close_up_fault(sweep: &Sweep, chart: &str, faults: &[FaultSpan]) -> usize {
     let is_seen = |fault: &FaultSpan| {
         sweep.rows.iter().all(|row| {
@@ -224,8 +226,8 @@ fn common_close_up_fault(sweep: &Sweep, chart: &str, faults: &[FaultSpan]) -> us
     faults.iter().rposition(is_seen).unwrap_or(0)
 }
 
-/// Returns the median series over the runs of a combination within `span`, which is the whole run
-/// or a close-up. Returns `None` if there is nothing to draw.
+/// Returns a chart line that shows the median of a series across all runs of `combination`. `span`
+/// is the time range of the chart. Returns `None` if there is nothing to draw.
 fn median_line(
     sweep: &Sweep,
     combination: usize,

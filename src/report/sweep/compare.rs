@@ -54,7 +54,8 @@ pub fn compare_sweeps(sweeps: Vec<(String, Sweep)>) -> Result<Sweep, MergeError>
     Ok(whole)
 }
 
-/// Returns the number of leading axes that identify folders rather than varied parameters.
+/// Returns 1 if `sweep` compares several result folders, and 0 otherwise. In such a comparison, the
+/// first axis names the folder instead of a varied parameter.
 fn folders(sweep: &Sweep) -> usize {
     usize::from(sweep.compared.is_some())
 }
@@ -95,7 +96,8 @@ mod tests {
     use winstorm_scenario::metrics::Verdict;
     use winstorm_scenario::metrics::sweep::{CommonFaults, FinishedRun};
 
-    /// Returns a sweep over an axis called `folder`, with runs for the seeds `run`.
+    /// Creates a test sweep over the range `seeds`, with one axis named `folder`. Only the seeds
+    /// listed in `run` have results.
     fn swept(seeds: RangeInclusive<u64>, run: &[u64]) -> Sweep {
         let combination = |value: &str| Combination {
             scenario: "a.toml".into(),

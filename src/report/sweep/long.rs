@@ -21,7 +21,8 @@ const RUN: &str = "
     optional binary plan (STRING);
     required int64 seed (INTEGER(64, false));";
 
-/// A callback that appends a row, given the cells after the common columns.
+/// A callback that appends a row to a table. The argument holds the row's cells, excluding the
+/// leading columns that all tables share.
 type AddRow<'a> = &'a mut dyn FnMut(&[ParquetCell<'_>]);
 
 /// The definition of one long-format table.

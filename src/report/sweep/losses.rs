@@ -23,7 +23,7 @@ pub(crate) fn is_loss(name: &str) -> bool {
 }
 
 /// Returns the loss metrics that the sweep recorded, each with its chart subtitle. Returns an empty
-/// list if the sweep has fewer than two settings.
+/// list if the sweep has fewer than two combinations of settings to compare.
 fn subjects(sweep: &Sweep) -> Vec<(ComparedMetric, &'static str)> {
     if sweep.combinations.len() < 2 {
         return Vec::new();

@@ -17,8 +17,8 @@ pub(super) struct CoverageItem {
     pub first: Option<(usize, u64)>,
 }
 
-/// Returns the coverage of the fault families, the expectations and the counters, in that order,
-/// with the rarest first in each group.
+/// Counts the runs of the sweep that exercised each fault family, expectation and counter. The
+/// result lists these three groups in that order, and sorts each group from rarest to most common.
 pub(super) fn reached(sweep: &Sweep) -> Vec<CoverageItem> {
     let new = |what| CoverageItem { what, runs: 0, first: None };
     let mut counted: Vec<CoverageItem> =
@@ -48,8 +48,8 @@ pub(super) fn reached(sweep: &Sweep) -> Vec<CoverageItem> {
     all.into_iter().map(|(_, it)| it).collect()
 }
 
-/// Returns two lists: the items that were reached, each with its number of runs, and the items that
-/// never were.
+/// Describes the sweep's coverage as two lists. The first has the coverage items that some run
+/// reached, each with the number of such runs. The second has the items that no run reached.
 pub(crate) fn describe_coverage(sweep: &Sweep) -> [Vec<String>; 2] {
     let (never, some): (Vec<_>, Vec<_>) = reached(sweep).into_iter().partition(|it| it.runs == 0);
     let (all, some): (Vec<_>, Vec<_>) =

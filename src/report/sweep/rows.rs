@@ -37,7 +37,7 @@ struct RowJson {
     verdict: Verdict,
     digest: String,
     events: u64,
-    /// Name and unit of each metric that first appears in this row.
+    /// The name and unit of each metric that appears in this row but in no earlier row.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     measures: Vec<(String, String)>,
     judged: Vec<(u32, Verdict)>,
@@ -189,8 +189,8 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
 
 type ReadRow = (Row, Vec<(String, String)>, Vec<FaultSpan>);
 
-/// Parses one row, or returns `None` if the line is malformed. `named` is the number of metrics
-/// that earlier lines have named.
+/// Parses one row, or returns `None` if the line is malformed. `named` is the number of metric
+/// names that earlier lines have declared.
 fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     let line: RowJson = serde_json::from_str(line).ok()?;
     let expected = |id: u32| (id as usize) < sweep.expectations.len();

@@ -31,7 +31,8 @@ pub(super) struct ComparedMetric {
 pub(super) enum Statistic {
     /// The metric's only value.
     Value,
-    /// The median within a run, across all occurrences of a fault.
+    /// The median of the values measured within one run, such as one value for each occurrence of a
+    /// fault.
     Median,
     /// The worst value within a run.
     Worst,
@@ -133,7 +134,8 @@ impl ComparedMetric {
         (1..sweep.combinations.len()).any(|c| self.by_seed(sweep, c) != self.by_seed(sweep, 0))
     }
 
-    /// Selects this statistic from the figures of one run.
+    /// Returns the value of this statistic for one run: the median, minimum or maximum of
+    /// `figures`.
     pub(super) fn value(&self, figures: &MetricValues) -> f64 {
         match (self.statistic, self.better) {
             (Statistic::Value | Statistic::Median, _) => figures.p50,

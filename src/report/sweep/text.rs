@@ -17,7 +17,8 @@ use winstorm_scenario::metrics::sweep::{INTERNAL_EXPECTATION, Sweep};
 const FAILURES_MAX: usize = 12;
 /// Maximum number of entries printed under "reached" and under "never reached".
 const REACHED_MAX: usize = 16;
-/// Maximum number of metric lines printed, unless more are needed to show `METRICS_MIN` metrics.
+/// The maximum number of lines of metrics to print. The limit is exceeded if necessary to show at
+/// least `METRICS_MIN` metrics.
 const LINES_MAX: usize = 42;
 const METRICS_MIN: usize = 4;
 /// Maximum number of settings compared on the terminal. Larger sweeps are compared only in the

@@ -12,8 +12,8 @@ use winstorm_sim::{HostEvent, World};
 
 /// The maximum number of invariant violations that are recorded.
 ///
-/// Violations beyond the limit are lost. Once the limit is reached, a period that ends after the
-/// last recorded violation is therefore assumed to contain a violation.
+/// Further violations are discarded. If the limit was reached, any period that extends past the
+/// last recorded violation is assumed to contain a violation.
 const VIOLATIONS_MAX: usize = 100_000;
 
 /// The invariants that a `rules_hold` condition needs to have checked during the run.

@@ -69,7 +69,8 @@ static ROAMING: Spec = spec(
 enum ArrivalDistribution {
     /// Uniformly distributed.
     Uniform,
-    /// Exponentially distributed with a mean of a third of the period, and clamped to its end.
+    /// Arrival times are exponentially distributed, with a mean of one third of the period. An
+    /// arrival that would fall after the period is moved to the period's end.
     Exponential,
     /// Half of the arrivals in the first tenth of the period, and the rest uniformly after it.
     BurstFront,

@@ -21,8 +21,8 @@ pub fn host_row(plan: &Plan, host: HostRef, text: Vec<String>) -> Cells {
     vec![own.name.clone(), address(own), subnet, lines.join("\n")]
 }
 
-/// Returns one row for each file entry whose hosts are neither individually configured nor part of
-/// a router.
+/// Returns a table row for each group of hosts in the scenario. Individually configured hosts and
+/// hosts that are part of a router are omitted.
 pub(super) fn groups(plan: &Plan, mut text: BTreeMap<GroupRef, Vec<String>>) -> Vec<Cells> {
     let mut rows = Vec::new();
     for (host, hosts) in plan.by_group() {

@@ -114,7 +114,8 @@ fn varied(vary: &VaryPlan) -> Cells {
     vec![vary.name.clone(), text]
 }
 
-/// Returns the rows that describe the failure that a scenario reproduces.
+/// Returns the table rows that describe the Knowledge Base problem that a scenario reproduces: its
+/// articles, symptom, affected versions and cure.
 fn failure(kb: &KbPlan) -> Vec<Cells> {
     let articles =
         std::iter::once(&kb.article).chain(&kb.also).cloned().collect::<Vec<_>>().join(", ");

@@ -27,7 +27,8 @@ pub(super) fn impaired(
     }))
 }
 
-/// Creates a fault that impairs the share of datagrams given by the key `odds`.
+/// Creates a fault that affects datagrams at random, with the probability given by the key `odds`
+/// in `table`. `how` builds the impairment, and `fate` describes it in words.
 pub(super) fn by_odds(
     builder: &mut PlanBuilder<'_>,
     table: &Table,

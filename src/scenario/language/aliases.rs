@@ -144,7 +144,8 @@ const ALIASES: Synonyms = &[
     (&["nmbd", "linux", "unix"], &["samba"]),
 ];
 
-/// The key to suggest for an alias that is not a key of the current table.
+/// The key to suggest when a scenario uses a known alias in place of a valid key, and the table in
+/// which the suggested key belongs.
 pub enum AliasTarget {
     /// A key of the same table.
     Here(&'static Key),

@@ -16,8 +16,11 @@ fn is_shared(entry: &Entry) -> bool {
 }
 
 impl PlanBuilder<'_> {
-    /// Returns the entries of the `fault` or `step` list named by `key`. An entry with `each_of` is
-    /// expanded into its members, and each member is paired with the bundle created for that entry.
+    /// Returns the entries of the scenario's `fault` or `step` list, as selected by `key`.
+    ///
+    /// An entry with an `each_of` key is a bundle of several faults or steps, and is replaced by
+    /// its members. Each member is returned with a reference to its bundle, and every other entry
+    /// with `None`.
     pub(super) fn expand_bundles(&mut self, key: &str) -> Vec<(Item, Option<BundleRef>)> {
         let mut all = Vec::new();
         for (node, table) in self.listed(key) {
@@ -96,8 +99,8 @@ pub fn bundle_members(whole: &Table) -> impl Iterator<Item = Item> {
     })
 }
 
-/// Returns `true` if the timing key `shared` applies to `part`. `whole` is the entry that contains
-/// both `shared` and an `each_of` list, and `part` is one member of that list.
+/// Returns `true` if `part` inherits the timing key `shared` from its parent entry `whole`. `part`
+/// is a member of the `each_of` list in `whole`.
 fn inherits(part: &Table, whole: &Table, shared: &Entry) -> bool {
     let description = |key| part.get(key).is_some();
     match shared.key.as_str() {

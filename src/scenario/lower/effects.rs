@@ -11,8 +11,10 @@ use std::collections::BTreeMap;
 use winstorm_sim::net::LinkId;
 
 impl PlanBuilder<'_> {
-    /// Registers a check of the finished plan. If `why` returns a reason, a warning reports that
-    /// the current fault or step has no effect.
+    /// Arranges a warning in case the current fault or step turns out to have no effect.
+    ///
+    /// `why` is called once the plan is complete. It returns the reason for the warning, or `None`
+    /// if no warning is needed.
     pub fn warn_no_effect_if(
         &mut self,
         why: impl Fn(&PlanBuilder<'_>) -> NoEffectReason + 'static,

@@ -197,7 +197,8 @@ impl PlanBuilder<'_> {
     }
 }
 
-/// Returns the settings shared by the hosts of an entry. Registries and programs are added later.
+/// Reads the settings that all hosts of one `host` entry in the scenario share. The registry
+/// contents and programs are left empty, to be filled in later.
 pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPlan {
     let clock = table.inner("clock");
     GroupPlan {

@@ -43,7 +43,8 @@ impl PlanBuilder<'_> {
         self.plugins.setups().for_each(|setup| setup.read(self, pass));
     }
 
-    /// Reads the services of hosts and routers, once everything that they can refer to is known.
+    /// Reads the services that the scenario installs on hosts and routers. Call this only after
+    /// everything that a service can refer to has been read.
     pub(super) fn installed(&mut self) {
         let routers = self.named("router");
         let of_routers = Vec::from_iter(routers.iter().map(|entry| self.host_of_router(entry)));

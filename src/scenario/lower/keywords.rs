@@ -5,7 +5,8 @@ use crate::document::{Entry, Table, Toml, write_value};
 use crate::keyword::{Keyword, KeywordReader, KeywordSelector};
 
 impl PlanBuilder<'_> {
-    /// Reads the first entry of `table` that is a keyword of the kind selected by `of`.
+    /// Finds the first entry of `table` whose key is a keyword, and reads that entry. `of` selects
+    /// which category of keywords to look for.
     pub(super) fn read_first_keyword<T>(
         &mut self,
         table: &Table,

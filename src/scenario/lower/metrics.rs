@@ -176,12 +176,12 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Returns the strings that can replace the placeholder `word` in the name of the metric
-    /// `definition`. `first` is the value chosen for the name's first placeholder, or empty if none
-    /// has been chosen.
+    /// Returns the possible values of the placeholder `word` in the metric name `definition`.
+    /// `first` is the value of the name's first placeholder, or empty if that value is not known
+    /// yet.
     ///
-    /// If an optional placeholder has only one possible value, metric names omit it, so the result
-    /// is a single empty string.
+    /// An optional placeholder with only one possible value is omitted from metric names. In that
+    /// case, the result is a single empty string.
     fn parts_for(&self, definition: &MetricDefinition, word: &str, first: &str) -> Vec<String> {
         let within = Some(first).filter(|first| !first.is_empty());
         let all = self.placeholder_values(definition, word, within).unwrap_or_default();

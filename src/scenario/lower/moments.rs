@@ -10,7 +10,8 @@ use crate::types::{DurationRange, FaultRef, StepRef};
 use crate::values;
 use winstorm_base::{SimDuration, SimTime};
 
-/// The range of times at which a moment can occur.
+/// The earliest and latest times of a moment that a scenario refers to, such as the start of a
+/// fault.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct TimeBounds {
     /// The earliest possible time.
@@ -28,7 +29,8 @@ impl TimeBounds {
 }
 
 impl PlanBuilder<'_> {
-    /// Returns the bounds on the time of `moment` that are known before the run, if any.
+    /// Returns the earliest and latest times at which `moment` can occur, or `None` if they cannot
+    /// be determined before the run.
     pub(super) fn time_bounds(&self, moment: Moment) -> Option<TimeBounds> {
         let fault = |f: FaultRef| self.plan.faults.get(f.index());
         match moment {

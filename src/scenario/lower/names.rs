@@ -66,7 +66,8 @@ impl PlanBuilder<'_> {
         target.hosts
     }
 
-    /// Reads the hosts of a step: names or a dynamic target. A random selection is an error.
+    /// Reads the hosts that a step acts on, given by name or by role. Reports an error for a random
+    /// selection such as `one of`, which only faults may use.
     pub fn step_hosts(&mut self, node: &Item) -> Option<HostTarget> {
         let target = self.target(node)?;
         if matches!(target.selection, Selection::One | Selection::Half | Selection::Count(_)) {

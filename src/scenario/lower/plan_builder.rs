@@ -50,12 +50,13 @@ pub struct PlanBuilder<'a> {
     pub installing: Vec<HostRef>,
     pub(super) fault_labels: BTreeMap<String, FaultRef>,
     pub(super) step_labels: BTreeMap<String, StepRef>,
-    /// The labels of faults and steps, keyed by their form in metric names, which ignores case and
-    /// punctuation.
+    /// The labels of faults and steps. Each key is the label as it appears in metric names, where
+    /// case and punctuation are ignored.
     pub(super) plain_labels: BTreeMap<String, String>,
     /// The location of the fault or step being read.
     pub(super) current_span: Span,
-    /// Checks for faults and steps that may have no effect, run when the plan is complete.
+    /// The deferred checks that warn about faults and steps without an effect. The checks run once
+    /// the plan is complete.
     pub(super) no_effect_checks: Vec<(Span, Box<dyn Fn(&PlanBuilder<'_>) -> NoEffectReason>)>,
 }
 
@@ -104,7 +105,8 @@ impl<'a> PlanBuilder<'a> {
         self.entry_of(host).map_or(Span::default(), |entry| entry.key_span)
     }
 
-    /// Returns the first host of each group, with its file entry.
+    /// Returns the first host of each host group, together with the scenario table that defines the
+    /// group.
     pub fn first_hosts(&self) -> Vec<(HostRef, &'a Table)> {
         let entry = |(host, _)| Some((host, self.entry_of(host)?.node.table()?));
         self.plan.by_group().filter_map(entry).collect()

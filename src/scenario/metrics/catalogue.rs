@@ -143,7 +143,8 @@ static LISTS: [(Heading, &[&MetricDefinition]); 6] = [
     (Heading::NETWORK, super::network::METRICS),
 ];
 
-/// The ranks of the protocol-independent metrics, by name prefix.
+/// The ranks that determine the order of the protocol-independent metrics. Each entry holds a
+/// metric name prefix and the rank of the metrics with that prefix.
 static RANKS: [(&str, Rank); 10] = [
     ("impact.", Rank::First(5)),
     ("loss.", Rank::First(10)),

@@ -34,7 +34,7 @@ impl Heading {
     pub const NAMES: Heading = Heading(10);
     /// The effects of each fault.
     pub const FAULTS: Heading = Heading(20);
-    /// Resources and roles that moved between hosts.
+    /// The heading for metrics about resources and roles that moved between hosts.
     pub const FAILOVER: Heading = Heading(30);
     /// Client activity.
     pub const CLIENTS: Heading = Heading(40);
@@ -48,8 +48,8 @@ impl Heading {
     pub const NETWORK: Heading = Heading(80);
 }
 
-/// The position of a metric in a report that compares the settings of a sweep. Within a variant,
-/// lower numbers come first.
+/// How prominently a metric appears in a report that compares the settings of a sweep. Metrics are
+/// ordered by the variant of this enum, then by the number that it holds, lowest first.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Rank {
     /// A key metric for choosing between settings.
@@ -60,7 +60,7 @@ pub enum Rank {
     Detail(u8),
 }
 
-/// The title and axis label of a chart, with the ID of the chart they belong to.
+/// The title and axis label to display for the chart with a given ID.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Caption {
     /// The ID of the chart to which the caption applies.
@@ -87,7 +87,8 @@ pub struct Readings {
     pub histograms: Vec<Histogram>,
     /// Warnings about the run that no metric conveys by itself.
     pub warnings: Vec<String>,
-    /// The impact of a change, if the scenario requests it.
+    /// The analysis of how a change in the scenario affected lookups, or `None` if the scenario
+    /// requests no such analysis.
     pub impact: Option<super::impact::Impact>,
 }
 

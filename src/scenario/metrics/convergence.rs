@@ -43,7 +43,8 @@ struct ServerView {
 #[derive(Clone, Default, Debug)]
 pub struct Convergence {
     servers: Vec<ServerView>,
-    /// Changes closer together than this share a point in the chart.
+    /// The time resolution of the chart. Changes that are closer together than this are drawn as
+    /// one point.
     grain: SimDuration,
     /// The time at which each WINS server assigned each version ID. The times are stored in blocks
     /// of `VERSIONS_PER_ROW` consecutive versions. The map's key is the server's address and the
@@ -64,8 +65,8 @@ pub struct Convergence {
 }
 
 impl Convergence {
-    /// Creates a tracker for the named servers, all initially down. Changes less than `grain` apart
-    /// share one chart point.
+    /// Creates a tracker for the named servers, which all start out as not running. `grain` is the
+    /// time resolution of charts: changes closer together than this are merged into one point.
     pub fn new(servers: Vec<String>, grain: SimDuration) -> Convergence {
         let view = |name| ServerView { name, ..ServerView::default() };
         let servers = servers.into_iter().map(view).collect();

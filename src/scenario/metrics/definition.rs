@@ -67,11 +67,14 @@ impl std::fmt::Debug for MetricDefinition {
     }
 }
 
-/// Declares a static for each metric definition, and the list `METRICS` of all of them. Before a
-/// name, `each` marks a distribution and `latest` marks a value that may decrease.
+/// Declares metrics. Generates a static for each definition, and the list `METRICS` of all
+/// definitions.
 ///
-/// An entry has the form `ID = "name", "unit", Better, requirement, "Description.";`. The
-/// requirement names a [`MetricRequirement`] function: `always`, `has_lookups` or one in scope.
+/// An entry has the form `ID = "name", "unit", Better, requirement, "Description.";`. Write `each`
+/// before the name if the metric is a distribution, or `latest` if its value may decrease.
+///
+/// `requirement` names a [`MetricRequirement`] function: `always`, `has_lookups`, or any such
+/// function that is in scope.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __metrics {
@@ -207,8 +210,8 @@ fn is_placeholder(word: &str) -> bool {
     word.starts_with(|c: char| c.is_ascii_uppercase())
 }
 
-/// Returns `true` if some name matches both patterns. A placeholder stands for one or more words,
-/// and an optional placeholder also for none.
+/// Returns `true` if some metric name matches both patterns. A placeholder matches one or more
+/// words, and an optional placeholder matches zero or more.
 fn patterns_overlap(a: &[&str], b: &[&str]) -> bool {
     let without_optional = |a: &[&str], b| {
         a.first().is_some_and(|word| word.ends_with('?')) && patterns_overlap(&a[1..], b)

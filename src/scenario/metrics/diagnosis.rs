@@ -46,7 +46,7 @@ pub struct RunDivergence {
 pub struct Likelihood {
     /// The failure being analyzed.
     pub failure: ExpectationResult,
-    /// The number of runs continued from each point.
+    /// The number of times that the run was continued from each of the times in `points`.
     pub tries: u32,
     /// The times from which the run was continued, in chronological order. Each time is paired with
     /// the number of continued runs that failed in the same way as the original run.
@@ -57,9 +57,9 @@ pub struct Likelihood {
 }
 
 impl Likelihood {
-    /// Returns the two adjacent points between which the number of failing runs rises the most. A
-    /// rise counts only to the extent that it persists at all later points.
+    /// Returns the two adjacent points between which the number of failing runs rises the most.
     ///
+    /// Temporary peaks are ignored: each rise is measured to the lowest number at any later point.
     /// Returns `None` if the number never rises, for example because the failure was certain from
     /// the start.
     pub fn step(&self) -> Option<[(SimTime, u32); 2]> {

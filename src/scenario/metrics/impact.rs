@@ -34,9 +34,8 @@ pub struct Impact {
     pub cut_off: u64,
     /// The number of hosts that are only slowed down or temporarily interrupted.
     pub slowed: u64,
-    /// The lookup results that need attention. Each item covers one name as looked up by the hosts
-    /// of one scenario entry. An item is listed if the change affected it or its result is
-    /// inconclusive.
+    /// The lookups that the change affected or whose results are inconclusive. There is one item
+    /// for each combination of name and host entry in the scenario.
     pub needs: Vec<NameNeed>,
 }
 
@@ -55,10 +54,10 @@ pub struct NameNeed {
     pub before: LookupPeriod,
     /// The lookups since the change.
     pub after: LookupPeriod,
-    /// Whether the lookups show reliably how the change affected this name.
+    /// Whether there is enough evidence to judge how the change affected this name.
     ///
-    /// This requires that a source other than a cache has answered since the last change. The host
-    /// that owns the name must also have been up at the time of the last lookup.
+    /// Two things must hold. Since the last change, a lookup was answered by something other than a
+    /// cache. At the time of the last lookup, the name's owner was up.
     pub is_judged: bool,
     /// The worst effect of the change on any of the hosts, if there was one.
     pub worst: Option<AdverseEffect>,
@@ -75,12 +74,13 @@ pub struct LookupPeriod {
     /// uncached lookup. For the period before the change, this is the latest such lookup. For the
     /// period after the change, it is the slowest.
     pub took_ns: Option<u64>,
-    /// A description of how the lookup in `took_ns` was answered, or why it failed.
+    /// A description of how the representative lookup was answered, or why it failed. This is the
+    /// lookup whose duration is `took_ns`.
     pub way: String,
 }
 
-/// A harmful effect that a change had on the lookups of one name, for some of the hosts of a
-/// scenario entry.
+/// A harmful effect of a change on the lookups of one name. The affected hosts all belong to the
+/// same scenario entry.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct AdverseEffect {
     /// The kind of effect.
@@ -132,7 +132,8 @@ impl NameNeed {
             .or((!self.is_judged).then_some(ImpactKind::NotAsked))
     }
 
-    /// Returns the number of hosts to which [`NameNeed::harm`] applies.
+    /// Returns the number of hosts that suffered the worst effect ([`NameNeed::harm`]), or the
+    /// total number of hosts if there was no harmful effect.
     pub fn hosts(&self) -> u64 {
         self.worst.as_ref().map_or(self.of, |worst| worst.hosts)
     }
@@ -189,10 +190,11 @@ impl Impact {
         Some(all)
     }
 
-    /// Groups the entries of `needs` that share a name, an effect and a cause.
+    /// Returns the affected lookups, grouped by name, effect and cause, with the most urgent group
+    /// first.
     ///
-    /// The groups are sorted by urgency: by effect, then domain names first, then by number of
-    /// hosts, then by number of missed lookups.
+    /// Groups are ordered by effect. Among groups with the same effect, domain names come first,
+    /// then the groups with the most hosts, then those with the most missed lookups.
     pub fn findings(&self) -> Vec<(ImpactKind, Vec<&NameNeed>)> {
         let mut alike: BTreeMap<_, Vec<&NameNeed>> = BTreeMap::new();
         for (harm, need) in self.needs.iter().filter_map(|need| Some((need.harm()?, need))) {

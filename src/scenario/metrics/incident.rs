@@ -34,7 +34,8 @@ pub enum IncidentKind {
     Change,
     /// An event that is shown in the timeline.
     Notable,
-    /// A state machine resolves a conflict, gives up or loses something.
+    /// A state machine takes a decision, such as resolving a conflict or giving up, or it loses
+    /// something.
     Decision,
     /// An operator's step, or its result.
     Step,

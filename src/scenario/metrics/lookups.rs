@@ -94,11 +94,10 @@ struct Window {
 pub struct Outage {
     /// The start of the first failed or slow lookup.
     pub since: SimTime,
-    /// The time at which the outage ended. This is the end of the client's next successful lookup,
-    /// or the end of the run if there was none.
+    /// The time at which the outage ended, normally the end of the client's next successful lookup.
     ///
-    /// If the client or the host that holds the name went down first, this is the end of the last
-    /// failed lookup.
+    /// If the client or the name's holder went down before such a lookup, the outage ends with the
+    /// last failed lookup. An outage that never ended lasts until the end of the run.
     pub until: SimTime,
     /// Whether the outage ended before the run did.
     pub is_over: bool,
@@ -110,10 +109,11 @@ struct OpenOutage {
     since: SimTime,
     /// The end of the last failed lookup.
     last: SimTime,
-    /// The time of the client's first correct answer for another name since `last`, if any.
+    /// The time at which the client first resolved a different name correctly after its last failed
+    /// lookup of this name, if it has.
     other_name_resolved_at: Option<SimTime>,
-    /// Whether a lookup of this name failed again after the client had resolved a different name.
-    /// If so, success with other names cannot be taken as a sign that this name has recovered.
+    /// Whether this name has kept failing even after the client resolved another name. If so, the
+    /// outage is specific to this name, and successful lookups of other names do not end it.
     fails_independently: bool,
 }
 
@@ -192,10 +192,11 @@ impl Lookups {
         Some(Outage { since, until, is_over: true })
     }
 
-    /// Closes and returns the ongoing outages at the end of the run.
+    /// Closes the outages that are still open at the end of the run, and returns them.
     ///
-    /// An outage lasts until `end` if its client is still on. A client that has not retried the
-    /// name but has since resolved another one is assumed to have recovered at that time.
+    /// If the client has since resolved another name without retrying the failed one, the outage is
+    /// assumed to have ended at that successful lookup. Otherwise the outage lasts until `end` if
+    /// the client is still on.
     pub fn end(&mut self, end: SimTime, is_on: impl Fn(u32) -> bool) -> Vec<Outage> {
         let open = self.unresolved.iter().map(|(&(client, _), open)| {
             let another = open.other_name_resolved_at.filter(|_| !open.fails_independently);

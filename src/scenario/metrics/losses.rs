@@ -47,7 +47,7 @@ struct Client {
     counted: SimTime,
 }
 
-/// Accumulates the unresolved time of all clients.
+/// A running total, over all clients, of the time during which their name lookups were failing.
 #[derive(Clone, Debug, Default)]
 pub struct Losses {
     clients: BTreeMap<u32, Client>,

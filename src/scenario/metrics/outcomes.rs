@@ -106,13 +106,14 @@ pub struct Explanation {
     pub at: SimTime,
     /// The three most informative causes, latest first.
     pub brief: Vec<Reason>,
-    /// About a dozen causes, including those in `brief`.
+    /// A longer list of about a dozen causes of the failure, which includes those in `brief`.
     pub chain: Vec<Reason>,
     /// All events of the hosts and objects involved in the failure.
     pub all: Vec<Reason>,
     /// Additional findings, and the limits of the analysis.
     pub warnings: Vec<String>,
-    /// All events around the causal chain and just before the failure.
+    /// Excerpts of the run that list every event around the time of each cause and just before the
+    /// failure.
     pub excerpts: Vec<Excerpt>,
 }
 
@@ -143,7 +144,8 @@ pub struct SwarmResult {
 }
 
 impl SwarmResult {
-    /// Returns a one-line description of the selection.
+    /// Returns a one-line summary of which fault families were enabled in the run and how the fault
+    /// budget affected the run.
     pub fn describe(&self) -> String {
         let list = |word, names: &[String]| {
             (!names.is_empty()).then(|| format!("{word} {}", names.join(", ")))

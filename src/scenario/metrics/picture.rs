@@ -46,8 +46,8 @@ impl TimeLane {
 
 /// The interface through which a protocol reports states for the timeline lanes.
 pub trait LaneMarker {
-    /// Sets the host's state in one respect, identified by the name `respect`. The state lasts
-    /// until the host goes down. Passing `None` clears the state.
+    /// Sets one aspect of the host's state in the timeline, or clears it if `state` is `None`.
+    /// `respect` is the name of the aspect. The state lasts until the host goes down.
     fn set_host_state(&mut self, respect: &'static str, state: Option<(LaneTone, String)>);
 
     /// Sets the state of the resource `name`, which has its own lane in the timeline.

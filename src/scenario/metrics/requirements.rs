@@ -6,7 +6,8 @@ use crate::{FaultPlan, Plan};
 
 type Unmet = Option<&'static str>;
 
-/// The requirement of a metric that every scenario can record. Always returns `None`.
+/// Returns `None`, which means that no requirement is unmet. Use this function as the requirement
+/// of a metric that is available in every scenario.
 pub fn always(_: &Plan, _: &[&FaultPlan]) -> Unmet {
     None
 }
@@ -33,8 +34,8 @@ pub(super) fn has_two_servers(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
     (name_servers(plan) < 2).then_some("it takes two WINS servers")
 }
 
-/// The requirement of a metric that needs a WINS server. Returns the reason why the metric is
-/// unavailable if `plan` has none.
+/// Checks that `plan` has a WINS server, for metrics that need one. If it has none, returns the
+/// reason why the metric is unavailable.
 pub fn has_server(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
     (name_servers(plan) == 0).then_some("no host runs WINS")
 }

@@ -63,7 +63,8 @@ pub struct RunResult {
     pub lanes: Vec<TimeLane>,
     /// Descriptions of selected intervals of the run, if requested.
     pub excerpts: Vec<Excerpt>,
-    /// The impact of a change, if the scenario requests it.
+    /// The analysis of how a change in the scenario affected lookups, or `None` if the scenario
+    /// requests no such analysis.
     pub impact: Option<Impact>,
     /// The swarm's fault selection, if the scenario is a swarm.
     pub swarm: Option<SwarmResult>,

@@ -5,7 +5,8 @@ use super::outcomes::FaultSpan;
 use super::values::Series;
 use winstorm_base::SimDuration;
 
-/// The number of intervals between the first sample and the last.
+/// The number of intervals into which a time series is divided for sampling. A sampled series has
+/// `CELLS + 1` points.
 pub const CELLS: usize = 240;
 /// The maximum number of series kept per run. A scenario may have one series per host.
 const LINES_MAX: usize = 24;

@@ -69,7 +69,8 @@ pub struct Combination {
     pub values: Vec<String>,
     /// All overrides, as `path=value`.
     pub overrides: Vec<String>,
-    /// Descriptions of the paths that this combination's named alternatives set or remove.
+    /// Descriptions of the scenario settings that are set or removed by the named alternatives
+    /// chosen for this combination.
     pub changes: Vec<String>,
     /// The simulated duration of each run.
     pub duration: SimDuration,
@@ -77,7 +78,7 @@ pub struct Combination {
     pub faults: CommonFaults,
 }
 
-/// The faults common to all runs of a combination.
+/// Whether all runs of one combination of sweep settings had the same faults, and if so, which.
 #[derive(Clone, PartialEq, Debug)]
 pub enum CommonFaults {
     /// No run has been added yet.
@@ -110,7 +111,8 @@ pub struct Row {
     pub inconclusive: Vec<(u32, String)>,
     /// The metric values, each with its index in [`Sweep::metrics`].
     pub figures: Vec<(u32, MetricValues)>,
-    /// The sampled time series, kept only for the first seeds.
+    /// The sampled time series of the run. Only the runs with the first seeds of a sweep keep their
+    /// series.
     pub lines: Vec<SampledSeries>,
     /// The impact of a change, if the scenario requests it.
     pub impact: Option<Impact>,
@@ -461,10 +463,10 @@ impl CommonFaults {
     }
 }
 
-/// Returns `true` if two runs had the same faults at the same times.
+/// Merges the faults of the run `second` into those of the run `first`, keeping only the details
+/// that both runs share. The packet counts are cleared, as are the affected hosts if they differ.
 ///
-/// If so, clears the run-specific details in `first`: the affected hosts where they differ, and the
-/// packet counts.
+/// Returns `false` and changes nothing unless both runs had the same faults at the same times.
 pub(crate) fn merge_common_faults(first: &mut [FaultSpan], second: &[FaultSpan]) -> bool {
     let same = first.len() == second.len() && first.iter().zip(second).all(|(a, b)| a.is_like(b));
     for (mine, theirs) in first.iter_mut().zip(second).filter(|_| same) {

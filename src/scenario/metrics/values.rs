@@ -72,7 +72,8 @@ pub struct Histogram {
     pub unit: String,
     /// How many values were measured.
     pub count: u64,
-    /// The values in ascending order. If there are too many for a chart, evenly spaced quantiles.
+    /// The measured values, in ascending order. If there are too many values for a chart, this
+    /// field holds evenly spaced quantiles instead.
     pub values: Vec<f64>,
 }
 

@@ -20,7 +20,8 @@ type Page = Arc<[u8]>;
 pub(super) struct FileImage {
     pub(super) len: u64,
     pages: Vec<Option<Page>>,
-    /// The lazy source of the bytes, until they are converted to pages.
+    /// A source that produces the file's bytes on demand. `None` once the bytes are stored in
+    /// `pages`.
     content: Option<Arc<dyn LazyContent>>,
 }
 

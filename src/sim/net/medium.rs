@@ -24,7 +24,7 @@ pub(super) struct Medium {
     /// Whether the medium does nothing but delay every packet by a fixed time. Such a medium has no
     /// random effects, bandwidth limit or jitter.
     pub(super) plain: bool,
-    /// The event channel for the medium's fixed delay.
+    /// The event queue channel on which packets that take the medium's fixed delay are scheduled.
     pub(super) channel: Option<ChannelId>,
     pub(super) counters: MediumCounters,
     pub(super) config: MediumConfig,

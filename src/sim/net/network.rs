@@ -89,10 +89,8 @@ pub struct Network {
     packet_events: PacketEventLog,
     /// The number of packets dropped for each host because its interface was down.
     missed: BTreeMap<ActorId, u64>,
-    /// Whether some host may have several interfaces.
-    ///
-    /// The flag is a conservative estimate. An interface sets it when its host's ID is not greater
-    /// than that of the previously added interface.
+    /// Whether any host might have more than one interface. If `false`, every host has at most one.
+    /// The flag can be `true` even though no host has several.
     multihomed: bool,
     started: bool,
     prefetch_history: PrefetchHistory,
@@ -497,13 +495,13 @@ impl Network {
         }
     }
 
-    /// Records that the packet in slot `index` has just been prefetched, and prefetches the
-    /// destinations of two earlier packets.
+    /// Prefetches the data that will be needed to deliver upcoming packets. Call this after
+    /// prefetching the packet in slot `index`.
     ///
-    /// Finding a destination takes three dependent reads: the packet, its entry in the address
-    /// table, and the interface. This method prefetches the address entry for one earlier packet,
-    /// and the interface for a still earlier one. If either packet has been freed in the meantime,
-    /// the hint is wasted but harmless.
+    /// Delivery reads the packet, then its entry in the address table, then the interface, and each
+    /// read depends on the previous one. The last two are therefore prefetched for packets that
+    /// were passed to earlier calls. Prefetching for a packet that has since been freed is
+    /// harmless.
     #[inline(never)]
     fn prefetch_addressees(&self, index: u32) {
         let [for_entry, for_interface] = self.prefetch_history.shift(index).map(|index| {

@@ -19,7 +19,7 @@ pub enum Carrier {
     Router(RouterId),
 }
 
-/// The links and routers that are down, and the number of packets that each has stopped.
+/// The links and routers that are down, and the number of packets lost because of each.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Outages {
     /// The failed links and routers, in order of failure.
@@ -86,11 +86,11 @@ impl Outages {
         *self.stopped.entry(carrier).or_default() += 1;
     }
 
-    /// Counts a packet that was dropped for lack of a route to subnet `to`. The drop is charged to
-    /// the failed link or router that cut the last route.
+    /// Counts a packet that was dropped because there is no route to subnet `to`. The drop is
+    /// attributed to the failed link or router that cut the last route.
     ///
-    /// `here` is the packet's location. For a subnet, this is the subnet's index. For a router,
-    /// this is the router's index plus the number of subnets.
+    /// `here` is the index of the subnet or router where the packet is. Subnets are numbered first,
+    /// followed by routers.
     #[cold]
     pub(super) fn count_stranded(&mut self, here: usize, to: SubnetId) {
         let parted = |island: &Vec<usize>| island[here] != island[to.0 as usize];

@@ -344,12 +344,12 @@ pub(super) struct PrefetchHistory {
 }
 
 impl PrefetchHistory {
-    /// Records the packet slot `index`, and returns the slots that were recorded 6 and 11 calls
-    /// ago.
+    /// Records a newly prefetched packet slot, and returns the slots recorded 6 and 11 calls
+    /// earlier.
     ///
-    /// The event loop prefetches a packet 16 events before the packet is needed. Delivery takes
-    /// three dependent reads: the packet, its address entry and its interface. Distances of 6 and
-    /// 11 give each read about a third of the available time.
+    /// Delivering a packet reads the packet, then its address entry, then its interface.
+    /// Prefetching begins 16 events ahead, so these distances give each of the three reads about a
+    /// third of that time.
     #[inline(always)]
     pub(super) fn shift(&self, index: u32) -> [u32; 2] {
         let count = self.count.replace(self.count.get().wrapping_add(1));

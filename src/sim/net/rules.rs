@@ -186,7 +186,7 @@ impl SideMembers {
         SideMembers { subnets: vec![subnet], hosts: Vec::new() }
     }
 
-    /// Creates a side that consists of `host` alone.
+    /// Creates one side of a network rule, such as a partition, that contains only `host`.
     pub fn host(host: ActorId) -> SideMembers {
         SideMembers { subnets: Vec::new(), hosts: vec![host] }
     }

@@ -13,11 +13,10 @@ use winstorm_base::{ChannelId, Event, SimDuration, prefetch};
 /// large enough to hide the latency of main memory.
 const AHEAD: usize = 16;
 
-/// The number of events by which prefetching runs ahead of the front of a channel when few events
-/// are pending.
+/// The prefetch distance, in events, that a channel uses when few events are pending.
 ///
-/// The data of so few events is already in the L2 cache. A short distance keeps prefetched data
-/// from being evicted from the small L1 cache before it is used.
+/// Their data is then already in the L2 cache. A short distance keeps prefetched data from being
+/// evicted from the small L1 cache before it is used.
 const AHEAD_CACHED: usize = 2;
 
 /// The maximum number of queued events that a new event may be inserted ahead of in its channel.
@@ -134,6 +133,9 @@ impl Channels {
     }
 
     /// Removes and returns the earliest event. At least one channel must be non-empty.
+    ///
+    /// `touch` may be called with a later event of the same channel, so that the caller can
+    /// prefetch its data.
     #[inline(always)]
     pub(super) fn pop(&mut self, mut touch: impl FnMut(&Event)) -> Event {
         let channel = self.heads[1].1;

@@ -38,10 +38,8 @@ const TOLERANCE: u64 = 4;
 /// The number of entries at which a bucket counts as crowded. Before sorting a crowded bucket, the
 /// queue considers switching to narrower buckets.
 const CROWDED_LEN: usize = 1024;
-/// The minimum number of events that must be executed before the bucket width may change again.
-///
-/// The same minimum applies to a change that is caused by events being scheduled into an already
-/// open bucket.
+/// The minimum number of events that must be executed between two changes of the bucket width,
+/// whatever causes the change.
 const REVIEW_MIN: u64 = 1024;
 /// The base-2 logarithm of the initial bucket width: 2^20 ns, about a millisecond.
 const SHIFT_FIRST: u32 = 20;
@@ -71,10 +69,13 @@ pub struct Merged {
     /// The index in `run` up to which events have been prefetched.
     prefetched: usize,
     run_begin: u64,
-    /// A time in nanoseconds before which no entry of an unopened bucket is due.
+    /// A lower bound, in nanoseconds, on the due time of every entry in the buckets that have not
+    /// been opened yet.
     horizon: u64,
-    /// The cached earliest entry among those that are not stored in buckets. These are events on
-    /// channels, and events and timers that were scheduled into an already open bucket.
+    /// The earliest entry that is stored outside the buckets, cached for quick access.
+    ///
+    /// An entry is stored outside the buckets if it is an event on a channel, or if its bucket was
+    /// already open when the entry was scheduled.
     side: SideHead,
     rings: Rings,
     chunks: Chunks,
@@ -83,12 +84,11 @@ pub struct Merged {
     late: BinaryHeap<Reverse<(u64, u64, u32, u32)>>,
     /// Newly scheduled events that have not yet been put into their buckets.
     ///
-    /// Batching the events here was measured to be faster. The address of an event's bucket is
-    /// known only late in a dispatch, so writing there at once delays the next dispatch. The end of
-    /// this list is known early.
+    /// Collecting events here and moving them in batches was measured to be faster than writing
+    /// each to its bucket at once.
     fresh: EventFifo,
-    /// The number of events that are in `fresh`, in an unopened bucket or still to be dispatched
-    /// from `run`.
+    /// The number of pending events that are stored in buckets or are waiting to be put into one.
+    /// This includes the undispatched events of the current bucket.
     stored: usize,
     /// The ranges of event slots that the current bucket occupies. The slots are freed once the
     /// whole bucket has been dispatched.
@@ -97,13 +97,13 @@ pub struct Merged {
     sorter: KeySorter,
     last: u64,
     pace: ExecutionStats,
-    /// The current upper limit on the number of events per bucket that the queue aims for. The
-    /// limit only decreases, so that the bucket width does not oscillate.
+    /// The upper bound on the number of events per bucket that the queue aims for when it tunes the
+    /// bucket width. The bound only decreases, so that the width does not oscillate.
     wanted_most: u64,
     tuning: Tuning,
 }
 
-/// Statistics on the self-tuning of a [`Merged`] queue.
+/// Statistics on how a [`Merged`] queue has adjusted the width of its buckets.
 #[derive(Copy, Clone, Default, Debug)]
 pub struct Tuning {
     /// The width of the finest buckets, in nanoseconds.
@@ -118,10 +118,10 @@ pub struct Tuning {
     pub late_most: usize,
 }
 
-/// The time, ID and source of the earliest queue entry that is not stored in a bucket.
+/// The time, ID and source of the earliest event or timer that is stored outside the buckets.
 ///
-/// Such an entry is either on a channel or was scheduled into a bucket that had already been
-/// opened.
+/// An entry is stored outside the buckets if it is on a channel, or if its bucket had already been
+/// opened when it was scheduled.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 struct SideHead {
     time: u64,
@@ -139,7 +139,7 @@ enum EventSource {
 
 const NO_SIDE: SideHead = SideHead { time: u64::MAX, id: u64::MAX, source: EventSource::Nowhere };
 
-/// Execution statistics since the bucket width was last reviewed.
+/// Statistics about the events executed since the queue last considered changing its bucket width.
 #[derive(Copy, Clone, Default, Debug)]
 struct ExecutionStats {
     buckets: u64,
@@ -147,10 +147,8 @@ struct ExecutionStats {
     executed: u64,
     /// The number of distinct times among the executed events.
     times: u64,
-    /// The number of late events executed. An event is late if it was scheduled into a bucket that
-    /// had already been opened.
-    ///
-    /// `late_together` adds up how many late entries were pending at each of these executions.
+    /// The number of executed events that were late. An event is late if it was scheduled into a
+    /// bucket after dispatch of that bucket had begun.
     late: u64,
     late_together: u64,
     /// The number of events and timers that were scheduled into a bucket that had already been
@@ -377,8 +375,8 @@ impl Merged {
         Tuning { width_ns: 1 << self.rings.shift(), ..self.tuning }
     }
 
-    /// Updates `side`, the cached earliest entry outside the buckets, if the entry with this `time`
-    /// and `id` comes before it.
+    /// Records the entry with the given `time` and `id` as the earliest entry outside the buckets,
+    /// if it precedes the one currently cached in `side`.
     #[inline(always)]
     fn offer(&mut self, time: u64, id: u64, source: EventSource) {
         if (time, id) < (self.side.time, self.side.id) {
@@ -386,10 +384,10 @@ impl Merged {
         }
     }
 
-    /// Recomputes `side`, the cached earliest entry outside the buckets.
+    /// Recomputes `side`, which caches the earliest pending event that is not stored in a bucket.
     ///
-    /// The candidates are the first event on any channel, and the first event and first timer that
-    /// were scheduled into an already open bucket.
+    /// Such an event is either on a channel, or is an event or timer that was scheduled after its
+    /// bucket had been opened.
     #[inline(always)]
     fn refresh_side_head(&mut self) {
         let (time, id) = self.channels.first();
@@ -452,8 +450,8 @@ impl Merged {
         self.last = time;
     }
 
-    /// Returns `true` if `what` refers to a timer that was cancelled after the current bucket was
-    /// sorted. `what` is the lower half of one of that bucket's sort keys.
+    /// Returns `true` if an entry of the current bucket is a timer that was cancelled after the
+    /// bucket was sorted. `what` identifies the entry, and is the lower 32 bits of its sort key.
     #[inline(always)]
     fn is_stale(&self, what: u32) -> bool {
         what & TIMER != 0 && !self.timers.is_in_run(what & !TIMER)
@@ -646,11 +644,10 @@ impl Merged {
         }
     }
 
-    /// Switches to narrower buckets if the bucket just loaded into `run` is crowded and narrower
-    /// buckets would split its entries.
+    /// Rebuilds the queue with narrower buckets if the bucket that was just opened holds too many
+    /// entries, and narrower buckets would spread them out.
     ///
-    /// Returns `true` if the queue was rebuilt. `run` is then empty, and the caller must open a
-    /// bucket again.
+    /// Returns `true` if the queue was rebuilt. The caller must then open a bucket again.
     #[cold]
     fn split_crowded_run(&mut self) -> bool {
         let count = self.run.len() as u64;

@@ -15,7 +15,8 @@ pub(crate) const BUCKETS: u64 = 1 << 9;
 const COARSER: u32 = 6;
 const NAMES: usize = BUCKETS as usize / 64;
 const MASK: usize = BUCKETS as usize - 1;
-/// The maximum number of rings. At the finest width of 2^2 ns, eight are needed to span 2^64 ns.
+/// The maximum number of rings in the timing wheel. Eight rings are enough to span 2^64 ns, even
+/// with the narrowest buckets (4 ns).
 const LEVELS_MAX: usize = 10;
 /// The base-2 logarithm of the minimum bucket width, 4 ns.
 pub(crate) const SHIFT_MIN: u32 = 2;
@@ -57,7 +58,8 @@ pub(crate) struct RingLevel {
 pub(super) struct Rings {
     /// The base-2 logarithm of the finest bucket width in nanoseconds.
     shift: u32,
-    /// The number of the first unopened bucket of the finest ring.
+    /// The number of the next bucket to be opened for dispatch, counted in the ring with the
+    /// narrowest buckets.
     next: u64,
     levels: Vec<RingLevel>,
 }
@@ -69,8 +71,9 @@ pub(super) struct BucketPosition {
     pub index: usize,
 }
 
-/// The contents of a bucket. The first element is the handle of the bucket's events in `Chunks`, or
-/// zero if there are none. The second holds the heads of the bucket's timer lists.
+/// The events and timers in one bucket of the queue. The first element is a handle to the events,
+/// which are stored in `Chunks`, or zero if there are no events. The second element holds the first
+/// entry of each timer list.
 pub(super) type BucketContents = (u32, Strands);
 
 impl RingLevel {
@@ -156,7 +159,7 @@ impl Rings {
         self.shift
     }
 
-    /// Returns the number of the first unopened bucket of the finest ring.
+    /// Returns the number of the next bucket to be opened, in the ring with the narrowest buckets.
     pub(super) fn next(&self) -> u64 {
         self.next
     }
@@ -210,7 +213,8 @@ impl Rings {
         &mut level.bags[index]
     }
 
-    /// Makes `timer` the head of its list in a bucket, and returns the previous head.
+    /// Puts `timer` at the head of the appropriate timer list in the bucket at `place`. Returns the
+    /// timer that was previously at the head.
     #[inline(always)]
     pub(super) fn replace_first(&mut self, place: BucketPosition, timer: u32) -> u32 {
         let level = &mut self.levels[place.level];
@@ -234,9 +238,9 @@ impl Rings {
 
     /// Opens the next non-empty bucket for dispatch, if that bucket begins at or before `end`.
     ///
-    /// As time advances, some wide buckets come within the range of a ring of narrower buckets.
-    /// Their contents are appended to `spill`, and the caller must put these entries back into the
-    /// rings.
+    /// Events far in the future are kept in wide buckets, which must be split into narrower ones as
+    /// their time approaches. The contents of such buckets are appended to `spill`, and the caller
+    /// must reinsert them.
     pub(super) fn open_next(&mut self, end: u64, spill: &mut Vec<BucketContents>) -> OpenOutcome {
         let levels = &mut self.levels;
         if let Some(number) = levels[0].next_used(self.next, levels[0].end) {
@@ -319,10 +323,12 @@ impl Rings {
 /// The result of [`Rings::open_next`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum OpenOutcome {
-    /// No bucket begins early enough. The next one begins at this time or later.
+    /// No bucket was opened, because none is due yet. The field is a lower bound on the start time
+    /// of the next bucket.
     Nothing(u64),
-    /// No bucket was opened, but the contents of some wide buckets were moved to `spill`. The
-    /// caller must put these entries back into the rings and call `open_next` again.
+    /// No bucket was opened yet, because the entries of some wide buckets must be redistributed
+    /// first. The entries have been moved to `spill`. The caller must reinsert them into the rings
+    /// and call `open_next` again.
     Moved,
     /// A bucket was opened.
     Bucket {

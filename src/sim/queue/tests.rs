@@ -7,7 +7,8 @@ use crate::trace::{Dispatched, Observer};
 use proptest::prelude::*;
 use winstorm_base::{ActorId, ChannelId, Event, Scheduler, SimDuration, SimTime, TimerId};
 
-/// A world in which each dispatch randomly schedules, arms, cancels and folds.
+/// A test world that reacts to each event with random scheduler calls. The calls schedule events,
+/// arm and cancel timers, and add values to the run's digest.
 struct Chaos {
     state: u64,
     actors: u32,
@@ -108,8 +109,8 @@ impl<K: Scheduler> Actors<K> for Chaos {
     }
 }
 
-/// Runs `world` in slices with interference from outside the loop, and returns everything
-/// observable about the run.
+/// Runs `world` in short time slices, and performs random actions on the kernel between the slices.
+/// Returns the dispatched events and the kernel state observed between the slices.
 fn chaos_on<Q: Queue>(mut world: Chaos, peek: bool) -> (Vec<Dispatched>, Vec<u64>) {
     let mut kernel = Engine::<Q>::new();
     for _ in 0..world.actors {

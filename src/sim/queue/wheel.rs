@@ -153,8 +153,8 @@ impl TimerWheel {
         (slot.previous != IDLE).then_some(SimTime(slot.time))
     }
 
-    /// Marks the timers in the lists `strands` as belonging to the bucket that is being dispatched.
-    /// Calls `each` with the number and deadline of every such timer.
+    /// Marks every timer in `strands` as being dispatched, and calls `each` with the timer's number
+    /// and deadline. `strands` holds the timer lists of the current bucket.
     #[inline(always)]
     pub(super) fn enter_run(&mut self, strands: Strands, mut each: impl FnMut(u32, u64)) {
         self.walk(strands, |wheel, timer| {
@@ -164,14 +164,15 @@ impl TimerWheel {
         });
     }
 
-    /// Moves each timer in the lists `strands`, which were taken from a bucket, into the bucket
-    /// where the timer now belongs.
+    /// Reinserts the timers that were taken out of a bucket, placing each in the bucket for its
+    /// deadline. `strands` holds the heads of their linked lists.
     pub(super) fn redistribute(&mut self, strands: Strands, rings: &mut Rings) {
         self.walk(strands, |wheel, timer| wheel.relink(timer, rings));
     }
 
-    /// Visits the timers of several lists round-robin, so that each list's next timer loads from
-    /// memory while the other lists are processed.
+    /// Calls `visit` for every timer in the linked lists that start at `strands`.
+    ///
+    /// The lists are traversed in turn, one timer at a time, to hide memory latency.
     #[inline(always)]
     fn walk(&mut self, strands: Strands, mut visit: impl FnMut(&mut Self, u32)) {
         let (mut heads, mut count) = ([NONE; STRANDS], 0);
@@ -233,23 +234,25 @@ impl TimerWheel {
         Some(Event { time, id, target: slot.target, payload: slot.payload })
     }
 
-    /// Returns the deadline and event ID of the earliest timer that was armed for an already open
-    /// bucket, if any.
+    /// Returns the deadline and event ID of the earliest late timer, if any. A timer is late if
+    /// dispatch of its bucket had already begun when the timer was armed.
     #[inline(always)]
     pub(super) fn first_late(&self) -> Option<(u64, u64)> {
         self.late.first().map(|late| (late.time, late.id))
     }
 
-    /// Returns the number of pending timers that were armed for an already open bucket.
+    /// Returns the number of pending late timers. A timer is late if it was armed after dispatch of
+    /// its time bucket had begun.
     pub(super) fn late(&self) -> usize {
         self.late.len()
     }
 
-    /// Fires the earliest timer that was armed for an already open bucket, and returns its event.
+    /// Fires the earliest late timer and returns its event. A timer is late if its bucket was
+    /// already open when the timer was armed.
     ///
     /// # Panics
     ///
-    /// Panics if there is no such timer.
+    /// Panics if there is no late timer.
     pub(super) fn pop_late(&mut self) -> Event {
         let timer = self.late[0].timer;
         self.remove_late(0);
@@ -323,9 +326,10 @@ pub(super) enum PreviousTimerState {
     Idle,
     /// In the list of a bucket.
     Linked,
-    /// The timer was in the bucket that is being dispatched. The timer's sort key stays in that
-    /// bucket and is skipped when dispatch reaches it.
+    /// The timer was in the bucket whose events are currently being dispatched. Its entry remains
+    /// in that bucket, but will be skipped.
     InRun,
-    /// The timer was in the heap of timers that were armed for an already open bucket.
+    /// The timer was in the heap of late timers, because it was armed after dispatch of its bucket
+    /// had begun.
     Late,
 }

@@ -94,8 +94,8 @@ pub struct SignatureTaken(pub Signature);
 struct BusHost {
     state: BusNodeState,
     powered: bool,
-    /// Whether the node's adapter terminates the bus, which works only while the node has power
-    /// (Q169414).
+    /// Whether the node's adapter provides the bus's electrical termination. Such termination works
+    /// only while the node has power (Q169414).
     terminates: bool,
     cable: bool,
     /// The value of the bus's `resets` counter at this node's most recent reset.
@@ -128,8 +128,9 @@ struct SharedDisk {
 /// A node's state for one disk.
 #[derive(Debug, Default)]
 struct NodeDiskState {
-    /// The time of one renewal of the disk reservation. Later renewals follow at the interval
-    /// `BusParams::renewal`. `None` if the node's driver is not renewing a reservation.
+    /// The starting point of the node's periodic renewals of its disk reservation. Renewals occur
+    /// at this time and every `BusParams::renewal` after it. `None` if the node is not renewing a
+    /// reservation.
     renewing_from: Option<SimTime>,
     /// The time of the next reservation renewal that has to be simulated. Renewals that cannot
     /// change anything are skipped.

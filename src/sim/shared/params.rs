@@ -74,8 +74,8 @@ pub struct BusQuirks {
     pub stale_mounts_go_on: bool,
     /// Whether the host adapter's BIOS resets the bus whenever its node boots (Q174795).
     pub bios_resets_bus: bool,
-    /// The number of times that a node can boot while another node has a disk reserved, before the
-    /// booting node loses that disk permanently. `None` disables the quirk.
+    /// The number of boots after which a node permanently loses access to a disk, or `None` to
+    /// disable this quirk. Only boots during which another node has the disk reserved are counted.
     ///
     /// The defect affects NT 4.0 before service pack 4. Q195636 gives the number only as "several".
     pub array_lost_after_boots: Option<u32>,
@@ -84,8 +84,8 @@ pub struct BusQuirks {
     ///
     /// Q256326 gives a limit of 26.
     pub disks_max: Option<usize>,
-    /// Whether volumes without a recognized file system are not dismounted, so that their cached
-    /// writes are lost (Q247065, NT 4.0 service pack 6).
+    /// Whether a node fails to dismount volumes that have no recognized file system. Writes that
+    /// are cached for such a volume are then lost (Q247065, NT 4.0 service pack 6).
     pub raw_not_dismounted: bool,
 }
 

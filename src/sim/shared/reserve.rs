@@ -10,7 +10,8 @@ use super::{
 use winstorm_base::SimTime;
 
 impl SharedBus {
-    /// Takes or renews a reservation. A refusal also ends the node's use of the volume: see [`FileError`].
+    /// Reserves `disk` for `node`, or renews the reservation. If the request is refused, the node
+    /// also loses access to the disk's volume; see [`FileError`].
     ///
     /// [`FileError`]: super::FileError::Lost
     pub fn reserve(&mut self, node: Initiator, disk: Signature, now: SimTime) -> BusAnswer<()> {
@@ -196,10 +197,9 @@ impl SharedBus {
 
     /// Checks that `node` may use the disk at index `i`.
     ///
-    /// Fails if the node cannot reach the disk or another node has reserved it. Also fails if
-    /// another node has mounted the volume since `node` did. The driver detects this because it
-    /// learns of each reset at its next command, and then checks which node mounted the volume
-    /// last.
+    /// Fails if the node cannot reach the disk, or if another node has reserved the disk. Also
+    /// fails if the node's mount is stale, which means that another node has mounted the volume
+    /// more recently.
     pub(super) fn admit(&mut self, i: usize, node: Initiator) -> Result<(), ScsiError> {
         let signature = self.disks[i].signature;
         self.reach(node, signature).and_then(|i| self.check_reservation(i, node))?;

@@ -85,7 +85,8 @@ pub enum MountError {
     /// The volume is already mounted, or being mounted, on this node.
     #[error("mounted already")]
     Already,
-    /// No mount is in progress on this node, because the disk was lost or the mount was abandoned.
+    /// The mount was cancelled before it finished, because this node lost the disk or abandoned the
+    /// mount.
     #[error("given up meanwhile")]
     GivenUp,
     /// The mount or check has not finished yet.
@@ -163,7 +164,7 @@ pub enum Flush {
 pub enum ResetScope {
     /// Every disk on the bus.
     Bus,
-    /// A single disk (a target reset, as sent by the Storport driver: KB 309186).
+    /// Only the disk with this signature. The Storport driver sends such target resets (KB 309186).
     Target(Signature),
 }
 
@@ -211,8 +212,8 @@ pub enum BusEventKind {
     LostDelayedWrite {
         /// The node whose cache held the data.
         node: Initiator,
-        /// The path of the file whose data was lost. Empty if the data was written under a
-        /// `DiskLease`, as a database's data is.
+        /// The path of the file whose data was lost. The path is empty for data that was written
+        /// through a `DiskLease`, such as a database.
         file: String,
         /// The number of bytes lost.
         bytes: u32,

@@ -30,11 +30,11 @@ pub(super) struct Volume {
     pub(super) damage: VolumeDamage,
     /// The files with an unreadable sector, each with that sector's offset.
     pub(super) unreadable: BTreeMap<String, u64>,
-    /// The node that mounted the volume most recently, or `None` if the volume has never been
-    /// mounted.
+    /// The most recent mount of the volume, as `(node, dismount time)`, or `None` if the volume has
+    /// never been mounted.
     ///
-    /// The second element is the time at which that node's dismount becomes durable. `None` there
-    /// means that the node has not dismounted the volume.
+    /// The dismount time is the time at which the dismount becomes durable. It is `None` if the
+    /// node has not dismounted the volume.
     in_use: Option<(Initiator, Option<SimTime>)>,
 }
 
@@ -260,10 +260,10 @@ impl SharedBus {
         }
     }
 
-    /// Ends all leases on the disk at index `i`.
+    /// Revokes all leases for direct access to the disk at index `i`.
     ///
-    /// Writes made under those leases that were not yet queued on the device are discarded, and are
-    /// reported as lost writes of `node`.
+    /// Any leased writes that have not yet been queued on the device are discarded and reported as
+    /// lost writes of `node`.
     pub(super) fn end_leases(&mut self, i: usize, node: Initiator, now: SimTime) {
         let bytes = self.disks[i].platter.end_leases();
         if bytes > 0 {
@@ -327,7 +327,8 @@ impl Volume {
         }
     }
 
-    /// Records that `node` has lost the volume, cancelling a dismount that is not yet durable.
+    /// Records that `node` has lost access to the volume. If the node's dismount has not reached
+    /// the disk by `now`, the volume stays marked as in use.
     pub(super) fn record_node_loss(&mut self, node: Initiator, now: SimTime) {
         if let Some((user, closed)) = &mut self.in_use
             && *user == node

@@ -34,8 +34,8 @@ pub struct Claim<'a> {
 pub enum Responder {
     /// A name server, which sets the recursion available (RA) bit in its responses.
     Server,
-    /// The host that holds the name, which leaves the recursion available (RA) bit clear in its
-    /// responses.
+    /// The host that holds the name. Such a host does not set the recursion available (RA) bit in
+    /// its responses.
     EndNode,
 }
 

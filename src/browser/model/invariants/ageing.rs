@@ -16,9 +16,10 @@ use winstorm_wire::NetbiosName;
 
 const PERIODS_MIN: u64 = 2;
 const PERIODS_MAX: u64 = 4;
-/// The shortest announcement period for which the expiry of list entries is checked. The check
-/// tolerates an error of one period. With a shorter period, that tolerance would not cover the
-/// several ten-second loop iterations that nmbd needs to publish a change.
+/// The shortest announcement period for which the expiry of list entries is checked.
+///
+/// The check allows an entry to expire one period early or late. That margin must cover the time
+/// that nmbd needs to publish a change, which is several ten-second iterations of its main loop.
 const PERIOD_MIN: SimDuration = SimDuration::from_mins(1);
 
 #[derive(Default)]

@@ -20,9 +20,11 @@ const OVERDUE_AFTER: SimDuration = SimDuration::from_mins(3);
 /// The time without election activity after which every candidate has either won or withdrawn. The
 /// value is five times the longest delay before an election frame.
 const ROUND_GAP: SimDuration = SimDuration::from_secs(15);
-/// If candidates compete again within this time after all of them gave up, the new round counts as
-/// part of the same election. The value is chosen because backup browsers without a master call a
-/// new election within a minute.
+/// The longest pause after which an abandoned election counts as resumed, rather than as a new
+/// election. An election is abandoned when all candidates have given up.
+///
+/// The value allows for backup browsers, which call an election within a minute if they have no
+/// master.
 const RESUMED_WITHIN: SimDuration = SimDuration::from_mins(2);
 /// The maximum number of rival pairs recorded per election.
 const PAIRS_MAX: usize = 4096;
@@ -33,11 +35,11 @@ pub(super) struct OpenElections(BTreeMap<Electorate, OpenElection>);
 #[derive(Default)]
 struct OpenElection {
     began: SimTime,
-    /// The last time that a candidate ranked itself above a rival.
+    /// The most recent time at which a candidate concluded that it outranks a rival.
     latest: Option<SimTime>,
-    /// The candidates that considered themselves better than a rival in the current round. The key
-    /// is `[candidate's name, rival's name]`, and the value is the candidate's host. Entries are
-    /// recorded only once the election is overdue.
+    /// The cases in the current round in which a candidate ranked itself above a rival. Maps
+    /// `[candidate's name, rival's name]` to the candidate's host. Entries are recorded only once
+    /// the election is overdue.
     outranks: BTreeMap<[NetbiosName; 2], HostRef>,
     is_reported: bool,
 }

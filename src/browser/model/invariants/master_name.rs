@@ -20,7 +20,7 @@ pub(super) struct PastWinners(BTreeMap<BrowserId, Tenure>);
 
 #[derive(Copy, Clone)]
 enum Tenure {
-    /// The browser won at this time and is registering the name.
+    /// The browser won the election at this time and is still registering the master browser name.
     Won(SimTime),
     Master,
     SteppedDown(SimTime, InterfaceId),

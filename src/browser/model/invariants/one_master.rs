@@ -80,7 +80,8 @@ impl RivalMasters {
         }
     }
 
-    /// Handles a rival's frame that reached a master.
+    /// Records that the master browser `id` received a frame from another master on the same subnet
+    /// and in the same workgroup.
     fn on_rival_frame(
         &mut self,
         at: SimTime,

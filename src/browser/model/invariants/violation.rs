@@ -22,7 +22,7 @@ pub(crate) const NAMES: [&str; 5] = [
 ];
 
 impl BrowserInvariant {
-    /// Returns the invariant's short name and its title in a verdict.
+    /// Returns the invariant's short name and the longer title under which its result is reported.
     pub(super) fn name_and_title(self) -> (&'static str, &'static str) {
         use BrowserInvariant::*;
         let title = match self {

@@ -63,7 +63,8 @@ static RECEIVED: Spec = spec(
 #[derive(Debug)]
 pub(super) struct PlannedDatagram(NetbiosName, NetbiosName);
 
-/// The datagrams that a condition counts, and the condition's location in the scenario file.
+/// A filter that selects the datagrams counted by a condition, by source and destination name. The
+/// filter also holds the condition's location in the scenario file.
 #[derive(Copy, Clone, Debug)]
 struct CountedDatagrams {
     from: Option<NetbiosName>,

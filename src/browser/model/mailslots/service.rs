@@ -28,8 +28,10 @@ const MAILSLOT: &[u8] = b"\\MAILSLOT\\NOTICE";
 /// The broadcast topic to which every mailslot program subscribes. A single topic covers all
 /// destination names, because only the first fragment of a datagram contains the name.
 const TOPIC: Topic = *b"\0mailslot reader";
-/// The ID of the NetBT lookup requests made for the first adapter. Other adapters add their index
-/// to it. A browser on the same host uses lower IDs, so the replies cannot be confused.
+/// The first request ID that the mailslot program uses for NetBT lookups. Each adapter uses this ID
+/// plus the adapter's index.
+///
+/// The value is high so that it cannot collide with the request IDs of a browser on the same host.
 const FIRST_REQUEST: u32 = u32::MAX - u8::MAX as u32;
 
 #[derive(Debug)]

@@ -30,7 +30,7 @@ pub(in crate::model) struct BrowserCensus {
     /// metrics, a server is identified by its index in this vector.
     pub names: Vec<NetbiosName>,
     server_of: BTreeMap<HostId, usize>,
-    /// The groups that have, or can get, a domain master.
+    /// The names of the workgroups and domains that have a domain master browser or could get one.
     domains: BTreeSet<NetbiosName>,
     /// The status of each browser, with the index of its electorate.
     statuses: BTreeMap<BrowserId, (BrowserStatus, usize)>,
@@ -41,9 +41,11 @@ pub(in crate::model) struct BrowserCensus {
 }
 
 impl ElectorateState {
-    /// Records that `server` starts (if `begins` is `true`) or stops announcing itself in the
-    /// electorate `there`. Returns `true` if this electorate's lists held stale entries for the
-    /// server that are now valid again.
+    /// Records that `server` starts (`begins` is `true`) or stops announcing itself on the subnet
+    /// and workgroup given by `there`.
+    ///
+    /// Returns `true` if stale entries for the server in this electorate's browse lists have become
+    /// valid again.
     fn announced(&mut self, server: usize, there: &Electorate, begins: bool) -> bool {
         let in_reach = self.spans_subnets || there.subnet == self.electorate.subnet;
         (there.group, &there.scope) == (self.electorate.group, &self.electorate.scope)
@@ -146,8 +148,8 @@ impl BrowserCensus {
         servers.into_iter().for_each(|it| self.stale_times.record_since(self.left_at[it], until));
     }
 
-    /// Returns the index of an electorate, creating it if necessary. A new one is initialized with
-    /// the servers already running.
+    /// Returns the index of an electorate (the hosts that elect one master browser). An unknown
+    /// electorate is added first, and is told about the servers that are already running.
     fn electorate_index(&mut self, is: &Electorate) -> usize {
         self.electorates.iter().position(|known| known.electorate == *is).unwrap_or_else(|| {
             let mut new = ElectorateState {

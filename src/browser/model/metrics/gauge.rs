@@ -10,11 +10,12 @@ const POINTS: u64 = 2_000;
 #[derive(Debug)]
 pub(super) struct ShareGauge {
     grain: u64,
-    /// The time of the last change and the current percentage, which is `None` while the
-    /// denominator is zero.
+    /// The time at which the percentage last changed, and its current value. The value is `None`
+    /// while the percentage is undefined because its denominator is zero.
     now: (SimTime, Option<f64>),
-    /// The accumulated values from which the mean is computed, up to the last change: the sum of
-    /// percentage multiplied by seconds, and the total number of seconds.
+    /// The running totals from which the time-weighted mean is computed, as
+    /// `(sum of percentage × seconds, total seconds)`. The totals cover the time up to the last
+    /// change.
     sum: (f64, f64),
     pub points: Vec<(f64, f64)>,
 }

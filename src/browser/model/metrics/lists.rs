@@ -14,12 +14,12 @@ pub(in crate::model) struct ListAudit {
     /// For each list, whether it contains each server.
     lists: BTreeMap<BrowserId, Vec<bool>>,
     servers: Vec<AuditedServer>,
-    /// The number of servers that belong in every list.
+    /// The number of servers that should currently appear in each browse list.
     wanted: u64,
     /// The total number of entries in all lists.
     entries: u64,
-    /// The number of entries, summed over all browse lists, that name a server which should be
-    /// listed there.
+    /// The total number of correct entries in all browse lists. An entry is correct if it names a
+    /// server that should be listed.
     right: u64,
     /// The number of entries for servers that are gone.
     stale: u64,
@@ -31,7 +31,8 @@ pub(in crate::model) struct ListAudit {
 struct AuditedServer {
     /// The number of lists that contain the server.
     copies: u32,
-    /// The number of the server's adapters that announce it on any subnet.
+    /// The number of the server's adapters that are sending announcements, whether or not those
+    /// announcements should reach the audited lists.
     anywhere: u16,
     /// The number of the server's adapters whose announcements should put the server into the
     /// audited browse lists.
@@ -39,11 +40,12 @@ struct AuditedServer {
 }
 
 impl AuditedServer {
-    /// Returns the four amounts that this server adds to the totals of its `ListAudit`.
+    /// Returns this server's contribution to the totals of its `ListAudit`, as
+    /// `[wanted, entries, right, stale]`.
     ///
-    /// The first is 1 if the server belongs in the browse lists, and the second is the number of
-    /// lists that contain it. The third is the number of those entries that are correct. The fourth
-    /// is the number that are stale because the server no longer announces itself.
+    /// `wanted` is 1 if the server belongs in the browse lists. `entries` is the number of lists
+    /// that contain the server. `right` counts the entries that are correct, and `stale` the
+    /// entries that remain after the server stopped announcing itself.
     fn counts(self) -> [u64; 4] {
         let (copies, wanted) = (u64::from(self.copies), u64::from(self.in_reach > 0));
         [wanted, copies, copies * wanted, copies * u64::from(self.anywhere == 0)]
@@ -88,9 +90,11 @@ impl ListAudit {
         all.filter(|(_, it)| it.copies > 0 && it.anywhere == 0).map(|(server, _)| server)
     }
 
-    /// Records that one of a server's adapters starts (if `begins` is `true`) or stops sending
-    /// announcements. Returns `true` if the lists held stale entries for the server that are now
-    /// valid again.
+    /// Records that an adapter of `server` has started or stopped sending announcements, depending
+    /// on `begins`. `in_reach` is whether those announcements should put the server in the audited
+    /// lists.
+    ///
+    /// Returns `true` if stale list entries for the server have become valid again.
     pub(super) fn announced(&mut self, server: usize, in_reach: bool, begins: bool) -> bool {
         let step = if begins { 1 } else { -1 };
         self.change(server, |it| {
@@ -104,17 +108,19 @@ impl ListAudit {
         self.lists.entry(id).or_insert_with(|| vec![false; self.servers.len()]);
     }
 
-    /// Stops tracking a browser's list. Returns the departed servers that were still in this list
-    /// and are now in none.
+    /// Stops tracking the browse list of browser `id`. Returns the departed servers for which this
+    /// was the last list that still contained them.
     pub(super) fn close(&mut self, id: BrowserId) -> Vec<usize> {
         let gone = self.listed(id, (0..self.servers.len()).map(|server| (server, false)));
         self.lists.remove(&id);
         gone
     }
 
-    /// Records that servers were added to (`true`) or removed from (`false`) a browser's list.
-    /// Returns the departed servers that these changes removed from the last list that contained
-    /// them.
+    /// Records changes to a browser's list. Each change is a server and a flag, which is `true` if
+    /// the server was added and `false` if it was removed.
+    ///
+    /// Returns the servers that have left the network and, as a result of these changes, no longer
+    /// appear in any list.
     pub(super) fn listed(
         &mut self,
         id: BrowserId,
@@ -147,9 +153,10 @@ impl ListAudit {
         matches!((before, after), ([.., stale], [.., 0]) if stale > 0)
     }
 
-    /// Records the current completeness and staleness of the browse lists. Completeness has no
-    /// value if `has_members` is `false`, which means that no host of the workgroup is running on
-    /// the subnet.
+    /// Records how complete and how stale the browse lists are at time `at`.
+    ///
+    /// `has_members` says whether any host of the workgroup is running on the subnet. If none is,
+    /// completeness is recorded as undefined.
     pub(super) fn sample(&mut self, at: SimTime, has_members: bool) {
         self.completeness.set(at, self.right, if has_members { self.whole() } else { 0 });
         self.staleness.set(at, self.stale, self.entries);

@@ -11,15 +11,18 @@ const ELECTION_GAP: SimDuration = SimDuration::from_secs(5);
 
 #[derive(Default, Debug)]
 pub(in crate::model) struct Mastership {
-    /// The number of adapters of running hosts in the electorate.
+    /// The number of members of the electorate (the hosts that elect one master browser). Only
+    /// running hosts count, once per adapter.
     pub members: u32,
     /// The masters that are not paused.
     pub masters: BTreeSet<BrowserId>,
-    /// The intervals in which the electorate had members but no master.
+    /// The intervals in which hosts that take part in this election were running, but none of them
+    /// was master.
     pub(super) vacant: Intervals,
     /// The intervals in which the electorate had several masters.
     pub(super) contested: Intervals,
-    /// The intervals in which each host was master, ordered by the host's first term.
+    /// The time intervals in which each host was master. The hosts are listed in the order in which
+    /// they first became master.
     pub(super) terms: Vec<(HostId, Intervals)>,
     electing_until: SimTime,
 }
@@ -50,7 +53,8 @@ impl Intervals {
 }
 
 impl Mastership {
-    /// Records whether a browser is master from `at` onwards. `members` must already be up to date.
+    /// Records that the browser `id` is or is not a master from time `at` onwards. The caller must
+    /// update `self.members` first.
     pub(super) fn set(&mut self, at: SimTime, id: BrowserId, is_master: bool) {
         let is_notable = if is_master { self.masters.insert(id) } else { self.masters.remove(&id) };
         if is_notable {

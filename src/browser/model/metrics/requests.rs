@@ -35,7 +35,8 @@ pub(in crate::model) struct BrowseRequests {
     /// are stored from each result, because thousands of hosts can each see thousands of names.
     looked_for: BTreeSet<NetbiosName>,
     open: BTreeMap<(HostId, u32), SimTime>,
-    /// For each host, the names from `looked_for` in its latest result, or the reason for failure.
+    /// The result of each host's latest browse request. A successful result contains only the
+    /// server names that are also in `looked_for`.
     pub latest: BTreeMap<HostRef, Result<BTreeSet<NetbiosName>, BrowseFailure>>,
     times: Distribution,
     ended: u64,

@@ -13,18 +13,19 @@ use winstorm_test_support::{FULL_SIZE, generated};
 const PAGE: &str = "results/browsers/reality.md";
 const SEEDS: u64 = if FULL_SIZE { 100 } else { 7 };
 
-/// A real-world value, which also determines how simulated values are compared with it.
+/// A value from real systems against which simulated results are checked. The variant determines
+/// how the comparison is made.
 #[derive(Copy, Clone)]
 enum Reference {
     /// Minimum, median and maximum in seconds, and the resolution of the underlying timer.
     Seconds([f64; 3], f64),
     /// A range, in seconds or as a count, that must contain the median.
     Between(f64, f64),
-    /// A worst case in seconds. The simulated maximum may exceed it by at most one timer step, and
-    /// must come within one announcement period of it.
+    /// The worst-case time in seconds. The longest simulated time may be at most one timer step
+    /// above this value, and at most one announcement period below it.
     Worst(f64),
-    /// The number of runs out of 100 in which a condition must hold, and a description of how often
-    /// it held in reality.
+    /// A required frequency. The first field is the number of runs out of 100 in which a condition
+    /// must hold. The second field describes how often the condition held on real systems.
     Share(u64, &'static str),
 }
 
@@ -33,7 +34,8 @@ const ELECTION: f64 = 2.0;
 /// Timer resolution of nmbd's idle loop, in seconds.
 const IDLE: f64 = 10.0;
 
-/// The rows of the table in insertion order, each with one value per seed.
+/// A table that compares simulated values with real measurements. Each row holds a name, the real
+/// measurement and one simulated value per seed.
 #[derive(Default)]
 struct Figures(Vec<(String, Reference, Vec<f64>)>);
 
@@ -50,7 +52,8 @@ impl Figures {
         self.note(what, Reference::Share(100, "always"), is_so.into());
     }
 
-    /// Records a value for which only one real measurement is known.
+    /// Records the simulated `value` in the row `what`, for comparison with the single real
+    /// measurement `real`. `step` is the resolution of the underlying timer in seconds.
     fn about(&mut self, what: &str, real: f64, step: f64, value: f64) {
         self.note(what, Reference::Seconds([real; 3], step), value);
     }

@@ -291,8 +291,8 @@ fn the_injected_bug_restores_keys_after_the_start() {
     assert_eq!(called(&lab, TOP, ResourceCall::Online).map(|at| at < online), Some(true));
 }
 
-/// A model of the thresholds and periods alone, which predicts a resource's node after each
-/// failure.
+/// A reference model that predicts which node hosts a resource after each failure. The model
+/// considers only the restart and failover thresholds and their periods.
 struct Model {
     restarts: Vec<SimTime>,
     failovers: Vec<SimTime>,

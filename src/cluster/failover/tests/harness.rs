@@ -44,7 +44,7 @@ pub(crate) struct Node {
     pub database: Database,
     /// The incarnation of the service. Events for an older incarnation are stale.
     pub incarnation: u32,
-    /// The incarnation in which the node became a member.
+    /// The value that `incarnation` had when the node last became a member of the cluster.
     joined: u32,
     pub up: bool,
     /// The number of entries of the global update order applied so far.
@@ -61,7 +61,7 @@ pub(crate) struct FailoverEnvironment {
     pub nodes: BTreeMap<NodeId, Node>,
     pub members: NodeSet,
     order: Vec<(NodeId, u32, Proposer, Update)>,
-    /// The entries of the update order whose proposer has been notified.
+    /// The indices in `order` of the updates whose result has been reported to the proposer.
     answered: BTreeSet<usize>,
     /// The upper bound of each delay in milliseconds, or zero for no delays.
     pub delay_ms: u64,
@@ -81,7 +81,7 @@ pub(crate) struct FailoverEnvironment {
     pub disks: BTreeMap<DiskId, NodeId>,
     pub updates: usize,
     requests: u32,
-    /// The node that the quorum follows, if set. Updates and messages between peers are never lost.
+    /// The node that currently owns the quorum, if any.
     pub quorum_owner: Option<NodeId>,
 }
 
@@ -275,7 +275,7 @@ impl FailoverLab {
         owners.next().map(|(&id, _)| id)
     }
 
-    /// Returns the state of a resource on its group's owner.
+    /// Returns the state of a resource, as seen by the node that owns the resource's group.
     pub(crate) fn state(&self, id: ResourceId) -> ResourceState {
         let group = self.config.resources[usize::from(id.0)].group;
         let Some(owner) = self.owner(group) else { return ResourceState::Offline };

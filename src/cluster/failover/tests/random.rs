@@ -64,7 +64,8 @@ fn random_config(rng: &mut RngStream) -> ClusterConfig {
 struct RandomRun {
     lab: FailoverLab,
     chance: RngStream,
-    /// The requests made, each with the node that received it and that node's incarnation.
+    /// The requests made so far, keyed by request number. Each value holds the node that received
+    /// the request and that node's incarnation number at the time.
     asked: BTreeMap<u32, (NodeId, u32)>,
     step_counts: BTreeMap<&'static str, usize>,
 }

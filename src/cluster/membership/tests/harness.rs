@@ -53,7 +53,7 @@ pub(super) type MembershipLab = Lab<MembershipHarness>;
 pub(crate) struct MembershipHarness {
     /// Nodes whose configuration differs from the common one.
     pub config_overrides: BTreeMap<NodeId, Arc<ClusterConfig>>,
-    /// Makes joins fail with an error when they are proposed.
+    /// An injected failure of proposed joins, as `(number of joins still to fail, error code)`.
     pub failing: Option<(u32, u32)>,
     pub nodes: Vec<LabNode>,
     /// The packet loss rate, in thousandths.
@@ -270,7 +270,8 @@ impl MembershipLab {
         }
     }
 
-    /// Takes the disk from a former holder, which notices the loss as soon as it runs again.
+    /// Records that `node` has lost the quorum disk. If the node is paused, it notices the loss
+    /// when it resumes.
     fn loses_disk(&mut self, node: NodeId) {
         let former = self.node(node.0);
         if former.up && former.paused {

@@ -187,8 +187,8 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
 /// Checks the dependencies and paths of a WINS or DHCP resource. The resource must depend on a
 /// disk, and its database and backup paths must be on such a disk.
 ///
-/// `has[0]` states whether the resource has the IP Address dependency that it needs. `has[1]`
-/// states the same for a Network Name.
+/// The resource must also depend on an IP Address and a Network Name. `has` states whether each of
+/// these two requirements is met, in that order.
 fn check_database(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,

@@ -236,8 +236,8 @@ pub(crate) fn dynamic_node_target(
     Some(target.ok_or(Reported))
 }
 
-/// Builds a target for the owner of `group`, or of the quorum if `group` is `None`. If `others` is
-/// set, the target is all other nodes.
+/// Builds a target that selects the node that currently owns `group`, or the quorum owner if
+/// `group` is `None`. If `others` is `true`, the target selects every node except that owner.
 fn read_owner(
     builder: &PlanBuilder<'_>,
     cluster: ClusterRef,

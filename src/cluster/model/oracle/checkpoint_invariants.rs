@@ -18,7 +18,7 @@ use winstorm_base::{SimDuration, SimTime};
 const SAVES_MAX: usize = 4096;
 /// The maximum number of unfinished writes that are remembered per node and checkpoint file.
 const OPEN_MAX: usize = 64;
-/// The longest delay with which a busy node may start a save that is due.
+/// The time by which a busy node may be late in starting to save a registry checkpoint.
 const SAVE_TOLERANCE: SimDuration = SimDuration::from_millis(100);
 
 /// The tracked state of a checkpoint file.
@@ -30,37 +30,39 @@ struct TrackedFile {
     open: BTreeMap<NodeId, Vec<u64>>,
     /// Whether the file's key is no longer watched.
     closed: bool,
-    /// The node that completed a save after it stopped watching the key, and the digest of the
-    /// saved content.
+    /// The final save that a node completed after it stopped watching the key, as the node and the
+    /// digest of the saved content.
     ///
-    /// The resource's next owner must restore either this content or content that the saving node
-    /// had started to write when it died.
+    /// The resource's next owner must restore this content. If the saving node died during another
+    /// write, the content of that write is also acceptable.
     given_up: Option<(NodeId, u64)>,
 }
 
 /// A condition on a checkpoint that must hold before a resource's code starts.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum StartPrecondition {
-    /// The checkpoint has a file, so its key must be restored, or event 1024 must report the
-    /// failure.
+    /// A checkpoint file exists. The registry key must be restored from that file, unless event
+    /// 1024 reports that the restore failed.
     Restored,
-    /// The checkpoint has no file, so its key must keep this content unless it is edited.
+    /// The checkpoint has no file to restore from, so the registry key must stay unchanged unless
+    /// it is edited. `digest` is the digest of the expected content.
     Kept { key: u64, digest: u64 },
 }
 
 /// The checker of one cluster's checkpoint invariants.
 #[derive(Debug, Default)]
 pub(super) struct CheckpointChecker {
-    /// The digests of the saved contents of each key.
+    /// For each registry key, the digests of all contents that have been saved.
     saved: BTreeMap<u64, BTreeSet<u64>>,
     files: BTreeMap<(ResourceId, u32), TrackedFile>,
     starting: BTreeMap<(NodeId, ResourceId), BTreeMap<u32, StartPrecondition>>,
     /// The last reported digest of each key on each node.
     content: BTreeMap<(NodeId, u64), u64>,
-    /// The deadline by which each changed key must be read for its save.
+    /// For each changed key on each node, the time by which the node must have begun to save the
+    /// key by reading it.
     unsaved: BTreeMap<(NodeId, u64), SimTime>,
-    /// The keys that a node stopped watching while they had unsaved changes. Each key must be saved
-    /// before its resource is offline.
+    /// The keys that still had unsaved changes when their node stopped watching them. The node must
+    /// save each of these keys before the key's resource goes offline.
     owed: BTreeSet<(NodeId, u64)>,
     /// Failed resources, whose keys need not be saved.
     failed: BTreeSet<(NodeId, ResourceId)>,
@@ -278,7 +280,9 @@ impl CheckpointChecker {
         }
     }
 
-    /// Records the preconditions for starting the code of a resource that is coming online.
+    /// Records that `resource` is coming online on `node`, and what must be true of its
+    /// checkpointed keys before its code starts. A key that has a checkpoint file must be restored
+    /// first, and a key without one must keep its contents.
     fn starts(&mut self, node: NodeId, resource: ResourceId, look: &dyn ClusterInspector) {
         if self.starting.contains_key(&(node, resource)) {
             return;
@@ -302,7 +306,8 @@ impl CheckpointChecker {
         self.starting.insert((node, resource), mine.iter().filter_map(first).collect());
     }
 
-    /// Checks the preconditions when a resource's code starts.
+    /// Checks the checkpointed registry keys of a resource that is starting. A key with a
+    /// checkpoint file must have been restored, and a key without one must be unchanged.
     pub(super) fn runs(&mut self, scene: &mut CheckContext, resource: ResourceId) {
         let CheckContext { node, look, .. } = *scene;
         let Some(before) = self.starting.remove(&(node, resource)) else { return };
@@ -352,8 +357,8 @@ impl CheckpointChecker {
     }
 }
 
-/// Returns the Knowledge Base article Q216064 if this version loads checkpoint files without
-/// checking them. The article explains why such a version may restore a partly written file.
+/// Returns `"Q216064"` if this Windows version may restore a partly written checkpoint file, and
+/// `None` otherwise. The string identifies the Knowledge Base article that documents the bug.
 fn torn(profile: &ClusterProfile) -> Option<&'static str> {
     (!profile.checkpoint_atomic).then_some("Q216064")
 }

@@ -61,7 +61,8 @@ pub struct ClusterViolation {
     pub at: SimTime,
     /// The name of the invariant.
     pub name: &'static str,
-    /// The article that documents this behaviour for the cluster's version, if any.
+    /// The Knowledge Base article that documents this violation as known behaviour of the cluster's
+    /// Windows version, if any.
     pub quirk: Option<&'static str>,
     /// A description of which node did what.
     pub detail: String,

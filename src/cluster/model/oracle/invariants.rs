@@ -32,11 +32,11 @@ pub(super) struct Invariants {
     pub violations: Vec<ClusterViolation>,
     updates: BTreeMap<u64, u64>,
     last_applied: BTreeMap<NodeId, u64>,
-    /// The digests, by sequence number, of changes that were confirmed while a node was down and
-    /// are therefore in the quorum log.
+    /// The digests of the confirmed changes that must be in the quorum log, by sequence number.
     ///
-    /// Nothing is logged while all nodes are up. The loss of such changes when all nodes lose power
-    /// at once is documented for every version (Q216064, Q217147).
+    /// Only changes that were confirmed while a node was down are included, because nothing is
+    /// logged while all nodes are up. In every version, unlogged changes can be lost if all nodes
+    /// lose power at once (Q216064, Q217147).
     committed: BTreeMap<u64, u64>,
     /// The quorum log that each node replayed when it formed the cluster.
     ///
@@ -44,30 +44,33 @@ pub(super) struct Invariants {
     /// replayed changes by sequence number.
     replayed: BTreeMap<NodeId, (u64, BTreeMap<u64, u64>)>,
     members: BTreeMap<NodeId, NodeSet>,
-    /// Whether a node was down when each update was first applied.
+    /// For each update, by sequence number, whether at least one node was down when the update was
+    /// first applied. Only such updates are checked for loss.
     logged: BTreeMap<u64, bool>,
     /// The deadlines by which nodes that were removed from the cluster must stop running a group.
     /// Each entry is `(deadline, group, new owner, former owner)`.
     release_deadlines: Vec<(SimTime, GroupId, NodeId, NodeId)>,
     /// The nodes that believe they hold the quorum disk.
     ///
-    /// Data disks are not tracked, because a node that has finished arbitration may take one from a
-    /// node that has not. The reservation then stops the latter from writing, which `one-writer`
-    /// checks.
+    /// Data disks are not tracked, because the winner of an arbitration may take a data disk from a
+    /// node that is still arbitrating. The winner's reservation then blocks the other node's
+    /// writes, which the `one-writer` invariant checks.
     holders: NodeSet,
-    /// The number of bus resets since each node began to challenge for the quorum disk.
+    /// For each node that is challenging for the quorum disk, the number of bus resets since its
+    /// challenge began, including its own reset.
     ///
-    /// The count includes the challenger's own reset. A second reset may have broken the
-    /// reservation of a live holder without the holder noticing.
+    /// After more than one reset, a running holder may have lost its reservation without noticing.
     resets: BTreeMap<NodeId, u32>,
-    /// The time until which the holder of the quorum disk may be unaware that a bus reset broke its
-    /// reservation. The key is the node that reset the bus, or `None` if a fault did.
+    /// The time until which the holder of the quorum disk may not know that a bus reset broke its
+    /// reservation. Each entry is keyed by the node that reset the bus, or by `None` for a reset
+    /// caused by a fault.
     ///
-    /// The holder finds out when it next renews the reservation. Until then, a node designated as
-    /// the owner can take the disk without a challenge.
+    /// The holder notices the reset when it next renews the reservation. Until then, a node that is
+    /// chosen as the new owner can take the disk without a challenge.
     unaware_until: BTreeMap<Option<NodeId>, SimTime>,
-    /// Pending checks on nodes that gave a new update the sequence number of an already confirmed
-    /// update. Such a node may not yet know that it is no longer a member.
+    /// The pending checks on nodes that reused the sequence number of a confirmed update for a new
+    /// update. The check is delayed because such a node may not yet know that it has been removed
+    /// from the cluster.
     ///
     /// Each entry is `(time of the check, node, sequence number)`.
     reused: Vec<(SimTime, NodeId, u64)>,
@@ -135,14 +138,15 @@ impl Invariants {
         self.violations.truncate(VIOLATIONS_MAX);
     }
 
-    /// Returns the article on unsafe arbitration if this version has that fault and an arbitration
-    /// has taken place.
+    /// Returns `"Q289863"` if an arbitration has taken place and this Windows version arbitrates
+    /// unsafely. The string identifies the Knowledge Base article that documents the bug.
     fn dispute(&self, profile: &ClusterProfile) -> Option<&'static str> {
         let is_unsafe = self.disputed && profile.arbitration_min.is_zero();
         is_unsafe.then_some("Q289863")
     }
 
-    /// Clears the `disputed` flag once every node is in the cluster and sees all nodes as members.
+    /// Marks the dispute over the quorum as over, if every node is in the cluster and sees all
+    /// nodes as members.
     fn settle(&mut self, plan: &ClusterPlan) {
         let all: NodeSet = plan.config.node_ids().collect();
         self.disputed &=

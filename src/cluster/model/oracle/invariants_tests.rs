@@ -89,8 +89,8 @@ struct History {
 }
 
 impl History {
-    /// Creates a cluster of three members with this profile. Its service resource has one
-    /// checkpoint, with a file.
+    /// Creates the history of a three-node cluster with the given profile. The cluster's `stock`
+    /// resource has one registry checkpoint, whose file already exists.
     fn new(profile: ClusterProfile) -> History {
         let none = |_: &str| Err(String::new());
         let plugins = Plugins::new(&[&WINS, &NBT, &NAMES, &COMMON, &REGISTRIES, &CLUSTER]).unwrap();
@@ -218,8 +218,8 @@ fn a_group_on_two_nodes_breaks_one_owner() {
     assert_eq!(story.violated(), ["one-owner"]);
 }
 
-/// Checks both outcomes after `start`: node B, which is no longer a member, either releases its
-/// group or keeps it.
+/// Checks that node B violates an invariant if it keeps its group after losing membership, and does
+/// not if it releases the group in time. `start` sets up the situation.
 fn has_to_give_up_in_time(start: impl Fn(&mut History)) {
     for gives_up in [true, false] {
         let mut story = History::w2k();
@@ -409,8 +409,10 @@ fn a_number_that_only_the_dead_have_used_is_given_out_again() {
     assert_eq!(story.violated(), [""; 0]);
 }
 
-/// A resumed node may reuse a confirmed number before it learns of its removal. If it remains a
-/// member, the change is lost.
+/// Checks that a node must stop in time if it reuses the sequence number of a confirmed update.
+///
+/// A node that was paused may reuse a number before it learns that it was removed from the cluster.
+/// If that node keeps running as a member, the confirmed update is lost.
 #[test]
 fn a_sleeper_that_gives_a_confirmed_number_to_another_change_has_to_stop_in_time() {
     for stops in [true, false] {
@@ -453,7 +455,11 @@ fn a_number_that_was_confirmed_is_not_given_to_another_change() {
     }
 }
 
-/// Updates 1 to 3 are logged while node 3 is down. Then all nodes lose power, and node 2 forms.
+/// Builds a history in which updates 1 to 3 are logged while node 3 is down, all nodes lose power,
+/// and node 2 forms a new cluster.
+///
+/// `replayed` lists the sequence number and digest of each update that node 2 replays. `has` is the
+/// sequence number that its database ends up with.
 fn form(profile: ClusterProfile, has: u64, replayed: &[(u64, u64)]) -> History {
     let mut story = History::new(profile);
     for node in [A, B] {
@@ -513,7 +519,8 @@ fn a_planned_move_brings_what_was_saved_last() {
     }
 }
 
-/// Oracle 1: a planned move saves pending changes even if the save delay has not elapsed.
+/// A planned move must save pending registry changes even if the save delay has not elapsed. A
+/// resource that has failed is exempt.
 #[test]
 fn a_change_that_is_given_up_is_saved_unless_its_resource_had_failed() {
     for (saves, fails, broken) in
@@ -535,8 +542,8 @@ fn a_change_that_is_given_up_is_saved_unless_its_resource_had_failed() {
     }
 }
 
-/// Oracle 1: an earlier write completes after the key was released, and the node dies during the
-/// final write.
+/// If a node dies during the final save of a key, the next owner may restore either that save or
+/// the one before it. Restoring any other state violates `saved-is-restored`.
 #[test]
 fn node_that_dies_during_release_leaves_its_last_save_or_the_one_before() {
     for (found, broken) in [(10, vec![]), (11, vec![]), (12, vec!["saved-is-restored"])] {
@@ -552,7 +559,8 @@ fn node_that_dies_during_release_leaves_its_last_save_or_the_one_before() {
     }
 }
 
-/// Oracle 2: a crash leaves the last completed save or one that was in progress.
+/// After a crash, the restored checkpoint must match either the last completed save or a save that
+/// was in progress.
 #[test]
 fn a_crash_leaves_a_state_that_was_saved() {
     for (found, broken) in [
@@ -573,7 +581,8 @@ fn a_crash_leaves_a_state_that_was_saved() {
     }
 }
 
-/// Oracle 2: a mixture of two states of the subtree, and the version that documents torn files.
+/// Restoring a key to contents that were never saved violates the `restored-was-saved` invariant.
+/// On NT 4.0, the violation is attributed to the known defect Q216064.
 #[test]
 fn a_mixture_is_no_saved_state() {
     for (profile, quirk) in

@@ -52,7 +52,8 @@ impl PartPath {
         self.part == KeyPart::Key && self.key.as_str().is_empty()
     }
 
-    /// Returns the part's full display name under the checkpointed key `key`.
+    /// Returns the name under which messages refer to this value, subkey or set of access rights.
+    /// The name includes `key`, the path of the checkpointed key that contains the item.
     pub(super) fn full_name(&self, key: &KeyPath) -> String {
         match &self.part {
             KeyPart::Value(_) => format!("{} in {key}", self.name()),

@@ -49,8 +49,9 @@ struct PartChange {
     at: SimTime,
     count: u64,
     after: PartContent,
-    /// The key's checkpoints whose resources this node owned when it made the change. The next
-    /// owner of such a resource continues from the content saved in the checkpoint.
+    /// The checkpoints of this key that belonged to resources on this node at the time of the
+    /// change. If such a resource moves, its next owner starts from the content saved in the
+    /// checkpoint.
     owned: Vec<CheckpointId>,
     saved: bool,
 }
@@ -59,8 +60,8 @@ struct PartChange {
 #[derive(Debug, Default)]
 struct KeyCopy {
     content: Option<RegKey>,
-    /// The changes since the key was last restored. Among the changes that have been saved, only
-    /// the latest change to each part of the key is kept.
+    /// The changes made since the key was last restored. To keep the list short, saved changes are
+    /// reduced to the latest one for each part of the key.
     changes: Vec<PartChange>,
 }
 
@@ -80,7 +81,7 @@ pub struct KeyLoss {
     key: KeyPath,
     place: PartPath,
     lost_content: PartContent,
-    /// The content that this part of the key has in place of the lost content.
+    /// The content that the affected value or subkey has now, after the change was lost.
     current_content: PartContent,
     /// The time at which the checkpoint was last saved.
     saved: Option<SimTime>,
@@ -90,20 +91,20 @@ pub struct KeyLoss {
 #[derive(Debug, Default)]
 pub(super) struct KeyTracker {
     listed: BTreeMap<CheckpointId, KeyPath>,
-    /// The database sequence number as of which `listed` was read.
+    /// The sequence number that the cluster database had when `listed` was read from it.
     sequence: u64,
     copies: BTreeMap<(NodeId, KeyPath), KeyCopy>,
     watched: BTreeSet<(NodeId, CheckpointId)>,
     /// The time at which each node last read a key for a save, by key number.
     read: BTreeMap<(NodeId, u64), SimTime>,
-    /// The checkpoint files being written, with the time their content was read and the cause of
-    /// the save.
+    /// The saves in progress, keyed by node and checkpoint. Each value holds the time at which the
+    /// registry key was read and the cause of the save.
     saving: BTreeMap<(NodeId, CheckpointId), (SimTime, SaveCause)>,
     saved: BTreeMap<CheckpointId, SimTime>,
-    /// The number of times each checkpoint has been saved because its key changed. The count
-    /// restarts when the timeline shows a restore, or a save with another cause.
+    /// The number of saves of each checkpoint that were caused by a change to its key. The count is
+    /// reset when the timeline reports a restore, or a save for any other reason.
     saves: BTreeMap<CheckpointId, u32>,
-    /// The nodes whose registry has changed at the current instant.
+    /// The nodes whose registry has changed at the current simulated time.
     touched: BTreeSet<NodeId>,
     pub losses: Vec<KeyLoss>,
     /// Findings about losses that have not been emitted yet.
@@ -215,8 +216,8 @@ impl KeyTracker {
         }
     }
 
-    /// Rereads the checkpoint lists from the database. Edits made while a key was not listed do not
-    /// count as losses.
+    /// Rereads from the cluster database which registry keys are checkpointed. Edits made to a key
+    /// while it was not checkpointed are never counted as lost.
     fn reloaded(&mut self, node: NodeId, now: &ClusterStateView) {
         let Some(service) = now.service(node) else { return };
         let database = service.database();
@@ -250,11 +251,10 @@ impl KeyTracker {
         keys
     }
 
-    /// Takes a node's current registry content as the baseline against which later changes are
-    /// detected. No change is recorded.
+    /// Accepts the current contents of a node's registry as the new baseline for detecting changes,
+    /// without recording a change.
     ///
-    /// This affects each checkpointed key that is the path `at`, or an ancestor or descendant of
-    /// it.
+    /// Only checkpointed keys at, above or below the path `at` are affected.
     fn reset_baseline(&mut self, node: NodeId, at: &KeyPath, now: &ClusterStateView) {
         for key in self.keys() {
             if key.is_within(at) || at.is_within(&key) {
@@ -334,11 +334,11 @@ impl KeyTracker {
         }
     }
 
-    /// Records the changes that are lost when `node` restores a checkpointed key or saves its own
-    /// copy of the key.
+    /// Records which changes to a checkpointed key are lost because the copy on `node` lacks them.
+    /// Called when `node` restores or saves the key.
     ///
-    /// A change made by a previous owner is lost if the copy on `node` lacks it. After a restore, a
-    /// change made by `node` itself is also lost if the copy lacks it.
+    /// Changes made by previous owners are always checked. Changes made by `node` itself are
+    /// checked only if `restored` is `true`.
     fn record_losses(
         &mut self,
         node: NodeId,
@@ -391,8 +391,8 @@ impl KeyTracker {
         }
     }
 
-    /// Records the remaining losses at the end of the run. These are changes that a resource's
-    /// former owner made after another node had taken over.
+    /// Records the registry changes that are still lost when the run ends. Such changes were made
+    /// by a resource's former owner after another node had taken over.
     pub(super) fn end(&mut self, now: &ClusterStateView) {
         for (node, id) in self.watched.clone() {
             self.record_losses(node, id, false, now);
@@ -401,8 +401,10 @@ impl KeyTracker {
 }
 
 impl KeyCopy {
-    /// Records a change to one part of the key. `filled` is `true` if the part is a new key whose
-    /// contents the following calls record.
+    /// Records that the value or subkey at `place` has changed to `after`.
+    ///
+    /// Pass `filled` as `true` for a newly created subkey whose contents will be recorded by
+    /// separate calls.
     fn changed(
         &mut self,
         at: SimTime,
@@ -435,7 +437,8 @@ impl KeyCopy {
         self.changes.push(change);
     }
 
-    /// Marks the changes up to `read` as saved, and returns a description of the newly saved ones.
+    /// Marks as saved all changes made at or before `read`, the time at which the key was read for
+    /// saving. Returns a description of the changes that had not been saved before.
     fn saved_until(&mut self, read: SimTime) -> String {
         let (mut event, mut seen) = (Vec::new(), BTreeSet::new());
         let mut changes = std::mem::take(&mut self.changes);

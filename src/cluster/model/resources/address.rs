@@ -43,7 +43,8 @@ impl ClusterHost {
         self.attached().any(|(r, _, _)| r == resource)
     }
 
-    /// Takes the address at the end of the ARP probes, or fails the resource.
+    /// Assigns the address of an IP Address resource to this node once the ARP probes have
+    /// finished. The resource comes online if this succeeds, and fails otherwise.
     pub(super) fn take_address(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
         match self.try_address(resource, cx) {
             Ok(()) => self.finish_online(resource),

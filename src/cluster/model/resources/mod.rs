@@ -63,12 +63,12 @@ enum DllPhase {
 #[derive(Debug)]
 pub(super) struct Dll {
     phase: DllPhase,
-    /// The sequence number of the latest call into the DLL. Work that an earlier call scheduled is
-    /// discarded.
+    /// The sequence number of the latest call into the DLL, used to recognize and discard work
+    /// scheduled by earlier calls.
     call: u32,
     code: DllBehavior,
-    /// The resource's configuration when it was last brought online. Property changes take effect
-    /// at the next start (SDK: private properties).
+    /// The configuration that the resource had when it was last brought online. Later changes to
+    /// its private properties take effect only at the next start, as the SDK documents.
     pub(super) config: ResourceConfig,
 }
 
@@ -285,14 +285,16 @@ impl ClusterHost {
         }
     }
 
-    /// Schedules the completion of the current call after `time`. A later call cancels it.
+    /// Schedules the pending online or offline call of `resource` to complete after the delay
+    /// `time`. The completion is ignored if the resource receives another call in the meantime.
     fn done_after(&mut self, resource: ResourceId, time: SimDuration, cx: &HostContext<'_>) {
         let Some(dll) = self.dll(resource) else { return };
         let (call, online) = (dll.call, dll.phase == DllPhase::Starting);
         self.later(cx.time() + time, ScheduledWork::Step { resource, call, online });
     }
 
-    /// Completes a call that `done_after` scheduled, unless a later call has superseded it.
+    /// Finishes bringing `resource` online or taking it offline. Does nothing if `call` is no
+    /// longer the most recent call to the resource.
     pub(super) fn complete_call(
         &mut self,
         resource: ResourceId,

@@ -28,7 +28,8 @@ impl ClusterHost {
         }
     }
 
-    /// Returns the NetBIOS-enabled addresses that a resource depends on and that this node holds.
+    /// Returns the IP address resources that `resource` depends on, directly or indirectly. Only
+    /// addresses that have NetBIOS enabled and that this node currently holds are included.
     fn addresses_below(&self, resource: ResourceId) -> Vec<ResourceId> {
         let mut below = self.dependency_closure(resource);
         below.retain(|r| self.attached().any(|(a, _, has_names)| a == *r && has_names));

@@ -16,8 +16,8 @@ use winstorm_sim::{HostContext, HostNotice, ServicePlacement, StopKind, same_pro
 
 /// `ERROR_RESOURCE_NOT_FOUND`: the disk, address or name that the server needs is missing.
 const MISSING_DEPENDENCY: ResourceFailure = ResourceFailure::number(5007);
-/// The program exited or could not be started. The resource's type determines what is logged (event
-/// 1042).
+/// The failure reported when a resource's program has exited or could not be started. The details
+/// that are logged depend on the type of the resource (event 1042).
 const ENDED: ResourceFailure = ResourceFailure::number(0);
 
 /// Extracts the program's file name from a command line, such as `mail.exe` from

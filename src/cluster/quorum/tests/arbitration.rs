@@ -107,7 +107,8 @@ fn an_owner_paused_longer_than_the_window_loses_to_one_winner() {
     }
 }
 
-/// For pauses of any length, there is never a second winner with a valid reservation.
+/// Two nodes never hold the quorum disk at the same time, however long a node is paused during
+/// arbitration.
 #[test]
 fn two_never_hold_the_quorum_whatever_the_pause() {
     for seed in seeds(400) {
@@ -140,8 +141,8 @@ fn a_hasty_challenger_is_caught() {
     assert!(two.count() > all / 4, "a live owner loses its quorum");
 }
 
-/// If challengers ignore each other's resets, a badly timed second reset takes the disk from a live
-/// owner.
+/// If two challengers ignore each other's bus resets, the second reset can be timed so that a
+/// running owner loses the quorum disk.
 #[test]
 fn two_challengers_need_to_mind_each_others_resets() {
     let mut profile = ClusterProfile::w2k(1);
@@ -172,8 +173,9 @@ fn the_owner_decides_at_once_on_nt40_and_after_the_shortest_time_on_w2k() {
     assert!(w2k >= SimDuration::from_secs(7) && w2k < SimDuration::from_secs(8), "{w2k}");
 }
 
-/// On NT 4.0, the quorum owner takes the other node's data disk while that node still believes it
-/// owns the disk, and that node takes it back by force (Q289863).
+/// On NT 4.0, two nodes can fight over a data disk (Q289863). The quorum owner takes the disk while
+/// the other node still believes that it owns the disk. The other node then takes the disk back by
+/// force.
 // cluster rule: quorum/two-writers
 #[test]
 fn the_window_of_nt40_is_open_and_that_of_w2k_is_closed() {
@@ -215,7 +217,8 @@ fn the_window_of_nt40_is_open_and_that_of_w2k_is_closed() {
     assert_eq!(fight(ClusterProfile::w2k(1)), (SimDuration::ZERO, true));
 }
 
-/// A node that boots with a dead interconnect takes the quorum from a running node (Q248663).
+/// On NT 4.0, a node that boots while the network between the nodes is down takes the quorum from
+/// the running node (Q248663).
 // cluster rule: quorum/booting-node
 #[test]
 fn a_booting_node_takes_the_quorum_on_nt40_only() {

@@ -38,8 +38,9 @@ fn half_of_the_nodes_form_nothing_unless_they_are_forced_to() {
     assert_eq!(four.lab.form(1, SWITCHES), Ok(()));
 }
 
-/// Another host's folder is enough to form. If that folder is lost, another node can form, and no
-/// regroup detects it.
+/// A node that formed the cluster by locking a majority of the shared folders must halt when it can
+/// no longer reach a majority. Otherwise a second node could form a cluster too, and no regroup
+/// would detect it.
 #[test]
 fn node_formed_with_folders_alone_stops_when_it_reaches_too_few() {
     let mut three = cluster(3, 1);
@@ -90,8 +91,8 @@ fn of_two_that_form_at_once_one_wins_at_most() {
     assert!(won as u64 > seeds(200).end / 10, "{won}");
 }
 
-/// Cuts the power of three nodes at each write, including replica writes. Any two hosts must then
-/// suffice to recover.
+/// Cuts the power to all three nodes at each write in turn, including writes to replicas. Checks
+/// that any two of the nodes are enough to recover.
 // cluster rule: quorum/replicas
 #[test]
 fn any_majority_of_replicas_holds_everything_that_was_logged() {
@@ -151,8 +152,8 @@ fn another_coordinator_goes_on() {
     assert_eq!(three.state(0), Some(1), "the checkpoint of the new coordinator");
 }
 
-/// A different host is down in each round. The newest replica of a majority is read, whatever the
-/// others hold.
+/// Checks that the cluster always reads the newest replica held by a majority of the hosts, even if
+/// other replicas are out of date. A different host is down in each round of the test.
 // cluster rule: quorum/replicas
 #[test]
 fn hosts_come_and_go_and_the_newest_replica_is_read() {

@@ -11,10 +11,11 @@ use crate::{ClusterProfile, NodeId, NodeSet, Part, Ticket};
 use proptest::prelude::*;
 use winstorm_base::{RngFactory, SimDuration, seeds};
 
-/// Runs a random history of a three-node cluster.
+/// Subjects a three-node cluster to random events and power cuts. Returns the number of times that
+/// the cluster was formed.
 ///
-/// After every power cut some node forms. It must recover a state that once existed and is no older
-/// than the last one that must survive.
+/// After each power cut, a random node forms the cluster again. The database that the node recovers
+/// must match an earlier state, and must contain every change that was required to survive.
 fn history(seed: u64, profile: &ClusterProfile) -> Result<u32, String> {
     let mut rng = RngFactory::new(seed).stream("history");
     let mut cluster = Cluster::new(3, profile.clone(), RngFactory::new(seed).stream("lab"));

@@ -19,7 +19,8 @@ pub(crate) const SWITCHES: StartSwitches = StartSwitches {
     account: 0,
 };
 
-/// A cluster of nodes with identical databases, and the model that it is compared with.
+/// A test cluster whose nodes have identical databases. The struct also tracks the expected
+/// database states, so that tests can check what a node recovers.
 pub(super) struct Cluster {
     pub lab: QuorumLab,
     members: NodeSet,
@@ -27,9 +28,10 @@ pub(super) struct Cluster {
     /// The digest of the database, indexed by the number of changes applied.
     states: Vec<u64>,
     changes: u32,
-    /// The number of changes that must survive any failure.
+    /// The number of database changes that the cluster must still have after any failure.
     pub must_survive: usize,
-    /// States that were logged but never applied: the digest and the number of changes before it.
+    /// The database states that were logged but never applied. Each entry holds the state's digest
+    /// and the number of changes that preceded the state.
     in_doubt: Vec<(u64, usize)>,
     /// The update sequence number, which also advances for updates that do not change the database.
     sequence: u64,
@@ -104,7 +106,8 @@ impl Cluster {
         members(self)
     }
 
-    /// Continues from the state that the forming node recovered, discarding all later states.
+    /// Updates the test's history of database states after a node has formed the cluster again.
+    /// `state` is the index of the state that the node recovered. All later states are discarded.
     pub(crate) fn continue_from(&mut self, state: usize) {
         let former = self.lab.nodes[self.owner].database.digest();
         if self.states[state] != former {
@@ -161,7 +164,9 @@ impl Cluster {
         self.take_over(left)
     }
 
-    /// Lets the first node in `left` win the quorum and continue with the rest.
+    /// Simulates a takeover by the surviving nodes in `left`. The lowest-numbered survivor
+    /// arbitrates for the quorum, and the survivors then become the new membership. Returns `true`
+    /// on success.
     fn take_over(&mut self, left: NodeSet) -> bool {
         let Some(next) = left.lowest() else { return false };
         let next = usize::from(next.0) - 1;
@@ -443,7 +448,8 @@ fn a_missing_or_damaged_checkpoint_has_the_documented_end() {
     }
 }
 
-/// A checkpoint restored from a backup that does not match the log is rejected (KB 257905).
+/// Checks that a checkpoint is rejected if it does not match the log, as when the checkpoint was
+/// restored from a backup (KB 257905).
 // cluster rule: log/checksum
 #[test]
 fn a_checkpoint_of_another_time_is_found_out() {
@@ -462,8 +468,8 @@ fn a_checkpoint_of_another_time_is_found_out() {
     assert_eq!(form(ClusterProfile::nt40(4)), Ok(()), "nobody looks before SP5");
 }
 
-/// Without the checksum, a damaged checkpoint destroys the node's local copy and then the other
-/// node's (Q216064).
+/// Checks that versions without a checksum load a damaged checkpoint. Loading it destroys the local
+/// copy of the database, first on one node and then on the other (Q216064).
 // cluster rule: log/checksum
 #[test]
 fn a_damaged_checkpoint_before_sp5_is_loaded_blindly() {
@@ -520,7 +526,8 @@ fn a_tombstone_makes_the_log_invalid() {
     assert_eq!(cluster.state(1), Some(0));
 }
 
-/// Changes made while bypassing the log are lost: a partition in time (KB 258078).
+/// Changes are lost if they are made while a start switch bypasses the quorum log. KB 258078
+/// describes this as a "partition in time".
 // cluster rule: log/switches
 #[test]
 fn start_switches_go_around_the_log() {
@@ -641,8 +648,8 @@ fn checkpoints_are_numbered_in_hexadecimal_and_one_is_kept() {
     assert_eq!(log::checkpoint_number(r"MSCS\chkBC1.tmp"), Some(0xBC1));
 }
 
-/// A change that is logged or skipped but not yet applied when a node goes down is missing from the
-/// checkpoint, so the new log must hold it.
+/// Checks that a change survives a checkpoint that is taken before the change is applied. The
+/// checkpoint lacks such a change, so the new log must contain it.
 #[test]
 fn a_change_on_its_way_survives_a_checkpoint() {
     for all_up in [true, false] {
@@ -668,8 +675,8 @@ fn a_change_on_its_way_survives_a_checkpoint() {
     }
 }
 
-/// A checkpoint that starts while a change is logged but not yet applied lacks that change, so the
-/// new log must hold it.
+/// The new log must contain a change that was logged, but not yet applied, when a checkpoint
+/// started. The checkpoint itself does not include such a change.
 #[test]
 fn a_change_that_is_applied_during_a_checkpoint_is_in_the_new_log() {
     let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3).expect("it forms");
@@ -692,15 +699,17 @@ fn a_change_that_is_applied_during_a_checkpoint_is_in_the_new_log() {
     assert_eq!(cluster.state(2), Some(1));
 }
 
-/// The progress that the other nodes made after removing a paused node from the membership.
+/// The kind of work that the rest of the cluster did while one node was paused and no longer a
+/// member.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum MissedProgress {
     /// The others made one change.
     Change,
-    /// The others confirmed a change that was already in the log when they removed the node.
+    /// The remaining nodes confirmed a change that was already in the log when they removed the
+    /// paused node.
     Confirmation,
-    /// The others formed again with fewer changes than the paused node has, because changes were
-    /// not logged, and continued from there.
+    /// The other nodes formed the cluster again from a database older than the paused node's, and
+    /// continued from there. Their database was older because some changes had not been logged.
     LessThanItHas,
 }
 
@@ -738,8 +747,9 @@ fn node_that_missed_a_change_while_paused_halts() {
     }
 }
 
-/// A record from the survivor's own epoch was merely in flight and never confirmed, so the survivor
-/// continues.
+/// A surviving node does not halt when it finds a logged change that the dead quorum owner never
+/// completed. The change dates from the survivor's own membership epoch, so it was still in
+/// progress and was never confirmed.
 #[test]
 fn a_change_that_a_dead_owner_was_making_halts_no_node() {
     let mut cluster = Cluster::formed(4, ClusterProfile::w2k(4), 3).expect("it forms");
@@ -763,7 +773,8 @@ fn a_change_that_a_dead_owner_was_making_halts_no_node() {
     assert!(cluster.alive());
 }
 
-/// A key was removed from the checkpoint list, and the quorum owner died before deleting its file.
+/// If the quorum owner dies after a checkpoint is removed from the database but before its file is
+/// deleted, the next quorum owner deletes the file.
 #[test]
 fn unlisted_files_are_deleted_by_the_next_quorum_owner() {
     for forms in [true, false] {
@@ -790,8 +801,8 @@ fn unlisted_files_are_deleted_by_the_next_quorum_owner() {
     }
 }
 
-/// Nothing is logged while the quorum is being released, because the next owner has the change. The
-/// last node has no successor, so it must refuse the change.
+/// The last node of a cluster must refuse database changes while it releases the quorum. Changes
+/// are not logged during a release, and there is no other node to keep them.
 #[test]
 fn the_last_node_takes_no_change_while_it_gives_the_quorum_back() {
     for (alone, stops, result) in [
@@ -814,8 +825,9 @@ fn the_last_node_takes_no_change_while_it_gives_the_quorum_back() {
     }
 }
 
-/// Only the owner dies, either in the middle of an append or after logging a change that no other
-/// node has.
+/// Checks that an unfinished change is undone when the quorum owner dies and the other nodes
+/// survive. The owner dies either while appending to the log, or after logging a change that no
+/// other node has received.
 // cluster rule: log/same-number
 #[test]
 fn what_a_dead_owner_left_half_done_is_undone() {

@@ -7,16 +7,19 @@
 use crate::lab::{holds, run_seed};
 use std::collections::BTreeMap;
 
-/// A scenario in which the key's values A and Z, which are sectors apart, both hold 1, then 2,
-/// then 3. A save begins half a second after the change and takes about 10 ms, or 20 ms if a new
-/// file replaces the old one.
+/// A scenario that sets two values of a checkpointed key, A and Z, first to 1, then to 2, then
+/// to 3. The two values lie in different disk sectors.
+///
+/// The key is saved half a second after each change. A save takes about 10 ms, or 20 ms if it
+/// replaces the old file with a new one.
 const SCENARIO: &str = include_str!("data/checkpoint_cuts_scenario.toml");
 
-/// The power cuts to test: milliseconds after the change to 2, the preceding state, and a
-/// multiplier for the number of seeds.
+/// The power cuts to test, as `(time, previous value, seed multiplier)`.
 ///
-/// The seed determines what is torn, and most cuts tear nothing. The change to 3 follows two
-/// seconds after the change to 2.
+/// The test changes the registry values from 1 to 2, and two seconds later to 3. The time is in
+/// milliseconds after the first change. The previous value is the one saved before the change that
+/// the cut affects. Some cuts are run with more seeds, because the seed determines which writes are
+/// torn and most runs tear none.
 const CUTS: [(u32, u32, u64); 8] = [
     (490, 1, 1),
     (506, 1, 10),
@@ -28,7 +31,8 @@ const CUTS: [(u32, u32, u64); 8] = [
     (2540, 2, 1),
 ];
 
-/// Returns the scenario with a power cut `at` milliseconds after 00:06.
+/// Returns the text of the test scenario. The power is cut `at` milliseconds after the 6-minute
+/// mark, which is when the registry values change to 2.
 fn scenario_text(host: &str, cluster: &str, at: u32) -> String {
     let at = format!("{}s {}ms", at / 1000, at % 1000);
     let mut text = SCENARIO.replace("HOST", host).replace("CLUSTER", cluster).replace("AT", &at);
@@ -67,8 +71,10 @@ data = {number}
     text
 }
 
-/// Runs every cut and counts the outcomes. A key consists of the two restored values, relative to
-/// the preceding state, and whether a violation was reported.
+/// Runs the scenario for every power cut in `CUTS`, and counts how often each outcome occurs.
+///
+/// An outcome is a tuple. The first two fields are the restored values `A` and `Z`, each minus its
+/// value in the preceding state. The third is `true` if a violation was reported.
 fn sweep(host: &str, cluster: &str, times: u64) -> BTreeMap<(u32, u32, bool), u32> {
     let mut seen = BTreeMap::new();
     for (at, before, seeds) in CUTS {

@@ -177,7 +177,9 @@ fn listed(lab: &HandmadeWorld, host: u32) -> usize {
     part.service().expect("its service runs").database().all_checkpoints().len()
 }
 
-/// Sends the request to each node in turn: the quorum owner, and the node that has only the list.
+/// Deleting a resource removes its checkpoint entries and files. The test is run once with the
+/// request sent to the quorum owner, and once with it sent to a node that has the list of
+/// checkpoints but not the files.
 // cluster rule: checkpoint/deleted
 #[test]
 fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {

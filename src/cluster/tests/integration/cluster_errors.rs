@@ -6,8 +6,8 @@
 use crate::lab;
 use winstorm_test_support::diagnostics;
 
-/// A valid cluster that the test cases modify or extend. Appended text continues with a further
-/// resource.
+/// A valid cluster scenario that the test cases modify or extend. A test can define an additional
+/// resource by appending text.
 const BASE: &str = include_str!("data/cluster_errors_base.toml");
 
 /// A `.reg` text with three errors.

@@ -37,9 +37,10 @@ fn the_same_seed_gives_the_same_cluster_twice() {
     assert_eq!(run_file(&[]).digest, run_file(&[]).digest);
 }
 
-/// Node 2 moves the quorum during a regroup that depends on its having won the quorum. If it
-/// released the disk immediately, the other half of the partitioned cluster would win the quorum
-/// too.
+/// Checks that the quorum has only one owner if it is moved during a regroup.
+///
+/// In this run, node 2 has won the quorum in a partitioned cluster and moves it before the regroup
+/// ends. If node 2 released the disk immediately, the other partition would win the quorum too.
 #[test]
 fn a_quorum_that_is_moved_in_the_middle_of_a_regroup_has_one_owner() {
     let file = Path::new("scenarios/cluster/swarm-four-nodes.toml");

@@ -28,7 +28,7 @@ use winstorm_wire::{CodePage, NameError};
 pub(crate) const CLUSTER_GROUP: GroupId = GroupId(0);
 /// The group that contains the application.
 pub(crate) const APP_GROUP: GroupId = GroupId(1);
-/// The resource IDs, starting with the quorum disk.
+/// The resource ID of the quorum disk.
 pub(crate) const QUORUM_DISK: ResourceId = ResourceId(0);
 pub(crate) const CLUSTER_ADDRESS: ResourceId = ResourceId(1);
 pub(crate) const APP_DISK: ResourceId = ResourceId(3);
@@ -386,7 +386,7 @@ impl HandmadeWorld {
         (0..count).all(|r| self.state(ResourceId(r)) == ResourceState::Online)
     }
 
-    /// Returns the value of the program's counter on `host`.
+    /// Returns the `Count` value that the test program keeps in the registry of `host`.
     pub(crate) fn count(&self, host: u32) -> Option<u32> {
         let registry = self.world().host(HostId(host)).system().expect("a system").registry();
         registry.get(&key(), "Count").and_then(Value::as_dword)

@@ -100,8 +100,9 @@ within = "5min"
     assert!(metric(&seen, "server.names.pulls").is_some_and(|pulls| pulls > 0.0));
 }
 
-/// A lookup of a network name is evaluated like any other. While the resource is online, an answer
-/// is correct and no answer is a failure; while it is offline, the name is correctly absent.
+/// Checks that lookups of a cluster's network name are evaluated like other lookups. While the
+/// resource is online, an unanswered lookup counts as a failure. While the resource is offline, an
+/// unanswered lookup is the correct result.
 #[test]
 fn lookups_of_network_names_are_evaluated() {
     let added = r#"
@@ -140,8 +141,9 @@ fn its_service_is_started_and_stopped_by_its_cluster() {
     assert!(read(&scenario_text("10.1.0.50", step)).is_ok());
 }
 
-/// Each node has its own registry. The settings of the node on which the server was set up move
-/// with the server; that node is the group's preferred owner, or else the first node.
+/// A clustered WINS server takes its registry settings with it when it moves, although each node
+/// has its own registry. The settings come from the group's preferred owner, or from the first node
+/// if there is none.
 #[test]
 fn it_follows_the_registry_of_the_node_that_runs_it() {
     let node = |number: u32, seconds: u32| {

@@ -55,7 +55,8 @@ fn found(result: &RunResult) -> String {
     Vec::from_iter(said).join(" ")
 }
 
-/// Returns the result of one lookup at 15 minutes, and its duration in seconds.
+/// Runs a scenario that looks up `name` 15 minutes after the start. Returns the result of the
+/// lookup and its duration in seconds.
 fn look_up(profile: &str, more: &str, name: &str) -> (String, f64) {
     let result =
         run(&(with_context(profile, more) + &asks("15min", name)).replace("'2h'", "'20min'"));

@@ -17,7 +17,8 @@ use winstorm_wire::name_service::PORT;
 /// The `Effects` implementation for one address of a simulated host.
 pub(super) struct SimulatedEffects<'a, 'd> {
     pub(super) cx: &'a mut HostContext<'d>,
-    /// The number and interface of an additional address, or `None` for the host's own.
+    /// The additional address that these effects act for, given as its number and its interface.
+    /// `None` stands for the host's own address.
     pub(super) extra_address: Option<(u16, InterfaceId)>,
     /// The WINS service, if it runs at this address.
     pub(super) wins: Option<&'a mut WinsPart>,
@@ -27,8 +28,8 @@ pub(super) struct SimulatedEffects<'a, 'd> {
 /// The actions to perform after the state machines have returned.
 #[derive(Default)]
 pub(super) struct FollowUps {
-    /// Inputs to pass to the WINS server afterwards. They report the results of the server's
-    /// requests that completed immediately, such as a refused connection.
+    /// Inputs to pass to the WINS server after it returns. Each reports the result of a request
+    /// that completed immediately, such as a refused connection attempt.
     pub(super) inputs: Vec<WinsInput<'static>>,
     /// Whether the server has crashed.
     pub(super) failed: bool,

@@ -122,9 +122,9 @@ impl NetbiosNameService {
         seat.map_or(AddressSlot::Own, AddressSlot::Extra)
     }
 
-    /// Calls `input` with the NetBT client and WINS server at the address `at`. Then handles the
-    /// consequences, such as passing results back to the server, scheduling a commit, or dealing
-    /// with a crash or shutdown.
+    /// Runs the closure `input` on the NetBT client and WINS server of the address `at`, and then
+    /// performs any resulting work. Such work includes passing results back to the server,
+    /// scheduling a commit, and handling a crash or shutdown.
     fn act(
         &mut self,
         at: AddressSlot,
@@ -188,8 +188,9 @@ impl NetbiosNameService {
         learnt.map_or_else(|| set.clone(), |learnt| learnt.0.clone())
     }
 
-    /// Returns the configuration `set` with the node type and scope from the DHCP lease applied. A
-    /// node type or scope that is configured on the host itself is kept.
+    /// Returns the NetBT configuration that results from applying the DHCP lease's node type and
+    /// scope to `set`. A node type or scope that is configured on the host takes precedence over
+    /// the lease.
     fn config(&self, set: Arc<NbtConfig>, cx: &mut HostContext<'_>) -> Arc<NbtConfig> {
         let Some((_, node_type, scope)) = self.from_lease.as_deref() else { return set };
         let node_type = if set.keeps_node_type { set.node_type } else { *node_type };

@@ -33,7 +33,8 @@ use winstorm_scenario::{
 };
 use winstorm_wire::NameError;
 
-/// The plugin for the parts that NetBT and WINS share.
+/// The plugin for the functionality that the NetBT client and the WINS server share, such as the
+/// name service port.
 pub static NAMES: Plugin = Plugin {
     ports: &[Port::Udp(winstorm_wire::name_service::PORT)],
     keywords: Keywords {
@@ -145,7 +146,7 @@ static KEYS: &[ContributedKeys] = &[
     },
 ];
 
-/// The selector names for all hosts that run their own WINS server.
+/// The two spellings of the selector for all hosts that run their own WINS server.
 const SERVERS: [&str; 2] = ["wins-servers", "wins servers"];
 
 struct NameSetup;

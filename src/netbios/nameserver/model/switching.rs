@@ -9,7 +9,7 @@ use winstorm_sim::{HostContext, HostState, Service};
 use winstorm_wire::name_calls::{LookupOutcome, NameCall, NameReply};
 use winstorm_wire::name_notices::NetbiosSwitched;
 
-/// The reasons why NetBIOS is switched off, and the progress of switching it off.
+/// Tracks why NetBIOS is disabled on a host and how far NetBT has got in stopping.
 #[derive(Copy, Clone, Default, Debug)]
 pub(super) struct NetbiosSwitch {
     pub manually: bool,

@@ -18,9 +18,9 @@ use winstorm_sim::disk::{DiskFile, PAGE_BYTES};
 
 /// The number of pages to which each commit writes its commit number.
 ///
-/// After a crash, a commit counts as complete only if all these pages have its number. An
-/// interrupted commit therefore rarely survives by accident. This imitates `redb`, which needs
-/// every page that its checksums cover.
+/// After a crash, a commit counts as complete only if all these pages contain its number, so an
+/// interrupted commit rarely survives. This imitates `redb`, which accepts a commit only if all its
+/// checksummed pages were written.
 const MARKS: u64 = 4;
 /// The number of recently rewritten names that the store remembers. A remembered name that changes
 /// again before the commit is counted only once in the estimate of disk writes.
@@ -39,7 +39,8 @@ pub struct TableStore {
     undo: Outbox<StoreOp>,
     /// Number of records changed since the last commit.
     changed: u64,
-    /// The names of the existing records that were most recently rewritten since the last commit.
+    /// The names of the records most recently overwritten since the last commit. The list keeps
+    /// repeated writes to one record from counting as separate changes.
     rewritten: VecDeque<[u8; 16]>,
     /// The undo operations of each commit that is not yet known to be durable.
     in_flight: Vec<Outbox<StoreOp>>,
@@ -208,7 +209,8 @@ impl FileShape {
     /// The number of bookkeeping pages that every commit writes. They hold `redb`'s list of tables
     /// and its list of free pages.
     const PAGES_ALWAYS: u64 = 4;
-    /// The largest number of leaves for which the tree stays in the cache.
+    /// The largest number of leaf pages with which the database's whole B-tree is assumed to fit in
+    /// the cache.
     const LEAVES_CACHED: u64 = 8;
     const SYNCS_AT_START: u32 = 5;
     const BYTES_AT_CREATION: u64 = 1032 << 10;
@@ -223,12 +225,14 @@ impl FileShape {
         SMALLEST * (self.0 * 200).div_ceil(SMALLEST).next_power_of_two()
     }
 
-    /// Returns the number of pages read at startup, when every page is checked.
+    /// Returns the number of database pages that the server reads when it checks the whole file at
+    /// startup.
     fn read_at_start(self) -> u64 {
         10 + self.leaves() * 11 / 10
     }
 
-    /// Returns the number of pages `(read, written)` when `changed` records change.
+    /// Estimates the disk I/O of a commit that changes `changed` records. Returns the number of
+    /// pages read and the number of pages written.
     fn page_io(self, changed: u64) -> (u64, u64) {
         // A host's three names are adjacent, but a neighbouring page is usually written too.
         let k = u128::from((changed.saturating_sub(1) * 4 / 5).max(1));

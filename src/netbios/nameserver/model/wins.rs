@@ -47,7 +47,8 @@ pub(super) struct WinsPart {
     path: String,
     pub(super) store: SimulatedStore,
     pub(super) stopped: Option<ServiceStop>,
-    /// The service's cluster resources, if it is clustered and this node owns it.
+    /// The cluster resources on which the WINS service runs. `None` unless the service is clustered
+    /// and this node currently owns it.
     pub(super) place: Option<ServicePlacement>,
     /// When the disk completes the commit in progress.
     written_at: SimTime,
@@ -372,7 +373,7 @@ impl NetbiosNameService {
         }
     }
 
-    /// Discards everything that the service held in memory.
+    /// Discards the in-memory state of the WINS service.
     pub(super) fn discard_wins(&mut self, cx: &mut HostContext<'_>) {
         let server = self.wins_name_host_mut().remove_server();
         let Some(part) = &mut self.wins else { return };

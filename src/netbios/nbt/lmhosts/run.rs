@@ -13,8 +13,8 @@ pub(super) struct MappingRun {
     pub lines: Vec<(LmhostsMapping, u32)>,
     /// Total number of `#PRE` lines.
     pub preloads: u32,
-    /// An index for finding the lines that mention a name. Each entry is a name, with its suffix
-    /// replaced by `<20>`, and a position in `lines`.
+    /// An index from names to positions in `lines`. Names are stored with the suffix `<20>`
+    /// regardless of their actual suffix.
     index: BTreeSet<(NetbiosName, usize)>,
 }
 

@@ -251,7 +251,8 @@ pub(crate) fn querying_hosts(builder: &mut PlanBuilder<'_>, table: &Table) -> Ve
     if clients.is_empty() { servers } else { clients }
 }
 
-/// Creates the unconfigured client of a version. `word` is the version's name in the scenario file.
+/// Returns the default NetBT client settings for an operating system version. `word` is the
+/// version's name as written in the scenario file.
 fn fresh_client(version: HostProfile, word: Option<&str>) -> NbtPlan {
     let word = word.unwrap_or("nt40");
     // Only NT 4.0 has a separate profile for each service pack.

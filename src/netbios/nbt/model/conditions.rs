@@ -308,7 +308,8 @@ fn lookup_condition(
     )
 }
 
-/// Builds a condition that requires `holds` to be true for at least a given share of `hosts`.
+/// Builds a condition that is true when `holds` returns `true` for enough of `hosts`. `at_least` is
+/// the required fraction of the hosts.
 fn per_host_condition(
     description: String,
     hosts: Vec<HostRef>,

@@ -30,12 +30,13 @@ use winstorm_sim::net::SubnetId;
 use winstorm_sim::{HostId, World};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The ground truth against which lookups are classified.
+/// A record of which hosts really hold each name, used to judge whether a lookup returned the
+/// correct answer.
 pub(super) struct NameGroundTruth {
     plan: Arc<Plan>,
-    /// The looked-up names that cannot be checked against a single host, each with its possible
-    /// holders, sorted by name. Such a name is either not a computer name, or the name of a
-    /// computer that never runs.
+    /// The possible holders of each looked-up name that does not belong to one specific host,
+    /// sorted by name. This covers names that are not computer names, and the names of computers
+    /// that never run.
     named: Vec<(NetbiosName, Holders)>,
     /// The current address of each host, by host index.
     address: Vec<Ipv4Addr>,
@@ -69,9 +70,10 @@ impl NameGroundTruth {
         }
     }
 
-    /// Returns a numeric ID for a lookup target. A host's ID is its index, and the IDs of Network
-    /// Name resources follow those of the hosts. The IDs of all other names count down from
-    /// `u32::MAX`.
+    /// Returns a numeric ID for a lookup target.
+    ///
+    /// Hosts are numbered by their index. Network Name resources are numbered after the last host.
+    /// All other names are numbered downwards from `u32::MAX`.
     pub(super) fn number(&self, target: &LookupTarget) -> u32 {
         if let Some(place) = self.index_of(&target.name) {
             return u32::MAX - place as u32;
@@ -268,8 +270,8 @@ fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &LookupFacts<'_>
     }
 }
 
-/// Returns whether the name is manually assigned to `address` at `now`. Manual assignments do not
-/// count for a unique name that hosts claim themselves.
+/// Returns `true` if the name is manually assigned to `address` at `now`. Always returns `false`
+/// for a unique name that some host claims for itself.
 fn is_manually_assigned(holders: &Holders, address: Ipv4Addr, now: SimTime) -> bool {
     let mut given = holders.addresses.iter();
     (holders.group || holders.hosts.is_empty())

@@ -90,8 +90,10 @@ impl UniqueNameHolders {
         self.several.keys().any(|name| self.is_contested(name, world))
     }
 
-    /// Returns whether a unique name has two live holders in one scope. Each subnet has its own
-    /// `<1D>` name, so its holders conflict only if they share a subnet.
+    /// Returns `true` if two running hosts hold the unique name `name` in the same NetBIOS scope.
+    ///
+    /// A `<1D>` name is unique only within a subnet, so its holders must also be on the same
+    /// subnet.
     pub(crate) fn is_contested(&self, name: &NetbiosName, world: &World) -> bool {
         let mut places: Vec<(ScopeId, Option<SubnetId>)> = Vec::new();
         for holder in self.several.get(name).into_iter().flatten() {

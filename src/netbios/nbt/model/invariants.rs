@@ -48,7 +48,8 @@ pub(super) static INVARIANT_SETS: &[InvariantSet] = &[InvariantSet {
 struct ClaimChecker {
     /// The claims in progress, by name and claimant.
     claims: BTreeMap<NetbiosName, BTreeMap<HostId, OpenClaim>>,
-    /// The time since which each host has held each name. Released names are not removed.
+    /// The time at which each host acquired each name. An entry remains after the host releases the
+    /// name.
     holders: BTreeMap<NetbiosName, BTreeMap<HostId, SimTime>>,
     /// For each host, the time since which it has been listening without interruption. The time is
     /// reset by any event that may have made the host miss a packet, such as a boot, pause or move.
@@ -59,7 +60,8 @@ struct ClaimChecker {
 
 struct OpenClaim {
     began: SimTime,
-    /// The network's count of lost and delayed packets when the claim began.
+    /// The total number of packets that the network had lost or delayed by the time the claim
+    /// began.
     mishaps: u64,
     /// The servers that have received a request for the name since the claim began, and whether
     /// each has granted it.

@@ -64,8 +64,9 @@ fn included_file(
     Ok(LmhostsFile { name, text })
 }
 
-/// Creates a diagnostic for a line of `file`, or for an item of the scenario's inline list if
-/// `file` is empty.
+/// Creates a diagnostic for one line of LMHOSTS text. The diagnostic points to the line in `file`.
+/// If `file` is an empty string, the text was written in the scenario itself, and the diagnostic
+/// points there.
 fn at_line(node: &Item, file: &str, (number, text): (u32, &str), what: String) -> Diagnostic {
     match file {
         "" => Diagnostic::new(node.items().get(number as usize - 1).unwrap_or(node).span, what),

@@ -25,7 +25,7 @@ pub(super) struct NbtOracle {
     plan: Arc<Plan>,
     servers: Vec<HostRef>,
     pub(super) held: UniqueNameHolders,
-    /// The names that were last reported as unknown to every server.
+    /// The names that no server has a record of, as of the most recent report.
     unknown: BTreeSet<NetbiosName>,
     truth: NameGroundTruth,
     /// The outstanding lookups, by host and request number.

@@ -21,18 +21,19 @@ pub struct LookupTarget {
     /// The host that should hold the name, if it is a host's name. That host's address is the
     /// correct answer.
     pub host: Option<HostRef>,
-    /// The Network Name resource that should hold the name, if it is a cluster's name. The
-    /// resource's address is the correct answer.
+    /// The cluster's Network Name resource that should hold the name, or `None` if the name does
+    /// not belong to a cluster. A correct lookup returns the address of this resource.
     pub resource: Option<VirtualServerRef>,
 }
 
-/// The names that a step, workload or probe looks up. Attached to that entry of the plan as a fact.
+/// The names that a step, workload or probe looks up. The plan stores this value as metadata of
+/// that step, workload or probe.
 pub(crate) struct LookedUpNames(pub Vec<LookupTarget>);
 
 /// A declaration that a host or address receives a name during the run.
 ///
-/// A step that assigns a name attaches this value to itself as a fact. A service that claims names
-/// while running adds the value to the plan's `parts` instead.
+/// If a step assigns the name, the declaration is stored in that step's facts. If a running service
+/// claims the name, the declaration is stored in the plan's `parts`.
 #[derive(Copy, Clone, Debug)]
 pub struct NameAssignment {
     /// The assigned name.
@@ -66,7 +67,7 @@ pub(crate) struct NameWithdrawal(pub NetbiosName);
 pub struct Holders {
     /// The hosts that claim the name, in plan order.
     pub hosts: Vec<HostRef>,
-    /// The hosts for which the name is only an alias.
+    /// The hosts that the name refers to as an alias. These hosts do not claim the name themselves.
     pub aliased: Vec<HostRef>,
     /// The addresses to which the name is assigned manually, each with the start and end time of
     /// the assignment. Such an address represents a host outside the scenario, or software that
@@ -82,14 +83,15 @@ impl Holders {
         self.hosts.is_empty() && self.addresses.is_empty()
     }
 
-    /// Returns whether a lookup of `name` requires a live holder, which is the case for group names
-    /// and domain names.
+    /// Returns `true` if a lookup of `name` is expected to succeed only while a host that holds the
+    /// name is running. This applies to group names and domain names.
     pub(crate) fn requires_live_holder(&self, name: &NetbiosName) -> bool {
         self.group || name.suffix().is_domain_suffix()
     }
 }
 
-/// A callback that receives an assignment and the time from which it applies.
+/// A callback that receives the assignment of a name to a holder, and the time at which that
+/// assignment takes effect.
 type HolderVisitor<'a> = dyn FnMut(NameAssignment, SimTime) + 'a;
 
 /// Derives from a [`Plan`] which names are looked up and who may hold them.

@@ -5,10 +5,11 @@ use winstorm_sim::{HostId, World};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::CallerKind;
 
-/// A resolver that decides whether and when a lookup uses NetBIOS.
+/// The functions through which another plugin takes over a host's name lookups. The plugin then
+/// decides whether and when a lookup uses NetBIOS.
 ///
-/// A plugin that installs one records it with `WorldPlan::set_part_of_group`. Hosts without one pass their
-/// lookups straight to NetBT.
+/// A plugin registers its hook with `WorldPlan::set_part_of_group`. A host without a hook passes
+/// its lookups straight to NetBT.
 pub struct ResolverHook {
     /// Starts a lookup on a host that is running and has an address.
     pub resolve: fn(HostId, LookupRequest, &mut World, &mut Kernel),
@@ -26,7 +27,8 @@ impl std::fmt::Debug for ResolverHook {
 /// A lookup that is passed to a [`ResolverHook`].
 #[derive(Copy, Clone, Debug)]
 pub struct LookupRequest {
-    /// The number with which the result must be reported.
+    /// The number that identifies this lookup. The resolver must report the result with the same
+    /// number.
     pub request: u32,
     /// The name to resolve.
     pub name: NetbiosName,

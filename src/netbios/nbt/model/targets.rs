@@ -13,7 +13,8 @@ use winstorm_wire::{NetbiosName, Suffix};
 struct NameReference {
     name: NetbiosName,
     span: Span,
-    /// Whether the name is looked up, as opposed to only having its holders checked.
+    /// `true` if the scenario looks the name up; `false` if it only checks which hosts hold the
+    /// name.
     is_looked_up: bool,
 }
 

@@ -24,7 +24,7 @@ const LMHOSTS_KEYS: &[&str] = &[
 /// The keys that matter only to a client with several adapters.
 const MULTIHOMED_KEYS: &[&str] =
     &["skips_multihomed_refresh", "releases_first_adapter", "reregisters_first_adapter"];
-/// The keys that matter only to a client that uses servers.
+/// The scenario keys that affect only a client that uses WINS servers.
 const SERVER_KEYS: &[&str] =
     &["proxy", "server_timeout", "server_tries", "servers_max", "wins_down"];
 /// The keys that matter only to a client that broadcasts.

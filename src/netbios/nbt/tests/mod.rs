@@ -31,9 +31,10 @@ const DAYS_6: u32 = 6 * 86_400;
 #[derive(Copy, Clone, PartialEq, Debug)]
 enum ServerBehavior {
     Nothing,
-    /// Grants this time to live, accepts releases and answers every query negatively.
+    /// The server accepts registrations with the given time to live, and accepts releases. Every
+    /// query gets a negative response.
     Grants(u32),
-    /// Grants claims and resolves every name to this address.
+    /// The server accepts registrations, and answers every query with the given address.
     Knows(Ipv4Addr),
     /// Refuses claims.
     Refuses,

@@ -149,8 +149,8 @@ fn own_names_need_no_packet() {
     assert_eq!(rig.resolve(name("DESK-1")), (0, Some(ME), AnswerSource::Local));
 }
 
-/// Microsoft's servers append the name to a negative response without including it in the record
-/// count.
+/// Checks that a negative response is accepted only if it contains the queried name. This must also
+/// work when the header's record count is zero, as in responses from Microsoft's servers.
 #[test]
 fn a_negative_response_is_accepted_only_for_the_queried_name() {
     let (asked, other) = (name("NOBODY"), name("SOMEBODY"));

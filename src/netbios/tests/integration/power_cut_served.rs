@@ -42,7 +42,8 @@ enum InjectedBug {
     Nothing,
     /// Responses do not wait for their commit.
     AnswerFirst,
-    /// Version reservations are reported as durable but never written.
+    /// The server reports a reserved range of version IDs as saved, but never writes the
+    /// reservation to disk.
     ReserveForgotten,
 }
 
@@ -50,8 +51,8 @@ enum InjectedBug {
 #[derive(Copy, Clone, Debug)]
 struct Setup {
     commit: CommitMode,
-    /// The options of a journaled store, as in a served database, or `None` for a single simulated
-    /// file.
+    /// The options for a store with a journal, as a real server uses. If `None`, the store is a
+    /// single simulated file.
     journal: Option<StoreOptions>,
     injected_bug: InjectedBug,
     /// The number of commits after which the disk is full.
@@ -74,17 +75,18 @@ impl Setup {
     }
 }
 
-/// The states that a name has had on the server, oldest first, and which of them have been
-/// acknowledged.
+/// The history of one name's record on the server. The history holds every state of the record,
+/// oldest first, and marks the oldest state that is acceptable after a power cut.
 #[derive(Clone, Debug, Default)]
 struct History {
     states: Vec<Option<NameRecord>>,
-    /// The index of the oldest state that is acceptable after a power cut.
+    /// The index in `states` of the latest acknowledged state. After a power cut, the name must be
+    /// in this state or a later one.
     promised: usize,
 }
 
-/// A positive response waiting for its commit: the name, and the index of its state at the time of
-/// the response.
+/// A positive response that is held back until the database commits. The fields are the name and
+/// the index in its `History` of the state being acknowledged.
 type HeldResponse = (NetbiosName, usize);
 
 struct World {
@@ -325,7 +327,8 @@ impl World {
         self.start_subject()
     }
 
-    /// Commits the pending changes, after which they must survive in either commit mode.
+    /// Commits the pending changes, and records that they must survive a power cut from now on,
+    /// whichever commit mode is in use.
     fn commit(&mut self) -> Option<()> {
         let committed = self.store.commit().ok()?;
         self.submit();
@@ -361,7 +364,8 @@ impl World {
         Some(())
     }
 
-    /// Delivers everything in flight, committing after every `each` deliveries.
+    /// Delivers all pending stream events until replication is finished. Commits once per `each`
+    /// deliveries, and again at the end.
     fn settle(&mut self, each: usize) -> Option<()> {
         for round in 0.. {
             let Some((server, what)) = self.in_flight.pop_front() else { break };
@@ -499,8 +503,11 @@ struct RunState {
     commits: usize,
 }
 
-/// Runs the day until it ends or the disk stops, then closes the database as far as possible. The
-/// `bool` is `true` if the day was completed.
+/// Simulates a day of server activity, stopping early if the disk stops, and then tries to close
+/// the database.
+///
+/// Returns the final state and a flag that is `true` if the day finished and the database closed
+/// successfully.
 fn run(setup: Setup, disk: &Disk) -> Option<(RunState, bool)> {
     let mut world = World::new(setup, disk)?;
     let whole = world.day().is_some();

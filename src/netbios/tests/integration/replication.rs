@@ -164,7 +164,8 @@ impl Lan {
         }
     }
 
-    /// Handles a datagram from a server. The holders of a name answer queries for it.
+    /// Simulates the client at address `to` receiving a datagram from `server`. The client responds
+    /// only to a query for a name that it holds.
     fn client(&mut self, server: usize, to: SocketAddrV4, bytes: &[u8]) {
         let Ok(packet) = NamePacket::decode(bytes) else { return };
         let Some(question) = packet.question.filter(|_| !packet.flags.is_response()) else {
@@ -437,9 +438,11 @@ fn domain_controllers_of_all_sites_are_joined() {
     assert_eq!(lan.maxima(0), versions, "no ping-pong of ownership");
 }
 
-/// Registers a controller at the middle of a chain of three servers, and later another at the
-/// first. Returns the third server's list, and how often the middle server's version changed in the
-/// following hours.
+/// Replicates a domain controller group along a chain of three servers. A controller registers at
+/// the middle server, and later a second controller registers at the first server.
+///
+/// Returns the group's addresses at the third server, and the amount by which the middle server's
+/// version rose in the following hours.
 fn chain_of_controllers(profile: &WinsProfile) -> (Vec<Ipv4Addr>, u64) {
     let controllers = NetbiosName::new("DOM", Suffix::DOMAIN_CONTROLLERS).unwrap();
     let mut lan = Lan::new(3, &[(0, 1), (1, 2)], profile);

@@ -88,8 +88,9 @@ fn a_subnet_has_one_master_browser() {
     }
 }
 
-/// A scenario with clients on subnet 10.1. Their file server has a second adapter on an unreachable
-/// subnet, which looks local to versions that ignore the mask.
+/// A scenario in which a file server has a second adapter on a subnet that its clients cannot
+/// reach. Windows versions that ignore the subnet mask mistake that subnet for the clients' own,
+/// which is 10.1.
 const LOOKALIKE: &str = r#"
 title = "a subnet that looks like another"
 duration = "2h"

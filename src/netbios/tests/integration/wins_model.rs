@@ -320,8 +320,11 @@ impl Driver {
         (self.id, NAMES[name].parse().unwrap(), NbFlags::new(group, NodeType::H))
     }
 
-    /// Performs a registration and answers any challenge; `alive` holders respond with exactly
-    /// their stored addresses. Returns the initial verdict and the final response code.
+    /// Sends the registration described by `action`, and returns the server's initial verdict and
+    /// final response code.
+    ///
+    /// If the server challenges the name's holders and the action has `alive` set, the holders
+    /// respond with their stored addresses.
     fn claim(&mut self, action: &Action) -> (Verdict, Rcode) {
         let &Action::Claim { name, from, group, multihomed, refresh, alive } = action else {
             unreachable!()

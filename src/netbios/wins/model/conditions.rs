@@ -205,8 +205,8 @@ fn hosts_of(servers: &[HostRef], plan: &Plan) -> Vec<HostRef> {
 
 /// Builds a condition that holds if the record for `name` satisfies `fits` on every server.
 ///
-/// `put` is `true` if the condition expects the record to exist, and `false` if it expects it to be
-/// gone.
+/// Set `put` to `true` if the record is expected to exist, or to `false` if it is expected to be
+/// absent.
 fn record_condition(
     builder: &PlanBuilder<'_>,
     description: String,

@@ -50,11 +50,12 @@ pub(super) fn events() -> Vec<LogEntry> {
 /// A record as a client would see it, reduced to a fingerprint.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum RecordView {
-    /// Queries for the record are answered. The fingerprint covers its name, kind and addresses.
+    /// The record is active, so the server answers queries for it. The value is a hash of the
+    /// record's name, kind and addresses.
     Active(u64),
-    /// The owner has released the record. Releases do not replicate, so partners still see the
-    /// record as active (MS-WINSRA 3.2.5.1). The value is therefore the fingerprint of the record
-    /// in its active state.
+    /// The owner has released the record. The field is the fingerprint that the record had while
+    /// active. Partners still see that fingerprint, because releases do not replicate (MS-WINSRA
+    /// 3.2.5.1).
     Released(u64),
     /// The record is absent or a tombstone.
     Gone,
@@ -69,7 +70,7 @@ impl RecordView {
         }
     }
 
-    /// Returns the view of `record`. `None` counts as gone.
+    /// Returns `record` as a client would see it. A missing record or a tombstone gives `Gone`.
     pub(super) fn of(record: Option<&NameRecord>) -> RecordView {
         let Some(record) = record else { return RecordView::Gone };
         match record.state {
@@ -113,11 +114,11 @@ impl DatabaseFingerprint {
 /// cost as much as storing it.
 #[derive(Debug, Default)]
 pub(crate) struct FingerprintTracker {
-    /// The previous view of the record that is about to change.
+    /// The state of the record that is about to be written, as it was before the write.
     before: Option<RecordView>,
-    /// The released records whose contents differ from the version that partners know. The key is
-    /// the fingerprint of the local record. The value is the fingerprint of the partners' version,
-    /// or `None` if partners have no such record.
+    /// A map from the fingerprint of a locally released record to the fingerprint of the copy that
+    /// replication partners have. The value is `None` if the partners have no copy. Only records
+    /// that differ from the partners' copy are listed.
     known_as: BTreeMap<u64, Option<u64>>,
     difference: DatabaseFingerprint,
 }
@@ -147,8 +148,8 @@ impl FingerprintTracker {
         }
     }
 
-    /// Returns and resets the accumulated difference, or `None` if nothing has changed since the
-    /// last call.
+    /// Returns the change in the database's fingerprint since the last call, or `None` if there was
+    /// no change.
     pub(crate) fn take_difference(&mut self) -> Option<DatabaseFingerprint> {
         Some(std::mem::take(&mut self.difference))
             .filter(|it| *it != DatabaseFingerprint::default())

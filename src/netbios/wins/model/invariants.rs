@@ -18,8 +18,8 @@ use winstorm_scenario::{
 use winstorm_sim::{DiskWiped, HostEvent, HostId};
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// Versions must increase, because partners request only versions above the highest one they have
-/// (MS-WINSRA 3.1.1.2).
+/// The invariant that a server assigns ever-increasing version IDs. Replication depends on this,
+/// because partners request only versions above the highest one they have (MS-WINSRA 3.1.1.2).
 const VERSIONS_RISE: Invariant = Invariant {
     name: "versions-rise",
     description: "each version that a WINS server gives is above all it gave",
@@ -157,8 +157,8 @@ fn resolves_to(core: &Core, name: &NetbiosName, address: Ipv4Addr) -> bool {
     registered(core, name).is_some_and(|record| record.has_address(address))
 }
 
-/// Checks that a running host does not lose a name that it holds. For each server host, the map
-/// holds the records as they were before the current event.
+/// Checks that a running host does not lose a name that it holds. The field stores each WINS
+/// server's records as they were before the current event.
 #[derive(Default)]
 struct HolderChecker(BTreeMap<HostId, BTreeMap<NetbiosName, NameRecord>>);
 

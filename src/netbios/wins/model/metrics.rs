@@ -71,9 +71,9 @@ pub(super) enum ServerFinding {
     Lacks(Owner, VersionId),
 }
 
-/// An event that reports whether WINS has lost a name. The flag is `true` if a running server has a
-/// record that matches the name's holder, or if no server needs such a record. The flag is `false`
-/// if the name is lost.
+/// An event that reports whether WINS still knows a name. The flag is `false` if the name is lost.
+/// A name is lost if a server should have a record of it, but no running server has a record that
+/// matches the name's holder.
 #[derive(Clone, Debug)]
 pub(crate) struct NameKnown(pub NetbiosName, pub bool);
 

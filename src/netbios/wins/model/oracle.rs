@@ -22,7 +22,8 @@ struct WinsOracle {
     places: ServerIndex,
     /// The last reported queue length of each server.
     waiting: Vec<f64>,
-    /// The index of the server whose queue was last sampled during the current event.
+    /// The index of the server whose queue length was most recently sampled while handling the
+    /// current event, if any.
     seen: Option<u32>,
 }
 

@@ -93,7 +93,7 @@ pub trait WinsPlanExt {
     /// Returns the cluster that `node` belongs to, if that cluster has a WINS server.
     fn wins_cluster(&self, node: HostRef) -> Option<&ClusteredWins>;
 
-    /// Returns the server that `host` runs or can run.
+    /// Returns the WINS server that `host` runs, or that it can run as a cluster node.
     fn server_on(&self, host: HostRef) -> Option<HostRef>;
 
     /// Returns the address of `server`: its host's address, or the virtual address if it is

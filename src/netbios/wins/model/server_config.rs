@@ -233,11 +233,10 @@ pub fn read_partners(builder: &mut PlanBuilder<'_>, own: HostRef, table: &Table)
     (pulls, partners_for_direction(builder, own, table, "push_to", push))
 }
 
-/// Reads either the pull partners or the push partners of the server `own`.
+/// Reads the pull partners or the push partners of the server `own` from `table`.
 ///
-/// The result contains the entries of the `partners` list, which apply to both directions, followed
-/// by the entries of the list named `key`. Each entry is a server name or a table of settings, and
-/// `how` reads those settings.
+/// The partners come from two lists: first `partners`, which applies to both directions, and then
+/// the list named by `key`. The function `how` reads each partner's settings.
 fn partners_for_direction<How>(
     builder: &mut PlanBuilder<'_>,
     own: HostRef,

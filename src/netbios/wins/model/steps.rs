@@ -184,8 +184,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
 ];
 
-/// A marker in the plan that records that a scenario step adds a record to a WINS server or removes
-/// one.
+/// A marker on a scenario step that adds a record to a WINS server or removes one.
 pub(crate) struct RecordChanged {
     /// The server whose database changes.
     pub server: HostRef,

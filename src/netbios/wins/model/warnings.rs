@@ -29,7 +29,8 @@ pub(crate) fn warn_about_wins_servers(builder: &mut PlanBuilder<'_>) {
     }
 }
 
-/// Warns about partner settings that have no effect, because no partner uses them.
+/// Warns about a WINS server's replication settings that have no effect because they apply to none
+/// of its partners.
 pub fn warn_unused_partner_settings(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let Some(wins) = builder.plan.wins_of(host) else { return };
     let all = !table.items("partners").is_empty();

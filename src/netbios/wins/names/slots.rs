@@ -31,13 +31,15 @@ struct PooledRecords {
     kept: usize,
 }
 
-/// A table's reference to a pooled record, with the table's own time stamp.
+/// A name record that is shared between the name tables of several servers, together with its
+/// expiry time in one of those tables.
 #[derive(Clone, Debug)]
 pub(super) struct SharedRecord {
     record: Arc<NameRecord>,
-    /// The record's expiry time in this table, which overrides the time stamp of the pooled
-    /// `record`. If the two differ, this value also overrides the time stamp of the record's single
-    /// member.
+    /// The record's expiry time in this table.
+    ///
+    /// If the shared `record` has a different time stamp, this value replaces both that time stamp
+    /// and the time stamp of the record's only member.
     stamp: WallTime,
 }
 
@@ -141,8 +143,10 @@ impl SharedRecord {
 }
 
 impl RecordPool {
-    /// Returns a shared reference to `record`, reusing the pooled record of the same owner and
-    /// version if only the time stamp differs.
+    /// Converts `record` to a shared record, so that identical records can use one allocation.
+    ///
+    /// If the pool already holds a record that differs only in its time stamp, that allocation is
+    /// reused. A record with several members always gets its own allocation.
     fn share(&self, record: NameRecord) -> SharedRecord {
         let stamp = record.stamp;
         // Member lists are rare but often queried, and restamping one would allocate on every

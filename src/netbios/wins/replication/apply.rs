@@ -24,11 +24,13 @@ use winstorm_wire::{ScopeId, Suffix};
 pub(in crate::wins) enum ApplyOutcome {
     /// The database changed.
     Stored,
-    /// The database did not change, or has not changed yet.
+    /// Applying the replica did not change the database, although it may still lead to a change
+    /// later.
     Unchanged,
     /// The replica was invalid and was discarded.
     Refused,
-    /// A local version id is needed and none is available. Retry later.
+    /// The replica was not applied, because this server needs to assign a version ID and has none
+    /// available. The caller should retry later.
     Deferred,
 }
 
@@ -202,8 +204,8 @@ pub(in crate::wins) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOu
     }
 }
 
-/// Resets the expiry times of one of this server's own records that was recovered from a partner.
-/// The record then ages as if it had entered its current state at `wall`.
+/// Resets the expiry times of `record`, as if it had entered its current state at time `wall`. Used
+/// when this server recovers its own records from a partner.
 pub fn restamp_as_owned(
     mut record: NameRecord,
     profile: &WinsProfile,
@@ -226,11 +228,9 @@ pub fn restamp_as_owned(
 /// Removes the members of `record` that were registered at a server on the `PersonaNonGrata` list.
 /// Returns `true` if the record should still be applied.
 ///
-/// With the bug in Q312141, such members are kept, and the banned server reappears in the owner
-/// table.
-///
-/// If the profile has a `PersonaGrata` list of allowed owners instead, members are never removed
-/// (Q312964).
+/// There are two exceptions. If the profile has the bug in Q312141, the members are kept and the
+/// banned server reappears in the owner table. If the profile has a `PersonaGrata` list of allowed
+/// owners, members are not filtered at all (Q312964).
 fn drop_unwanted_members(core: &mut Core, record: &mut NameRecord) -> bool {
     let listed = matches!(record.kind, NameKind::InternetGroup | NameKind::Multihomed);
     if !listed || core.profile.persona_non_grata.is_empty() || core.profile.persona_grata.is_some()

@@ -37,8 +37,8 @@ pub(super) enum AssociationPurpose {
     /// An outgoing association for pulls. It also carries notifications to partners that support
     /// persistent associations (opcodes 8 and 9).
     Pull,
-    /// Outgoing, for a single notification with opcode 4 or 5. The peer then pulls over the same
-    /// connection.
+    /// An outgoing association that carries a single update notification (opcode 4 or 5). The peer
+    /// then pulls records over the same connection.
     Notify,
     /// Outgoing, for a verification. Never kept open (MS-WINSRA 3.2.5.3).
     Verify,
@@ -142,8 +142,8 @@ impl Association {
         self.deadline = None;
     }
 
-    /// Returns `true` if the association is open and `message` carries the local handle. Does not
-    /// apply to start messages.
+    /// Returns `true` if the association is open and `message` is addressed to this end's
+    /// association handle. Do not use this check for the messages that start an association.
     pub(super) fn accepts(&self, message: &Message) -> bool {
         self.is_open() && message.handle == self.handle
     }

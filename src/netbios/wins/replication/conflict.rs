@@ -56,8 +56,8 @@ pub enum Cell {
     /// Keep the stored record and give it a new version ID. Then notify partners and ask them to
     /// propagate the notification.
     P,
-    /// Challenge the holders of the stored record that the incoming record does not cover. If it
-    /// covers all of them, replace the stored record without a challenge.
+    /// Challenge each holder of the stored record that is not also listed in the incoming record.
+    /// If there is no such holder, replace the stored record.
     C,
     /// Merge the member lists of the stored and the incoming record.
     M,
@@ -77,8 +77,9 @@ pub struct ConflictRules {
     pub replica: &'static ConflictTable,
     /// The table that applies if the stored record is owned locally.
     pub own: &'static ConflictTable,
-    /// Whether a static and a dynamic `<1C>` record are merged rather than one being kept (3.5x,
-    /// and the bug of Q219295 in 4.0 SP4).
+    /// Whether a conflict between a static and a dynamic `<1C>` record is resolved by merging them.
+    /// Otherwise, only one record is kept. Versions 3.5x merge, and so does 4.0 SP4 because of a
+    /// bug (Q219295).
     pub static_1c_merges: bool,
     /// Whether a server that merges two group records becomes the owner of the result and gives it
     /// a new version ID (4.0 SP4 and later, Q168076). Otherwise, the record keeps its owner and
@@ -87,12 +88,14 @@ pub struct ConflictRules {
     /// Whether a holder that does not respond to a challenge is also sent a release demand.
     /// MS-WINSRA specifies the demand, but Windows Server 2003 was observed not to send it.
     pub demand_after_silence: bool,
-    /// Selects which addresses of the stored record are challenged.
+    /// Whether the server challenges every address of its stored record when a replica conflicts
+    /// with that record.
     ///
-    /// If `true`, every address is challenged, as observed on Windows Server 2003. No challenge
-    /// takes place if the replica already lists every address. If `false`, addresses that the
-    /// replica lists, or that were registered at the replica's owner, are skipped (MS-WINSRA C3,
-    /// C5).
+    /// If `true`, the server challenges all the addresses, unless the replica already lists all of
+    /// them. This was observed on Windows Server 2003.
+    ///
+    /// If `false`, the server skips addresses that the replica lists or that were registered at the
+    /// replica's owner (MS-WINSRA C3, C5).
     pub asks_all_holders: bool,
     /// Whether the stored and the incoming record are merged into one multihomed record when a
     /// challenge response lists the addresses of both. This was observed on Windows Server 2003. If
@@ -121,9 +124,9 @@ const REPLICA: ConflictTable = [
     [R, R, R, R, R, R, R, R], // MT
 ];
 
-/// The decision table of 4.0 SP5 and later for a conflict between a record that this server owns
-/// and an incoming replica. When an active special group meets a tombstone, the server notifies its
-/// partners (Q216585).
+/// The table that resolves a conflict between a record that this server owns and an incoming
+/// replica, in NT 4.0 SP5 and later. If the stored record is an active special group and the
+/// replica is a tombstone, the server notifies its partners (Q216585).
 #[rustfmt::skip]
 const OWN_PUSH: ConflictTable = [
     // UA UT  GA GT  SA ST  MA MT    incoming / stored
@@ -141,9 +144,11 @@ const OWN_PUSH: ConflictTable = [
     [R, R, R, R, R, R, R, R], // MT
 ];
 
-/// The decision table of NT 4.0 before SP5 for a conflict between a record that this server owns
-/// and an incoming replica. When an active special group meets a tombstone, the server keeps the
-/// group but does not notify its partners.
+/// The decision table of NT 4.0 before SP5 for conflicts between an owned record and an incoming
+/// replica.
+///
+/// The table differs from `OWN_PUSH` in one case. If a tombstone arrives for an active special
+/// group, the server keeps the group without notifying its partners.
 const OWN_SILENT: ConflictTable = with_cell(OWN_PUSH, 6, 5, K);
 
 /// The decision table of NT 3.51 SP2 and later 3.51 service packs for a conflict between a stored
@@ -226,7 +231,8 @@ impl ConflictRules {
     }
 }
 
-/// Looks up the cell for two dynamic records with different owners.
+/// Returns the entry of `table` that decides a conflict between a stored and an incoming record.
+/// Applies to dynamic records with different owners.
 pub fn cell(
     table: &ConflictTable,
     stored: (NameKind, RecordState),
@@ -314,12 +320,12 @@ fn decide_static(
     }
 }
 
-/// Returns the addresses of `stored` that must be challenged before the replica `incoming` can
-/// replace it. The list is empty if `incoming` covers all of them.
+/// Returns the addresses in `stored` that must be challenged before the replica `incoming` can
+/// replace that record.
 ///
-/// An address is covered if `incoming` also lists it. Under the MS-WINSRA rules (C3 and C5), an
-/// address that was registered at the owner of `incoming` is also covered, provided that either
-/// record is multihomed.
+/// The list is empty if every address is exempt. An address is exempt if `incoming` also lists it.
+/// Under the MS-WINSRA rules C3 and C5, an address is also exempt if it was registered at the
+/// server that owns `incoming` and either record is multihomed.
 pub(crate) fn challenge_targets(
     rules: &ConflictRules,
     stored: &NameRecord,
@@ -352,9 +358,9 @@ pub(crate) enum ChallengeVerdict {
         /// Whether to send release demands to the replica's holders.
         demand: bool,
     },
-    /// Keep the stored record with a new version ID, but remove the members that the replica
-    /// covers. Remaining members that were registered at other servers are sent a release demand
-    /// (MS-WINSRA C5).
+    /// Keep the stored record and give it a new version ID, but remove the members that the replica
+    /// also lists. Send a release demand to each remaining member that was registered at another
+    /// server (MS-WINSRA C5).
     KeepNewVersion,
     /// Merge all addresses into one multihomed record with the replica's owner and version.
     Join,

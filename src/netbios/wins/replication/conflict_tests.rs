@@ -15,7 +15,9 @@ const X: Owner = Owner(Ipv4Addr::new(10, 0, 0, 9));
 /// The server under test.
 const OWN: Owner = Owner(Ipv4Addr::new(10, 0, 0, 5));
 
-/// Kinds and states in the order of the tables below, typed independently of the tables in the code.
+/// The record kinds and states, in the order that the expected tables below use. The first letter
+/// is the kind and the second is the state. The list is written out here so that the tests do not
+/// depend on the tables under test.
 const STATES: [&str; 12] = ["UA", "UR", "UT", "GA", "GR", "GT", "SA", "SR", "ST", "MA", "MR", "MT"];
 
 /// The expected table: for each incoming state, the results for the stored states in the order of
@@ -38,8 +40,9 @@ const OWN_W2K3: Columns = [
     ("MA", "CRR KKR KRR CRR"), ("MT", "VRR KKR KRR VRR"),
 ];
 
-/// Q136571: tombstones and released records are always replaced; active records follow the
-/// article's rows.
+/// The expected results of conflicts between replicas on NT 3.51, taken from Q136571. A stored
+/// tombstone or released record is always replaced. The result for a stored active record is the
+/// one that the article lists.
 #[rustfmt::skip]
 const REPLICA_351: Columns = [
     ("UA", "RRR KRR KRR RRR"), ("UT", "KRR KRR KRR KRR"),

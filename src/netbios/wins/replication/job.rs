@@ -38,7 +38,7 @@ pub(super) struct Job {
     /// The partners whose map has arrived and that have not failed since.
     pub(super) responded: Vec<Ipv4Addr>,
     pub(super) stored: u32,
-    /// The number of replicas compared, in a verification.
+    /// The number of replicas compared so far, if this job is a verification.
     pub(super) compared: usize,
 }
 
@@ -95,7 +95,8 @@ impl Job {
         }
     }
 
-    /// Stops waiting for `stream` to open. Returns `true` if the pull was waiting for that.
+    /// Records that `stream` has opened. Returns `true` if this job was waiting for the stream to
+    /// open.
     pub(super) fn opened(&mut self, stream: StreamId) -> bool {
         let waited = self.waiting.is_some_and(|w| w.opening && w.stream == stream);
         if waited {

@@ -25,7 +25,7 @@ pub(super) enum Merge {
 pub(super) enum MergedOwner {
     /// This server, with a new version.
     Own,
-    /// The incoming record's owner, with its version.
+    /// The merged record takes the owner and version of the incoming record.
     Incoming,
     /// The stored record's owner, with its version.
     Stored,
@@ -35,9 +35,10 @@ pub(super) enum MergedOwner {
 /// owners.
 ///
 /// A stored member is removed if it was registered at the owner of `incoming` and `incoming` no
-/// longer lists it. If both records list an address, the member takes its owner from `incoming`.
-/// `takes_over` is `true` if this server becomes the owner of a replica to which the merge adds
-/// members (4.0 SP4 and later).
+/// longer lists it. A member that both records list gets the owner given in `incoming`.
+///
+/// If `takes_over` is `true`, this server takes ownership of a replica when the merge adds members
+/// to it (4.0 SP4 and later).
 pub(super) fn merge(
     takes_over: bool,
     own: Owner,

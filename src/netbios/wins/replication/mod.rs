@@ -69,8 +69,9 @@ pub const ASSOCIATIONS_MAX: usize = 256;
 /// The maximum number of queued pulls. While the queue is full, notifications from partners are
 /// dropped. The next periodic pull fetches the records that they announced.
 pub const JOBS_MAX: usize = 256;
-/// The maximum number of received replicas that can wait for this server to have a version ID
-/// available. Further replicas are dropped, and are not received again until they next change.
+/// The maximum number of received replicas that are queued while this server has no version IDs
+/// available. Replicas beyond the limit are dropped, and partners do not send them again until the
+/// records change.
 const DEFERRED_MAX: usize = 10_000;
 /// The number of pull intervals to skip once the retries for a partner are exhausted. The value
 /// that Windows uses is unknown.
@@ -253,8 +254,8 @@ impl Replication {
     /// Sends an update notification to `partner` at an administrator's request. If `partner` is
     /// `None`, notifies every partner that is configured for notifications.
     ///
-    /// If `propagate` is `true`, the notification announces only this server's own versions
-    /// (MS-WINSRA 3.3.5.1).
+    /// A notification normally lists the latest version of every owner. If `propagate` is `true`,
+    /// it lists only this server's version (MS-WINSRA 3.3.5.1).
     pub(super) fn push_now(
         &mut self,
         partner: Option<Ipv4Addr>,
@@ -371,11 +372,11 @@ impl Replication {
         next
     }
 
-    /// Removes owners that have no records left on this server (event 4288). This runs once per
-    /// verification interval.
+    /// Removes from the owner-version map each owner that has no records left on this server (event
+    /// 4288). This runs once per verification interval.
     ///
-    /// Owners that are replication partners are kept, because the next owner-version map from such
-    /// a partner would add it again.
+    /// Replication partners are never removed, because the next exchange with such a partner would
+    /// only add it back.
     fn forget_unused_owners(&mut self, ctx: &mut Ctx<'_>) {
         self.next_owner_cleanup = Some(ctx.now.time + ctx.core.profile.verification_interval);
         let keep =
@@ -584,9 +585,10 @@ impl Replication {
     }
 }
 
-/// Returns the response that Windows 2000 sends to a message that is not marked as a WINS message
-/// in its reserved header word. On the wire, the response is a negative name service response,
-/// preceded by a length and a header.
+/// Returns the response that Windows 2000 sends to a non-WINS message. Such a message lacks the
+/// WINS marker bits in the reserved word of its header.
+///
+/// The encoded response consists of a length, a header and a negative name service response.
 fn non_wins_response() -> Message {
     Message {
         reserved: 0x8583,

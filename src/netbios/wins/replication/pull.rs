@@ -299,8 +299,8 @@ impl Replication {
         }
     }
 
-    /// Finishes the current pull: closes non-persistent associations and propagates the
-    /// notification if required.
+    /// Finishes the current pull and closes any associations that are not persistent. If a
+    /// notification triggered the pull and asked for propagation, the notification is passed on.
     fn finish_job(&mut self, ctx: &mut Ctx<'_>) {
         let Some(job) = self.current.take() else { return };
         match job.reversed_stream {
@@ -364,8 +364,11 @@ impl Replication {
         }
     }
 
-    /// Updates the current pull after the loss of `stream`. `proven` is `true` if the association
-    /// had worked before.
+    /// Handles the loss of `stream` if the current pull is waiting on it, by retrying or by giving
+    /// up on the partner.
+    ///
+    /// `proven` is `true` if the connection had worked before. Only such a connection is retried,
+    /// and only once.
     pub(super) fn job_lost(&mut self, stream: StreamId, proven: bool, ctx: &mut Ctx<'_>) {
         let Some(job) = &mut self.current else { return };
         let Some(waiting) = job.waiting.filter(|waiting| waiting.stream == stream) else { return };
@@ -379,8 +382,9 @@ impl Replication {
         self.pull_failed(waiting.partner, standard, ctx);
     }
 
-    /// Counts a failed standard pull. Once the retries are exhausted, the partner is skipped for
-    /// `BACKOFF_INTERVALS` intervals.
+    /// Records a failed pull from `partner`. Does nothing unless `standard` is `true`.
+    ///
+    /// Once the retries are exhausted, the partner is skipped for `BACKOFF_INTERVALS` intervals.
     fn pull_failed(&mut self, partner: Ipv4Addr, standard: bool, ctx: &mut Ctx<'_>) {
         let Some(index) = self.partner_index(partner).filter(|_| standard) else { return };
         let state = &mut self.states[index];

@@ -37,12 +37,14 @@ impl PendingPush {
         PendingPush { propagate: false, initiator: ctx.core.own.address() }
     }
 
-    /// Creates a propagating notification that announces only this server.
+    /// Creates a notification that announces only this server's own records and asks the partner to
+    /// pass it on.
     pub(super) fn own_only(ctx: &Ctx<'_>) -> PendingPush {
         PendingPush { propagate: true, initiator: ctx.core.own.address() }
     }
 
-    /// Creates a notification that continues the propagation started by `initiator`.
+    /// Creates a push notification that asks the receiver to notify its own partners in turn.
+    /// `initiator` is the server at which the chain of notifications began.
     pub(super) fn propagated(initiator: Ipv4Addr) -> PendingPush {
         PendingPush { propagate: true, initiator }
     }

@@ -25,13 +25,14 @@ use winstorm_wire::{NetbiosName, ScopeId};
 /// The progress of recovering owned records from partners.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Recovery {
-    /// The pull partners that have not been asked for this server's records since it started with
-    /// an empty database.
+    /// The pull partners that this server has yet to ask for copies of its own records. The server
+    /// asks for these copies after it starts with an empty database.
     pending_partners: BTreeSet<Ipv4Addr>,
     /// For each partner in `pending_partners`, the highest version of this server's records that
     /// the partner holds. A partner appears here only after its owner-version map has arrived.
     offers: BTreeMap<Ipv4Addr, VersionId>,
-    /// The version up to which the partners' copies of owned records match the local ones.
+    /// The highest version up to which this server's own records are known to match the copies that
+    /// its partners hold.
     known: VersionId,
     /// The owned records that need a new version.
     to_renumber: BTreeSet<(NetbiosName, ScopeId)>,
@@ -59,17 +60,19 @@ impl Recovery {
         }
     }
 
-    /// Returns the highest version of this server's lost records that any partner holds, together
-    /// with that partner's address. Returns `None` if no partner has reported such records, or if
-    /// `job` is not a standard pull.
+    /// Chooses the partner from which to recover this server's lost records. Returns the highest
+    /// version that any partner holds, and the address of that partner.
+    ///
+    /// Returns `None` if no partner has reported holding such records, or if `job` is not a
+    /// standard pull.
     pub(super) fn source(&self, job: &Job) -> Option<(VersionId, Ipv4Addr)> {
         let best = self.offers.iter().max_by_key(|&(_, &version)| version);
         let (&from, &version) = best.filter(|_| job.kind == JobKind::Standard)?;
         Some((version, from))
     }
 
-    /// Records that this server's lost records have been fetched up to version `upto`. The partners
-    /// that offered to supply those records are not asked again.
+    /// Records that this server has recovered its own lost records from its partners, up to version
+    /// `upto`. The partners that offered to supply the records are not asked again.
     fn complete_offers(&mut self, upto: VersionId) {
         for from in std::mem::take(&mut self.offers).into_keys() {
             self.pending_partners.remove(&from);
@@ -79,7 +82,10 @@ impl Recovery {
 }
 
 impl Replication {
-    /// Starts or updates recovery when the service starts or its partners change.
+    /// Starts recovering this server's records from its pull partners if the database is empty.
+    /// Otherwise, removes former partners from any recovery in progress.
+    ///
+    /// This method is called when the service starts and when its partners change.
     pub(super) fn begin_recovery(&mut self, ctx: &Ctx<'_>) {
         let pulled = self.partners.iter().filter(|partner| partner.pull.is_some());
         let partners: BTreeSet<Ipv4Addr> = pulled.map(|partner| partner.address).collect();
@@ -92,12 +98,12 @@ impl Replication {
         }
     }
 
-    /// Compares this server's version counter with `seen`, the highest version of this server's
-    /// records that the partner `by` holds. Raises the counter if `seen` is higher.
+    /// Raises this server's version counter if a partner shows that the counter has fallen behind.
+    /// `seen` is the highest version of this server's records that the partner `by` holds.
     ///
-    /// In that case, the records entered since start-up have reused version IDs, so they are queued
-    /// to get new ones. This step is skipped if `asks` is `true`, which means that the server is
-    /// about to fetch its own records from a partner.
+    /// If the counter was behind, records created since start-up have reused old version IDs, so
+    /// they are queued for renumbering. Pass `true` for `asks` to skip the renumbering when the
+    /// server is about to fetch its own records from a partner.
     pub(super) fn compare_counter(
         &mut self,
         seen: VersionId,
@@ -127,8 +133,8 @@ impl Replication {
         entered.map(|record| (record.name, record.scope.clone())).collect()
     }
 
-    /// Merges this server's own records as returned by a partner, covering versions
-    /// `fetch.min..=upto`.
+    /// Restores this server's own records from the copies that a partner returned. `records` covers
+    /// the versions `fetch.min..=upto`.
     ///
     /// Returns the number of records recovered.
     pub(super) fn recover_own_records(
@@ -170,7 +176,8 @@ impl Replication {
         stored
     }
 
-    /// Assigns new versions to the queued records for as long as versions are available.
+    /// Gives a new version ID to each record that recovery has queued for renumbering. Stops early
+    /// if the reserved version IDs run out.
     pub(super) fn renumber(&mut self, ctx: &mut Ctx<'_>) {
         while ctx.core.versions_available() > 0
             && let Some((name, scope)) = self.recovery.to_renumber.pop_first()
@@ -188,7 +195,8 @@ impl Replication {
     }
 }
 
-/// Returns `true` if a partner's copy of an owned record matches the local one.
+/// Returns `true` if `theirs`, a partner's copy of one of this server's records, matches the local
+/// record `ours`.
 fn is_same(ours: &NameRecord, theirs: &NameRecord) -> bool {
     let what = |record: &NameRecord| (record.owner, record.version, record.kind, record.state);
     what(ours) == what(theirs)

@@ -26,7 +26,8 @@ struct VerificationRun {
     owners: VecDeque<Owner>,
     /// The number of records compared so far.
     compared: usize,
-    /// The number of compared records above which the run ends, or `None` for no limit.
+    /// The limit on the number of records to compare, or `None` for no limit. The verification run
+    /// ends once it has exceeded the limit.
     limit: Option<usize>,
     /// `true` for a consistency check, `false` for a run started by the scavenger.
     is_check: bool,
@@ -58,8 +59,8 @@ impl Verification {
 }
 
 impl Replication {
-    /// Schedules the first consistency check for the next time that the local clock reaches its
-    /// `SpTime`.
+    /// Schedules the first consistency check, if checks are enabled. The check runs when the local
+    /// clock next reaches the configured time of day (`SpTime`).
     pub(super) fn schedule_check(&mut self, ctx: &mut Ctx<'_>) {
         let profile = &ctx.core.profile;
         let day = SimDuration::from_days(1);
@@ -99,7 +100,8 @@ impl Replication {
         }
     }
 
-    /// Verifies `owners`, for which the scavenger found expired replicas.
+    /// Starts verifying the replicas that belong to `owners`. Called when the scavenger has found
+    /// expired replicas of these owners.
     pub(super) fn begin_verification(&mut self, owners: Vec<Owner>, ctx: &mut Ctx<'_>) {
         if owners.is_empty() {
             return;
@@ -119,7 +121,8 @@ impl Replication {
         self.next_owner(ctx);
     }
 
-    /// Queues the pull of the run's next owner, or ends the run.
+    /// Queues a job that verifies the records of the next owner. Ends the verification run if no
+    /// owner is left.
     fn next_owner(&mut self, ctx: &mut Ctx<'_>) {
         let Some(run) = &mut self.verification.run else { return };
         match run.owners.pop_front() {
@@ -138,7 +141,10 @@ impl Replication {
         }
     }
 
-    /// Continues the run after `owner` has been processed, whether or not it responded.
+    /// Continues the verification after the records of `owner` have been checked, or the attempt
+    /// has failed. `compared` is the number of records that were compared.
+    ///
+    /// Moves on to the next owner, or ends the verification if its record limit has been exceeded.
     pub(super) fn owner_verified(&mut self, owner: Owner, compared: usize, ctx: &mut Ctx<'_>) {
         let Some(run) = &mut self.verification.run else { return };
         run.compared += compared;
@@ -152,10 +158,11 @@ impl Replication {
         }
     }
 
-    /// Plans the request that verifies the replicas of `owner`. The request covers every version up
-    /// to the version of the newest active replica from that owner.
+    /// Builds the request that fetches the records of `owner`, so that this server can verify its
+    /// replicas of them. The request covers all versions up to that of the newest active replica.
     ///
-    /// Returns `None` if the owner has no active replica or there is no server to ask.
+    /// Returns `None` if this server has no active replica from `owner`, or there is no server to
+    /// ask.
     pub(super) fn plan_verification(&mut self, owner: Owner, ctx: &mut Ctx<'_>) -> Option<Fetch> {
         let all = VersionId::ZERO..=VersionId(u64::MAX);
         let newest = ctx.core.names.of_owner(owner, all).rev().find(|record| record.is_active());
@@ -171,11 +178,11 @@ impl Replication {
     }
 }
 
-/// Reconciles the active replicas of `owner` in `versions` with `held`, the records that the owner
-/// returned.
+/// Checks this server's active replicas against `held`, the records that their owner returned, and
+/// updates the replicas to match. Returns the number of replicas compared.
 ///
-/// Static replicas are included only if `statics` is `true`. Returns the number of replicas
-/// compared.
+/// Only replicas that belong to `owner` and have a version in `versions` are checked. Static
+/// replicas are skipped unless `statics` is `true`.
 pub(super) fn compare(
     owner: Owner,
     versions: std::ops::RangeInclusive<VersionId>,

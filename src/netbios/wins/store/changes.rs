@@ -29,7 +29,8 @@ pub(super) struct Changes {
     pub records: BTreeMap<Box<[u8]>, Option<Box<[u8]>>>,
     /// The highest version of each changed owner, or `None` for a removed owner.
     pub owners: BTreeMap<Owner, Option<VersionId>>,
-    /// The end of the last reserved block of local versions.
+    /// The end of the most recent block of version IDs that this server reserved for its own
+    /// records, or `None` if the reservation is unchanged.
     pub reserved: Option<VersionId>,
 }
 

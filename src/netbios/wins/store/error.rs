@@ -25,7 +25,7 @@ pub enum StoreError {
     OtherServer {
         /// The address stored in the database.
         found: Ipv4Addr,
-        /// The address of the server that tried to open it.
+        /// The address of the server that tried to open the database.
         own: Ipv4Addr,
     },
     /// The file is a winstorm WINS database, but is damaged.

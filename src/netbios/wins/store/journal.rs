@@ -108,7 +108,7 @@ impl JournalContents {
         self.frames.last_key_value().map(|(&sequence, _)| sequence)
     }
 
-    /// Returns the highest version reservation in any frame, however old.
+    /// Returns the highest version ID that any frame in the journal reserves, including old frames.
     pub(super) fn reserved(&self) -> VersionId {
         self.frames.values().map(|frame| frame.reserved).max().unwrap_or_default()
     }
@@ -196,12 +196,10 @@ fn checksum(frame: &[u8]) -> u32 {
 }
 
 impl StoreJournal {
-    /// Opens the journal for writing. `last` is the sequence number of the last commit that the
-    /// database file contains. The journal file grows in multiples of `step` bytes.
+    /// Opens the journal for writing, and durably writes an empty frame that counts as a commit.
     ///
-    /// This function durably writes one empty frame, which counts as a commit. The database file
-    /// does not record that frame's sequence number yet, so the frame is kept until a checkpoint
-    /// has recorded a later number.
+    /// `last` is the sequence number of the last commit in the database file. The journal file
+    /// grows in multiples of `step` bytes.
     pub(super) fn begin(
         backend: Box<dyn StorageBackend>,
         found: &JournalContents,
@@ -313,13 +311,14 @@ impl StoreJournal {
         candidates.into_iter().find(|&at| free(at)).unwrap_or(end)
     }
 
-    /// Frees the segments up to `sequence`, which the database now holds.
+    /// Frees the journal segments whose commits all have sequence numbers up to `sequence`. The
+    /// database file must already contain these commits.
     pub(super) fn free(&mut self, sequence: u64) {
         self.segments.retain(|piece| piece.last > sequence);
     }
 
-    /// Ends the current segment, so that it can be freed independently of later frames. Returns its
-    /// last sequence number.
+    /// Ends the current journal segment, so that later frames go into a new one and the old segment
+    /// can be freed separately. Returns the sequence number of the last frame written.
     pub(super) fn cut(&mut self) -> u64 {
         self.cut = true;
         self.last

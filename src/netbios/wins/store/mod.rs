@@ -78,8 +78,8 @@ pub struct WinsStore {
     database: Arc<Database>,
     /// Uncommitted changes, in arrival order.
     incoming: ChangeBuffer,
-    /// Uncommitted changes that were moved out of `incoming` and deduplicated by a commit that then
-    /// failed.
+    /// The changes left over from a failed commit, with duplicates removed. These changes are still
+    /// uncommitted.
     gathered: Changes,
     applied: u64,
     meta: Meta,
@@ -378,7 +378,8 @@ impl WinsStore {
 }
 
 impl JournalState {
-    /// Writes `changes` to the journal and moves them to `newer`, leaving `changes` empty.
+    /// Writes `changes` to the journal and also keeps them in memory, in `self.newer`. On success,
+    /// `changes` is left empty.
     fn append(&mut self, changes: &mut Changes, reserved: VersionId) -> Result<(), StoreError> {
         if self.failed {
             return Err(StoreError::Io("an earlier write failed".into()));

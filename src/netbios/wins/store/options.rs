@@ -43,7 +43,8 @@ pub struct CommitSummary {
     pub records: usize,
     /// The number of owners whose highest version was written.
     pub owners: usize,
-    /// The version reservation that was written, if any.
+    /// The highest version ID that this commit reserved, or `None` if the commit reserved no
+    /// version IDs.
     pub reserved: Option<VersionId>,
 }
 
@@ -56,8 +57,9 @@ pub struct StoreOptions {
     pub adopt: bool,
     /// Whether the database is an older copy, for example from a restored disk image.
     ///
-    /// The versions assigned since are unknown, so the counter advances by [`VERSION_JUMP`]. A
-    /// `Backup` is recognized without this flag.
+    /// The server may have assigned more version IDs after the copy was made. To avoid reusing
+    /// them, the version counter advances by [`VERSION_JUMP`]. This flag is not needed for a
+    /// `Backup`, which is detected automatically.
     pub restored: bool,
     /// The ID to give the database if it has none. Backups inherit it.
     pub id: Option<u64>,

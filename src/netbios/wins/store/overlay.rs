@@ -42,7 +42,8 @@ impl<B: StorageBackend> Overlay<B> {
         self.above.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
-    /// Reads `page` from the underlying file, padded with zeros beyond `below_len`.
+    /// Reads page number `page` from the underlying file. Bytes at file offset `below_len` and
+    /// beyond are read as zero.
     fn load(&self, page: u64, below_len: u64) -> io::Result<Box<[u8]>> {
         let mut bytes = vec![0; PAGE as usize].into_boxed_slice();
         let start = page * PAGE;

@@ -89,9 +89,10 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
         Ok(bytes)
     }
 
-    /// Returns the root of each table, by table name, for each readable commit slot. The header of
-    /// a `redb` file has two such slots, and each describes one committed state. The current state
-    /// comes first.
+    /// Returns the tables of each committed state in the file, as a map from table name to root.
+    ///
+    /// A `redb` file records two committed states in its header. The current state comes first, and
+    /// an unreadable state is omitted.
     pub(super) fn tables(&self) -> Vec<BTreeMap<String, Root>> {
         let current = usize::from(self.header[9] & 1);
         let slots = [SLOTS[current], SLOTS[1 - current]];

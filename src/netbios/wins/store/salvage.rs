@@ -276,8 +276,8 @@ fn validate_record<'a>(key: &[u8], sealed: &'a [u8]) -> Option<(u64, &'a [u8])> 
     Some((sequence, body))
 }
 
-/// Returns the tables of the current commit, or those of the previous commit if the current one has
-/// no records table.
+/// Chooses the database commit from which to salvage, and returns its tables. The current commit is
+/// preferred, unless it lacks the table of name records.
 fn choose_tables(mut slots: Vec<BTreeMap<String, Root>>) -> BTreeMap<String, Root> {
     let good = slots.iter().position(|tables| tables.contains_key(RECORDS.name()));
     good.map_or_else(BTreeMap::new, |slot| slots.swap_remove(slot))
@@ -313,9 +313,11 @@ fn read_meta(
     }
 }
 
-/// Searches for copies of the records that were lost with damaged pages, and adds them to `walk`.
-/// The search covers every page of the file and the journal's commits up to sequence number `base`.
-/// Returns the number of records found.
+/// Recovers records that were on damaged pages by searching for other copies of them. Adds the
+/// copies to `walk` and returns their number.
+///
+/// The search covers every page of the file, and the journal's commits up to sequence number
+/// `base`.
 fn search(
     pages: &Pages<'_, impl StorageBackend>,
     found: &JournalContents,
@@ -360,11 +362,11 @@ fn search(
     Ok(copied)
 }
 
-/// Applies the journal's `commits` to `records`. A change is skipped if the stored record comes
-/// from the same or a later commit.
+/// Applies the journal's `commits` to `records`.
 ///
-/// Such changes occur when the database's metadata is lost, because it is then unknown which of the
-/// journal's commits the tables already contain.
+/// A change is skipped if the stored record comes from the same or a later commit. This check is
+/// needed when the database's metadata is lost, because it is then unknown which commits have
+/// already been applied.
 fn replay(commits: Vec<(u64, Changes)>, records: &mut Records) {
     for (sequence, changes) in commits {
         for (key, body) in changes.records {

@@ -13,8 +13,8 @@ use winstorm_base::{RngFactory, RngStream};
 const RECORDS: u32 = 2000;
 const PAGE: usize = 4096;
 
-/// A database of 2,000 records, with every record that was ever stored in it and its final
-/// contents.
+/// A test database of 2,000 records. For comparison, the struct also keeps the database's final
+/// contents and a copy of every record ever written to it.
 struct PopulatedStore {
     pair: StoreFiles,
     stored: BTreeSet<Vec<u8>>,

@@ -83,10 +83,10 @@ impl Meta {
         (whole && number(FORMAT_KEY)? == FORMAT).then_some(meta)
     }
 
-    /// Returns the metadata for a database that is being opened for use.
+    /// Returns this metadata, updated for a server that is about to use the database.
     ///
-    /// For a backup or a restored copy the version counter jumps, so that no version is assigned
-    /// twice.
+    /// If the database is a backup or was restored, the version counter is advanced by a large step
+    /// so that no version is assigned twice.
     pub(super) fn in_use(self, restored: bool) -> Meta {
         let jump = if self.backup || restored { VERSION_JUMP } else { 0 };
         let reserved = VersionId(self.reserved.0.saturating_add(jump));

@@ -235,7 +235,8 @@ fn a_stop_is_logged_under_its_number() {
     assert_eq!(WinsEvent::ShuttingDown.number(WinsVersion::Nt40), Some(4165));
 }
 
-/// Delivers a request that arrived with `queued` others ahead of it.
+/// Delivers a request to the server as if `queued` other requests were waiting ahead of it, and
+/// returns the reply.
 fn overflow(bench: &mut Bench, from: u8, bytes: &[u8], queued: u32) -> Reply {
     let before = bench.sent.len();
     let source = SocketAddrV4::new(host(from), PORT);

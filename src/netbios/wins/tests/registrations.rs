@@ -8,7 +8,8 @@ use RecordState::*;
 const POSITIVE: &str = "Positive";
 const ACT_ERR: &str = "Negative(Active)";
 
-/// Sends one request against a stored record, and returns the response and the resulting record.
+/// Starts a server with one stored record and sends it a registration request. Returns a
+/// description of the response and of the resulting record.
 fn row(
     profile: WinsProfile,
     text: &str,

@@ -443,8 +443,9 @@ fn an_address_change_is_pushed_at_once_with_propagation_and_only_own_versions() 
     }
 }
 
-/// Returns the notifications that the server forwards after a propagating notification from A
-/// yields `records`.
+/// Sends the server a propagating notification from partner A, and answers the resulting pull with
+/// `records`. Returns the initiator and the owners of each notification that the server then
+/// forwards to partner B.
 fn forwarded_notifications(
     profile: WinsProfile,
     records: &[ReplicaRecord],
@@ -526,7 +527,8 @@ fn a_name_field_that_is_too_long_costs_the_whole_response_from_windows_2000_on()
     assert_eq!(pull(w2k3()), (false, 0));
 }
 
-/// Replicates three names from A, then runs a verification in which A returns only `held`.
+/// Creates a server that has replicated three names from partner A and then verified them with A.
+/// During the verification, A returns only the records in `held`.
 fn verified(profile: WinsProfile, held: &[ReplicaRecord]) -> Bench {
     let mut quiet = partner(A);
     quiet.pull.as_mut().unwrap().interval = None;
@@ -797,8 +799,9 @@ fn the_map_holds_every_owner_with_its_maximum() {
     assert_eq!(map, [(OWN, 1), (STRANGER, 9)]);
 }
 
-/// During a challenge, the conflicting replica exists only in memory. The stored pull progress
-/// excludes it, so that it is pulled again after a restart.
+/// Checks that a replica is pulled again after a restart if its name challenge had not finished.
+/// Such a replica exists only in memory, so the highest pulled version on disk must stay below the
+/// replica's version.
 #[test]
 fn a_replica_that_is_not_decided_is_pulled_again_after_a_restart() {
     let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
@@ -814,8 +817,9 @@ fn a_replica_that_is_not_decided_is_pulled_again_after_a_restart() {
     assert_eq!(bench.stored_maximum(A), 8);
 }
 
-/// Covers stale memory in the second word, a start message without padding, tombstones without
-/// addresses, and a maximum version of 0.
+/// Checks that the server accepts the irregular messages seen in captures of real partners. The
+/// cases are garbage in the reserved field, a start message without padding, tombstones without
+/// addresses, and a request with a maximum version of 0.
 #[test]
 fn what_captured_partners_send_is_taken_and_answered_in_kind() {
     let mut bench = Bench::with_partners(w2k3(), vec![partner(A), partner(B)]);

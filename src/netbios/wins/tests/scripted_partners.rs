@@ -153,7 +153,8 @@ impl Bench {
         self.pulled_on(conn, map, records)
     }
 
-    /// Serves a pull on an open connection whose map request is pending.
+    /// Plays the partner in a pull that the server has started on `conn`, answering its requests
+    /// from `map` and `records`. Returns the version ranges that the server requested.
     pub(crate) fn pulled_on(
         &mut self,
         conn: Conn,

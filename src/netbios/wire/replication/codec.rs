@@ -126,7 +126,8 @@ impl ReplicationBody {
 }
 
 impl Notification {
-    /// Returns the opcode that encodes the two flags: 4, 5, 8 or 9.
+    /// Returns the notification's opcode, which is 4, 5, 8 or 9 depending on the `persistent` and
+    /// `propagate` flags.
     pub fn opcode(&self) -> u32 {
         match (self.persistent, self.propagate) {
             (false, false) => NOTIFICATION,

@@ -354,7 +354,8 @@ fn resets_are_not_answered_and_strangers_are_refused() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(64)))]
 
-    /// Unless the pipe is cut, data arrives complete and in order in both directions.
+    /// Data arrives complete and in order in both directions, even if the network loses, duplicates
+    /// and reorders packets.
     #[test]
     fn bytes_come_whole_through_a_bad_pipe(
         seed in 0u64..1_000_000,

@@ -308,8 +308,10 @@ fn a_reset_makes_files_wait() {
     }
 }
 
-/// Sets up a stale writer: A is paused with a write in its cache, B takes over the disk, an
-/// optional third reset clears B's reservation, and A resumes before B renews.
+/// Sets up a bus on which node A resumes with a cached write to a disk that it has lost.
+///
+/// A is paused, and node B takes over the disk. If `third_reset` is set, a further bus reset clears
+/// B's reservation. A then resumes before B renews its reservation.
 fn stale_writer(quirks: BusQuirks, third_reset: bool) -> (SharedBus, SimTime) {
     let mut bus = bus_with(|params| params.quirks = quirks);
     let now = online(&mut bus, A, Q, t(0));

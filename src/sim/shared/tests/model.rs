@@ -11,9 +11,10 @@ const BYTES: usize = 600;
 /// A reference model of one disk.
 #[derive(Default)]
 struct Model {
-    /// Whether a node that lost the disk breaks the reservation (Q289863).
+    /// Whether a node that has lost the disk breaks the new holder's reservation (Q289863).
     breaks: bool,
-    /// Whether the driver continues after a reset without checking for a stale mount.
+    /// Whether the driver keeps using the disk after a reset, without checking whether another node
+    /// has mounted it in the meantime.
     blind: bool,
     holder: Option<usize>,
     last: Option<usize>,
@@ -25,7 +26,8 @@ struct Model {
     lost: usize,
 }
 
-/// The result of a step, in a form that can be compared between the model and the bus.
+/// The result of one test operation. The reference model and the real bus must produce the same
+/// result.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Outcome {
     Done,
@@ -172,7 +174,8 @@ fn file(why: FileError) -> Outcome {
     }
 }
 
-/// Performs a model step on the real bus. Each step begins long after the previous one has ended.
+/// Performs `step` on the `SharedBus` under test, for comparison with the reference model. Steps
+/// are spaced far enough apart that they never overlap.
 fn step(bus: &mut SharedBus, n: usize, step: Step, now: SimTime) -> Result<Outcome, Outcome> {
     let node = Initiator(n as u8);
     let done = |()| Done;
@@ -283,9 +286,11 @@ proptest! {
         prop_assert!(violations == 0 || breaks || blind, "two writers without a quirk");
     }
 
-    /// A owns the disk and renews every three seconds. B resets and waits seven seconds, and a
-    /// third node may reset in between. The times end in different digits, so no two events
-    /// coincide.
+    /// Checks that the timing of the owner's renewals decides who wins a challenge for a disk.
+    ///
+    /// Node A owns the disk and renews its reservation every three seconds. Node B resets the bus,
+    /// waits, and then tries to reserve the disk. A third node may reset the bus during the wait.
+    /// The times are chosen so that no two events coincide.
     #[test]
     fn the_renewals_determine_the_outcome_of_a_challenge(
         phase in 0u64..300,

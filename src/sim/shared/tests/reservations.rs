@@ -41,7 +41,11 @@ fn a_reset_drops_reservations_and_keeps_the_bus_busy() {
     assert_eq!((bus.holder(Q), bus.holder(D)), (None, Some(A)), "only the target");
 }
 
-/// A owns the disk and renews; B resets at 10 s and reserves after `wait`.
+/// Simulates node B challenging node A for a disk that A has reserved and keeps renewing. B resets
+/// the bus at 10 s, and tries to reserve the disk `wait` milliseconds later.
+///
+/// `pause` optionally gives the times at which A is paused and resumed. Returns the bus and the
+/// result of B's attempt.
 fn challenge(pause: Option<(u64, u64)>, wait: u64) -> (SharedBus, Result<(), ScsiError>) {
     let mut bus = bus();
     let _ = bus.reserve(A, Q, t(0));

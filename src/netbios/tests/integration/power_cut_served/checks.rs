@@ -20,7 +20,8 @@ pub(super) fn check_power_cut(setup: Setup, stop: u64, seed: u64) -> Result<(), 
     check_recovery(setup, &disk, left.map(|(left, _)| left))
 }
 
-/// Checks what a day left on the disk, which is working again.
+/// Checks that the server recovers from what a simulated run left on `disk`. The disk must be
+/// working again when this is called.
 pub(super) fn check_recovery(
     setup: Setup,
     disk: &Disk,
@@ -64,7 +65,8 @@ fn backup_is_absent_or_complete(disk: &Disk, left: &RunState) -> Result<(), Stri
     }
 }
 
-/// Restarts the server, lets both servers replicate, and compares them.
+/// Restarts the server under test, lets it replicate with its partner, and compares the two
+/// servers.
 fn restarted(setup: Setup, disk: &Disk, store: WinsStore, left: RunState) -> Result<(), String> {
     let setup = Setup { injected_bug: InjectedBug::Nothing, ..setup };
     let blank = WinsServer::new(config(SUBJECT, setup.commit), rng(SUBJECT));
