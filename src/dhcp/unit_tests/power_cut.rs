@@ -33,7 +33,8 @@ fn what_was_acknowledged_is_on_the_disk_wherever_it_is_cut() {
     let mut bench = Bench::new(config(DhcpProfile::w2k()));
     bench.disk_hangs = true;
     let mut draw = winstorm_base::RngFactory::new(5).stream("power-cut");
-    let mut cuts = 0;
+    // An unoptimized build tries every fifth byte.
+    let (mut cuts, stride) = (0, if cfg!(debug_assertions) { 5 } else { 1 });
     for step in 0..60u64 {
         let durable = bench.disk.len();
         match (bench.hosts.len(), draw.below(4)) {
@@ -49,7 +50,7 @@ fn what_was_acknowledged_is_on_the_disk_wherever_it_is_cut() {
         }
         // Any prefix of the bytes written since the last reply may have reached the disk.
         let leases = acknowledged(&bench);
-        for cut in durable.min(bench.disk.len())..=bench.disk.len() {
+        for cut in (durable.min(bench.disk.len())..=bench.disk.len()).step_by(stride) {
             assert_kept(&bench.disk[..cut], &leases, &format!("step {step}, byte {cut}"));
             cuts += 1;
         }
@@ -58,7 +59,7 @@ fn what_was_acknowledged_is_on_the_disk_wherever_it_is_cut() {
         }
         bench.run(SimDuration::from_secs(2));
     }
-    assert!(cuts > 1000 && acknowledged(&bench).len() > 5, "{cuts} cuts");
+    assert!(cuts > 1000 / stride && acknowledged(&bench).len() > 5, "{cuts} cuts");
 }
 
 #[test]
