@@ -18,6 +18,9 @@
 //!
 //! This crate is internal to winstorm and promises no stability.
 
+// Some helpers of the state machines are used only by the plugin.
+#![cfg_attr(not(feature = "model"), allow(dead_code, unused_imports))]
+
 pub mod datagram;
 mod describe;
 mod endpoint;
