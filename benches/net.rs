@@ -219,15 +219,15 @@ fn run(hosts: usize, datagrams: u64, say: bool) -> (u64, f64) {
         let events = kernel.events_dispatched();
         let memory = kernel.memory();
         println!(
-            "{hosts:>7} hosts  {:>9} datagrams  {events:>9} events  {seconds:6.2} s on the processor ({wall:.2} s in all)  \
-             {:5.2} M datagrams/s  {:5.2} M events/s",
+            "{hosts:>7} hosts  {:>9} datagrams  {events:>9} events  {seconds:6.2} s on the \
+             processor ({wall:.2} s in all)  {:5.2} M datagrams/s  {:5.2} M events/s",
             bench.delivered,
             rate / 1e6,
             events as f64 / seconds / 1e6,
         );
         println!(
-            "        bytes a host: network {}, with its packet; event loop's actor {}; \
-             digest {:016x}",
+            "        bytes a host: network {}, with its packet; event loop's actor {}; digest \
+             {:016x}",
             bench.network.memory_bytes() / hosts,
             memory.actor_bytes / memory.actors.max(1),
             kernel.digest(),

@@ -158,8 +158,8 @@ fn line(what: &str, group: u64, mut times: Vec<Duration>, syncs: f64, bytes: f64
     let total: Duration = times.iter().sum();
     let (median, worst) = (times[times.len() / 2], times[times.len() - 1]);
     println!(
-        "  {what:<8} group {group:>3}: median {median:>10.1?} worst {worst:>10.1?}  {:>8.0} records/s  \
-         {syncs:.2} syncs/commit  {bytes:>8.0} bytes/record",
+        "  {what:<8} group {group:>3}: median {median:>10.1?} worst {worst:>10.1?}  {:>8.0} \
+         records/s  {syncs:.2} syncs/commit  {bytes:>8.0} bytes/record",
         group as f64 * times.len() as f64 / total.as_secs_f64(),
     );
 }

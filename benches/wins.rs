@@ -206,7 +206,8 @@ fn measure(records: u32, say: bool) {
     }
     let base = rows["bare registration"].nanos;
     println!(
-        "{records} records: {bytes:.0} bytes a record all in, of which {disk:.0} on the simulated disk"
+        "{records} records: {bytes:.0} bytes a record all in, of which {disk:.0} on the simulated \
+         disk"
     );
     for (row, cost) in rows {
         println!(

@@ -22,7 +22,8 @@ use std::time::{Duration, Instant};
 use winstorm_wire::name_service::PORT;
 
 const ALL: [Mix; 3] = [Mix::Mixed, Mix::Queries, Mix::Registrations];
-const HEAD: &str = "what                                ops/s    p50 us    p99 us    max us   retries failures wrong bursts";
+const HEAD: &str = "what                                ops/s    p50 us    p99 us    max us   \
+                    retries failures wrong bursts";
 
 struct Options {
     server: Option<SocketAddrV4>,

@@ -11,9 +11,9 @@ const BUFFER_BYTES: usize = 1 << 16;
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = "\
-Capture at the WINS servers and the DNS servers, for three days or more: see docs/audit.md.\n\n\
-Exit codes: 0 judged, whoever depends; 1 no packet of port 137; 2 a file is missing or no capture; \
-4 a fault of the machine.")]
+Capture at the WINS servers and the DNS servers, for three days or more: see \
+                        docs/audit.md.\n\nExit codes: 0 judged, whoever depends; 1 no packet of \
+                        port 137; 2 a file is missing or no capture; 4 a fault of the machine.")]
 pub(super) struct AuditArguments {
     /// Files of one network: pcap, pcapng, or recordings of `serve wins --record`.
     #[arg(required = true, value_name = "CAPTURE")]

@@ -15,12 +15,11 @@ use winstorm_serve::survey::{
 use winstorm_wire::{CodePage, NameError, NetbiosName, ScopeId, Suffix};
 
 #[derive(Args, Debug)]
-#[command(
-    after_help = "It registers nothing, forces no election, and needs no privilege. Lists travel over SMB1 only. A \
-                  hidden server is missing on purpose, one that has just started for some minutes.\n\n\
-                  Exit codes: 0 all is in order, 1 something is not or nobody answered, \
-                  2 a mistake in usage, 4 the network cannot be asked."
-)]
+#[command(after_help = "It registers nothing, forces no election, and needs no privilege. Lists \
+                        travel over SMB1 only. A hidden server is missing on purpose, one that \
+                        has just started for some minutes.\n\nExit codes: 0 all is in order, 1 \
+                        something is not or nobody answered, 2 a mistake in usage, 4 the network \
+                        cannot be asked.")]
 pub(super) struct BrowseArguments {
     /// Ask each address of this subnet, such as 10.1.0.0/24, behind a router too; may be given several times.
     /// Without it this machine's subnets are asked by broadcast.
@@ -58,7 +57,8 @@ pub(super) fn main(arguments: &BrowseArguments) -> Result<Exit, Exit> {
     lines.extend(problems.iter().map(|problem| format!("problem: {problem}")));
     if lines.len() == 1 {
         lines.push(
-            "nobody answered: check firewalls for UDP port 137, or try --subnet, --workgroup or --timeout"
+            "nobody answered: check firewalls for UDP port 137, or try --subnet, --workgroup or \
+             --timeout"
                 .into(),
         );
     }

@@ -21,10 +21,9 @@ use winstorm_scenario::metrics::sweep::Sweep;
 const COMMANDS_MAX: usize = 20;
 
 #[derive(Args, Debug)]
-#[command(
-    after_help = "Exit codes are those of the sweeps shown. Where runs are missing, of an interrupted sweep or as \
-                  a part that was not given, they might have failed: 5 instead of 0."
-)]
+#[command(after_help = "Exit codes are those of the sweeps shown. Where runs are missing, of an \
+                        interrupted sweep or as a part that was not given, they might have \
+                        failed: 5 instead of 0.")]
 pub(super) struct ChartArguments {
     /// Folders that `winstorm sweep` or `winstorm run` wrote. The parts of one sweep become the whole, and if
     /// some are missing, that is not judged; different ones are compared.

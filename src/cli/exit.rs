@@ -32,10 +32,10 @@ pub(super) enum Exit {
 
 /// Help text that explains the exit codes.
 pub(super) const CODES: &str = "\
-Exit codes: 0 all expectations hold, 1 one failed, 2 a mistake in usage or scenario, \
-3 the run was not deterministic, 4 a fault of the program or machine, \
-5 an expectation could not be judged, or runs of a sweep are missing, and none failed, \
-130 and 143 interrupted.";
+Exit codes: 0 all expectations hold, 1 one failed, 2 a mistake in usage or scenario, 3 the run was \
+                                not deterministic, 4 a fault of the program or machine, 5 an \
+                                expectation could not be judged, or runs of a sweep are missing, \
+                                and none failed, 130 and 143 interrupted.";
 
 impl From<Exit> for ExitCode {
     fn from(exit: Exit) -> ExitCode {

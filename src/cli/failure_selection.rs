@@ -12,8 +12,9 @@ use winstorm_scenario::metrics::{ExpectationResult, RunResult, Verdict};
 use winstorm_scenario::{Plan, Plugins};
 
 /// Help text for the exit codes of the commands that investigate a failure.
-pub(super) const CODES: &str = "Exit codes: 0 done, 1 nothing to explain or to find, 2 a mistake in usage or \
-scenario, 4 a fault of the program or machine, 130 and 143 interrupted.";
+pub(super) const CODES: &str = "Exit codes: 0 done, 1 nothing to explain or to find, 2 a mistake \
+                                in usage or scenario, 4 a fault of the program or machine, 130 \
+                                and 143 interrupted.";
 
 #[derive(Args, Debug)]
 pub(super) struct FailureSelection {

@@ -25,13 +25,10 @@ const EXPORT_LEN_MAX: u64 = 512 << 20;
 const MAGIC_LEN: u64 = 16;
 
 #[derive(Args, Debug)]
-#[command(
-    after_help = "Example:  winstorm import --server 10.0.0.2 monday.pcapng dhcp.txt --out ours.toml\n\
-                        Where sources differ, servers go first, then files in their order, then \
-                        captures.\n\
-                        Exit codes: 0 written, 2 a mistake in usage or an unreadable file, 4 a server \
-                        does not answer or refuses."
-)]
+#[command(after_help = "Example:  winstorm import --server 10.0.0.2 monday.pcapng dhcp.txt --out \
+                        ours.toml\nWhere sources differ, servers go first, then files in their \
+                        order, then captures.\nExit codes: 0 written, 2 a mistake in usage or an \
+                        unreadable file, 4 a server does not answer or refuses.")]
 pub(super) struct ImportArguments {
     /// Captures, DHCP configurations, WINS databases and scripts, LMHOSTS, DNS zones; or folders of them.
     #[arg(value_name = "FILE", required_unless_present = "server")]
@@ -87,7 +84,8 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
         .map_err(|error| report_fatal(&format_args!("cannot write {}: {error}", out.display())))?;
     let file = shell_line(&[path_argument(out)]);
     print(&format!(
-        "{}\nWritten to {file}. Correct what is guessed wrongly; then see what breaks:\n  winstorm sweep {file} --seeds 1..20\n",
+        "{}\nWritten to {file}. Correct what is guessed wrongly; then see what breaks:\n  \
+         winstorm sweep {file} --seeds 1..20\n",
         scenario.summary
     ))?;
     Ok(Exit::Success)

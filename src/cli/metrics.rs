@@ -14,8 +14,9 @@ const WIDTH: usize = 100;
 const INDENT: usize = 6;
 
 /// Help text for `--measure` in every command that charts many runs.
-pub(super) const METRIC_HELP: &str = "Draw these measures instead of those that matter most: a name as `winstorm \
-                                measures` or a table has it, or its beginning and `*`";
+pub(super) const METRIC_HELP: &str = "Draw these measures instead of those that matter most: a \
+                                      name as `winstorm measures` or a table has it, or its \
+                                      beginning and `*`";
 
 #[derive(Args, Debug)]
 pub(super) struct MetricsArguments {

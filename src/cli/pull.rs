@@ -21,11 +21,9 @@ use winstorm_serve::{DatabaseCopy, copy_database};
 use winstorm_wire::CodePage;
 
 #[derive(Args, Debug)]
-#[command(
-    after_help = "The server must count this machine among its replication partners. Nothing changes there.\n\
-                  Exit codes: 0 done, 1 the owner is unknown there, 2 a mistake in usage, 4 no answer, or \
-                  one that cannot be believed."
-)]
+#[command(after_help = "The server must count this machine among its replication partners. \
+                        Nothing changes there.\nExit codes: 0 done, 1 the owner is unknown \
+                        there, 2 a mistake in usage, 4 no answer, or one that cannot be believed.")]
 pub(super) struct PullArguments {
     /// The WINS server.
     #[arg(long, value_name = "IP")]

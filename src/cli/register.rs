@@ -19,12 +19,11 @@ use winstorm_wire::{NetbiosName, Suffix};
 const TTL_S: u32 = 300_000;
 
 #[derive(Args, Debug)]
-#[command(
-    after_help = "Several addresses are claimed one after the other, as multihomed hosts do. The server \
-                  asks the ones it has, on UDP port 137, whether they still hold the name, and drops those \
-                  that do not answer: so the name is looked up at the end.\n\
-                  Exit codes: 0 registered, 1 not or not all of it, 2 a mistake in usage, 4 no answer."
-)]
+#[command(after_help = "Several addresses are claimed one after the other, as multihomed hosts \
+                        do. The server asks the ones it has, on UDP port 137, whether they still \
+                        hold the name, and drops those that do not answer: so the name is looked \
+                        up at the end.\nExit codes: 0 registered, 1 not or not all of it, 2 a \
+                        mistake in usage, 4 no answer.")]
 pub(super) struct RegisterArguments {
     #[arg(value_name = "NAME[#SUFFIX]", help = NAME_HELP, value_parser = name_parser())]
     name: String,
@@ -118,8 +117,8 @@ pub(super) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
             // RFC 1001 has no such names. WINS responds positively to satisfy the master browser of
             // each subnet.
             (Rcode::Ok, Some(false)) if subject.name.suffix() == Suffix::LOCAL_MASTER => {
-                "not registered: WINS says yes to <1D> names and keeps none, as each subnet has a master \
-                 browser of its own"
+                "not registered: WINS says yes to <1D> names and keeps none, as each subnet has a \
+                 master browser of its own"
                     .to_string()
             }
             (Rcode::Ok, Some(false)) => format!(

@@ -12,13 +12,12 @@ use winstorm_serve::client::{Reply, Request, rcode_text};
 use winstorm_wire::name_service::{NbFlags, NodeType, Rcode};
 
 #[derive(Args, Debug)]
-#[command(
-    after_help = "Only who holds a name can release it: a WINS server goes by the address that a release is sent \
-                  from, and says yes to everybody else too. So the name is looked up before and after; on a \
-                  machine with several addresses, --from chooses the one registered.\n\
-                  Exit codes: 0 released, 1 not released, nothing shows it, or not registered, 2 a mistake \
-                  in usage, 4 no answer."
-)]
+#[command(after_help = "Only who holds a name can release it: a WINS server goes by the address \
+                        that a release is sent from, and says yes to everybody else too. So the \
+                        name is looked up before and after; on a machine with several addresses, \
+                        --from chooses the one registered.\nExit codes: 0 released, 1 not \
+                        released, nothing shows it, or not registered, 2 a mistake in usage, 4 \
+                        no answer.")]
 pub(super) struct ReleaseArguments {
     #[arg(value_name = "NAME[#SUFFIX]", help = NAME_HELP, value_parser = name_parser())]
     name: String,
@@ -88,7 +87,8 @@ fn outcome(wanted: Ipv4Addr, before: &Reply, answer: &Reply, after: &Reply) -> (
     let advice = match holds(after) && wanted == answer.local {
         true => "the server keeps it, as it keeps static mappings and its own names".to_string(),
         false => format!(
-            "only the holder can release it, and this request came from {}: run it there, or use --from",
+            "only the holder can release it, and this request came from {}: run it there, or use \
+             --from",
             answer.local
         ),
     };

@@ -34,7 +34,8 @@ pub(super) fn main(arguments: &ReplayArguments) -> Result<Exit, Exit> {
     let replayed = replay(recording).map_err(parse_error)?;
     if made_by != VERSION {
         noteln!(
-            "note: winstorm {made_by} made this recording; this is {VERSION}, which may answer otherwise"
+            "note: winstorm {made_by} made this recording; this is {VERSION}, which may answer \
+             otherwise"
         );
     }
     if replayed.other_config {
@@ -74,7 +75,8 @@ fn describe_replay(replayed: &ReplayReport) -> String {
             format!("NOT THE SAME: the first difference is after {difference}\n  {what}\n")
         }
         ReplayVerdict::OtherStore { recorded, replayed } => format!(
-            "NOT THE SAME DATABASE: {recorded:016x} was recorded, {replayed:016x} came out\n  {what}\n"
+            "NOT THE SAME DATABASE: {recorded:016x} was recorded, {replayed:016x} came out\n  \
+             {what}\n"
         ),
     }
 }

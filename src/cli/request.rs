@@ -15,8 +15,8 @@ use winstorm_wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
 use winstorm_wire::{CodePage, NameError, NetbiosName, ScopeId, name_service};
 
 /// Help text for the name argument.
-pub(super) const NAME_HELP: &str = "The name: FILES1 (suffix 20), or with a suffix in hexadecimal: CORP#1C \
-     or 'CORP<1C>'; a byte as \\x9a";
+pub(super) const NAME_HELP: &str = "The name: FILES1 (suffix 20), or with a suffix in \
+                                    hexadecimal: CORP#1C or 'CORP<1C>'; a byte as \\x9a";
 
 /// How a name service request travels, and how its answer is shown.
 #[derive(Args, Debug)]

@@ -11,9 +11,8 @@ use winstorm_wire::name_service::{NameFlags, NodeStatusName};
 use winstorm_wire::{CodePage, Suffix};
 
 #[derive(Args, Debug)]
-#[command(
-    after_help = "Exit codes: 0 a name table, 1 a negative answer, 2 a mistake in usage, 4 no answer."
-)]
+#[command(after_help = "Exit codes: 0 a name table, 1 a negative answer, 2 a mistake in usage, 4 \
+                        no answer.")]
 pub(super) struct StatusArguments {
     /// The machine.
     #[arg(value_name = "IP")]

@@ -456,8 +456,8 @@ impl Signal {
                     None => "for good".to_string(),
                 };
                 format!(
-                    "reached at {at}, but broken at {broken}, {after} later, {lasted}{cause}; it has to \
-                     stay so for {stays}"
+                    "reached at {at}, but broken at {broken}, {after} later, {lasted}{cause}; it \
+                     has to stay so for {stays}"
                 )
             }
         }

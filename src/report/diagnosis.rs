@@ -160,7 +160,8 @@ pub fn when_text(result: &RunResult, curve: &Likelihood, style: Style) -> String
     }
     let Some([(from, before), (until, after)]) = step else {
         return out
-            + "\ncertain from the start: every run fails so, whatever is drawn. Ask `winstorm why`.\n";
+            + "\ncertain from the start: every run fails so, whatever is drawn. Ask `winstorm \
+               why`.\n";
     };
     heading(
         &mut out,
@@ -173,7 +174,8 @@ pub fn when_text(result: &RunResult, curve: &Likelihood, style: Style) -> String
         out.push_str("  clocks, and the families of a swarm, are drawn at the start\n");
     } else if curve.reasons.is_empty() {
         out.push_str(
-            "  nothing that the failure is about happens then: a length of time was drawn, or ran out\n",
+            "  nothing that the failure is about happens then: a length of time was drawn, or ran \
+             out\n",
         );
     }
     out.extend(curve.certain_from().map(|at| format!("\nno return from {at} on\n")));

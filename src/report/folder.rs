@@ -63,7 +63,8 @@ impl Folder {
     pub fn open(dir: &Path) -> Result<Folder, OutputError> {
         let folder = Folder::open_beside_blocks(dir)?;
         if is_shared(dir) {
-            let why = "it holds a sweep that was begun with `--share`; name another folder, or remove this one";
+            let why = "it holds a sweep that was begun with `--share`; name another folder, or \
+                       remove this one";
             return Err(folder.refused(why));
         }
         Ok(folder)

@@ -44,10 +44,10 @@ impl Html {
             escape(title),
         );
         let body = format!(
-            "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-             <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-             <title>{verdict} {title}</title>\n<style>{CSS}</style>\n</head>\n<body>\n\
-             <h1><span class=\"verdict {class}\">{verdict}</span> {title}</h1>\n"
+            "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n<meta \
+             name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>{verdict} \
+             {title}</title>\n<style>{CSS}</style>\n</head>\n<body>\n<h1><span class=\"verdict \
+             {class}\">{verdict}</span> {title}</h1>\n"
         );
         let mut page = Html { top: String::new(), links: String::new(), body };
         page.paragraph("soft", facts);

@@ -23,9 +23,10 @@ const MINUTE_NS: u64 = 60_000_000_000;
 
 const HEAD: [&str; 6] = ["what", "name", "machines", "since", "takes", "why"];
 const OVERVIEW: [&str; 4] = ["plan", "hosts cut off", "from names", "slowed or interrupted"];
-const LEGEND: &str = "Of each plan the most urgent row comes first. since: from the change to the first such look-up; \
-     caches and leases hide it for a while. takes: the longest look-up now, and one before. \
-     Of several seeds the worst counts. Only names that the scenario's hosts ask for are judged.";
+const LEGEND: &str = "Of each plan the most urgent row comes first. since: from the change to the \
+                      first such look-up; caches and leases hide it for a while. takes: the \
+                      longest look-up now, and one before. Of several seeds the worst counts. \
+                      Only names that the scenario's hosts ask for are judged.";
 
 /// The impact of a change under each setting of a sweep, paired with the name of the setting. A
 /// single run has one entry, with an empty name.

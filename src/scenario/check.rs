@@ -426,18 +426,16 @@ pub fn describe(kind: &Kind) -> String {
         Kind::Text => "a text".into(),
         Kind::Switch => "true or false".into(),
         Kind::Number(low, high) => format!("a whole number from {low} to {high}"),
-        Kind::Duration | Kind::Interval => {
-            "a duration such as \"30min\", \"1h 5min\" or \"500ms\" (units: d, h, min, s, ms, us, ns)"
-                .into()
-        }
+        Kind::Duration | Kind::Interval => "a duration such as \"30min\", \"1h 5min\" or \
+                                            \"500ms\" (units: d, h, min, s, ms, us, ns)"
+            .into(),
         Kind::Range => "a duration such as \"30ms\" or a range such as \"20ms..40ms\"".into(),
         Kind::Signed => "a duration forwards or back, such as \"+2h\" or \"-30min\"".into(),
         Kind::SignedRange => "a duration such as \"+2s\" or a range such as \"-2s..+2s\"".into(),
         Kind::Drift => "a drift such as \"+50ppm\" or a range such as \"-20ppm..+20ppm\"".into(),
-        Kind::Time => {
-            "a time of day such as \"09:00\" or \"2d 09:00\", or a duration from the start such as \"1h 5min\""
-                .into()
-        }
+        Kind::Time => "a time of day such as \"09:00\" or \"2d 09:00\", or a duration from the \
+                       start such as \"1h 5min\""
+            .into(),
         Kind::TimeRange => "a time such as \"09:00\" or a range such as \"09:00..10:00\"".into(),
         Kind::TimeOfDay => "a time of day such as \"02:00\"".into(),
         Kind::Calendar => "a date such as \"1998-03-02\"".into(),

@@ -455,8 +455,8 @@ mod tests {
         assert_eq!(places, ["b.reg:7:3", "a.toml:4:3"]);
         assert_eq!(
             notes[1].rendered,
-            "note: this key concerns no machine\n  a.toml:4:3\n    4 |   [HKEY_X]\n      |   ^^^^^^^^ \
-             passed over\n"
+            "note: this key concerns no machine\n  a.toml:4:3\n    4 |   [HKEY_X]\n      |   \
+             ^^^^^^^^ passed over\n"
         );
     }
 

@@ -10,12 +10,12 @@ use super::language::{
 use crate::metrics::values::slug;
 use crate::plugins::Plugins;
 
-const HEAD: &str = "# Reference\n\n\
-    What scenarios are made of: [faults](#faults), [steps](#steps), [workloads](#workloads), \
-    [conditions](#conditions), [probes](#probes), [hosts](#hosts), [routers](#routers), \
-    [tables within these](#tables-within-these) and [measures](#measures). How they are put together is in \
-    [`scenarios/README.md`](../scenarios/README.md). This page is written by the program; to refresh it: \
-    `cargo xtask regenerate`.\n";
+const HEAD: &str = "# Reference\n\nWhat scenarios are made of: [faults](#faults), \
+                    [steps](#steps), [workloads](#workloads), [conditions](#conditions), \
+                    [probes](#probes), [hosts](#hosts), [routers](#routers), [tables within \
+                    these](#tables-within-these) and [measures](#measures). How they are put \
+                    together is in [`scenarios/README.md`](../scenarios/README.md). This page is \
+                    written by the program; to refresh it: `cargo xtask regenerate`.\n";
 
 /// Returns the scenario reference as Markdown.
 pub fn reference(plugins: &Plugins) -> String {
@@ -39,8 +39,8 @@ pub fn reference(plugins: &Plugins) -> String {
         p.keywords.routers
     });
     let mut text = page.with_inner_tables();
-    text += "\n## Measures\n\nEvery run has them; `measure` makes conditions of them.\n\n\
-             | measure | unit | what it says |\n|---|---|---|\n";
+    text += "\n## Measures\n\nEvery run has them; `measure` makes conditions of them.\n\n| \
+             measure | unit | what it says |\n|---|---|---|\n";
     for metric in plugins.catalogue().metrics() {
         let unit = if metric.unit == "1" { "" } else { metric.unit };
         text += &format!("| `{}` | {unit} | {} |\n", metric.display_pattern(), metric.what);

@@ -163,8 +163,8 @@ pub fn send_request(
         ClientError::Failed(match (error.kind(), server.ip(), server.port()) {
             // The host is reachable, but the service is not running.
             (ErrorKind::ConnectionRefused, ip, port) => format!(
-                "nobody listens on UDP port {port} of {ip}: is the server running, and on this address? \
-                 (--port asks another port)"
+                "nobody listens on UDP port {port} of {ip}: is the server running, and on this \
+                 address? (--port asks another port)"
             ),
             _ => format!("cannot send to {server}: {error}"),
         })

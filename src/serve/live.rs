@@ -237,8 +237,8 @@ impl LiveServer {
         self.warn_of_statics(settings);
         if !listen.is_loopback() {
             tracing::warn!(
-                "{listen} is reachable from outside this machine: whoever reaches it can register names, \
-                 and WINS knows no passwords"
+                "{listen} is reachable from outside this machine: whoever reaches it can register \
+                 names, and WINS knows no passwords"
             );
         }
         Ok(())

@@ -67,8 +67,8 @@ pub struct LiveOptions {
 
 fn flood_help() -> String {
     format!(
-        "Requests a second that one address may send, 0 for no limit [default: {DEFAULT_RATE}, and no \
-         limit for programs on this machine]"
+        "Requests a second that one address may send, 0 for no limit [default: {DEFAULT_RATE}, \
+         and no limit for programs on this machine]"
     )
 }
 

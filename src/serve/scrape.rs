@@ -105,8 +105,8 @@ fn response(request: &[u8], page: impl Fn() -> String) -> String {
         _ => ("404 Not Found", "there is only GET /metrics\n".to_string()),
     };
     format!(
-        "HTTP/1.1 {status}\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n\
-         Content-Length: {}\r\nConnection: close\r\n\r\n{body}",
+        "HTTP/1.1 {status}\r\nContent-Type: text/plain; version=0.0.4; \
+         charset=utf-8\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
         body.len()
     )
 }

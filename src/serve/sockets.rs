@@ -120,14 +120,14 @@ fn explain(what: &str, at: SocketAddrV4, hint: &str, option: &str, error: io::Er
     let ip = at.ip();
     match error.kind() {
         ErrorKind::AddrInUse => format!(
-            "{what} {at} is in use by another program{hint}; stop it, or give another port with {option}"
+            "{what} {at} is in use by another program{hint}; stop it, or give another port with \
+             {option}"
         ),
         // Ports below 1024 require privileges.
         ErrorKind::PermissionDenied => format!(
-            "no privilege for {what} {at}. Three ways out:\n  \
-             sudo setcap cap_net_bind_service=+ep PROGRAM   (once, for this program)\n  \
-             sudo winstorm serve ...\n  \
-             {option} PORT, a port above 1023, where nobody but you looks for names"
+            "no privilege for {what} {at}. Three ways out:\n  sudo setcap \
+             cap_net_bind_service=+ep PROGRAM   (once, for this program)\n  sudo winstorm serve \
+             ...\n  {option} PORT, a port above 1023, where nobody but you looks for names"
         ),
         ErrorKind::AddrNotAvailable => {
             format!("{ip} is no address of this machine: --listen takes one that an interface has")

@@ -130,7 +130,8 @@ fn open_backup(
     }
     let (store, copy) = (options.store.display(), backups[at].display());
     let outcome = format!(
-        "The backup {copy} takes its place, with everything newer that is intact: {records} records"
+        "The backup {copy} takes its place, with everything newer that is intact: {records} \
+         records"
     );
     if kept.exists() {
         let kept = kept.display();

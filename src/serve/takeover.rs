@@ -58,8 +58,8 @@ pub(super) fn prepare(
     let held = Cell::new(statics_in_copy(store, old)?);
     let accept = |copy: &DatabaseCopy| match held.get() {
         held @ 1.. if copy.statics == 0 => Err(ClientError::Failed(format!(
-            "it has {held} static records, and now none came: make this machine a partner of {old}, or \
-             remove the file if they were deleted there"
+            "it has {held} static records, and now none came: make this machine a partner of \
+             {old}, or remove the file if they were deleted there"
         ))),
         _ => Ok(()),
     };

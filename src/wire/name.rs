@@ -52,8 +52,8 @@ pub enum NameError {
     TooLong(String, usize),
     /// The text after `#`, or between `<` and `>`, is not a hexadecimal byte.
     #[error(
-        "`{0}` is no suffix: write two hexadecimal digits, such as 20 or 1C; a `#` of the name's own stands in \
-         quotes"
+        "`{0}` is no suffix: write two hexadecimal digits, such as 20 or 1C; a `#` of the name's \
+         own stands in quotes"
     )]
     BadSuffix(String),
     /// The text includes a suffix in a place where only the bare name is allowed, because the

@@ -9,8 +9,9 @@ use winstorm_import::formats::read;
 use winstorm_wire::CodePage;
 
 /// Substrings of which every name, comment and address in the samples contains at least one.
-const SECRETS: &str = "kiln ühle quirk pottery quay glaze slip henrietta bygone earthenware tiny yonder \
-    pfer showroom orchard pilgrims wheel elder ledger motto vault 10.7. aa:bb aa-bb exports/";
+const SECRETS: &str = "kiln ühle quirk pottery quay glaze slip henrietta bygone earthenware tiny \
+                       yonder pfer showroom orchard pilgrims wheel elder ledger motto vault 10.7. \
+                       aa:bb aa-bb exports/";
 
 fn secrets_in(text: &str) -> Vec<&'static str> {
     let text = text.to_lowercase();

@@ -225,9 +225,9 @@ fn the_program_reports_entries_that_no_expectation_depends_on() {
     assert_eq!(code, Some(0), "{said}");
     assert_eq!(
         said,
-        "  ok     work: fails without it: nobody is told of a machine without power\n  \
-         ok     power: fails without it: nobody is told of a machine without power\n  \
-         note   holds whichever is taken out: it is found again\n"
+        "  ok     work: fails without it: nobody is told of a machine without power\n  ok     \
+         power: fails without it: nobody is told of a machine without power\n  note   holds \
+         whichever is taken out: it is found again\n"
     );
     let unsound = "[[expect]]\nnever = \"nobody is\"\nlookup_success = { at_least = \"1%\" }\n";
     let (code, said) = check(&format!("{SCENARIO}{unsound}"));

@@ -9,8 +9,8 @@ const EVERYTHING: &str = include_str!("data/cascading_errors_everything.toml");
 fn read_file(name: &str) -> Result<String, String> {
     match name {
         "office.lmhosts" => Ok("10.1.0.200 PRINTER\r\n".to_string()),
-        "stock.reg" => Ok("REGEDIT4\r\n\r\n[HKEY_LOCAL_MACHINE\\Software\\Inventory]\r\n\
-                           \"Stock\"=dword:7\r\n"
+        "stock.reg" => Ok("REGEDIT4\r\n\r\n[HKEY_LOCAL_MACHINE\\Software\\Inventory]\r\n\"Stock\"\
+                           =dword:7\r\n"
             .to_string()),
         _ => Err("No such file or directory (os error 2)".to_string()),
     }
@@ -110,7 +110,8 @@ const CASES: &[(&str, &str, &str)] = &[
     ("desk-{1..4}", "desk-{1..x}", "bad template `desk-{1..x}`"),
     ("desk-{1..4}", "desk-{1..4", "bad template `desk-{1..4`"),
     (
-        "[host.\"desk-{1..4}\"]\non = \"branch\"\nnbt = { servers = [\"wins-a\", \"wins-b\"], domain = \"corp\" }",
+        "[host.\"desk-{1..4}\"]\non = \"branch\"\nnbt = { servers = [\"wins-a\", \"wins-b\"], \
+         domain = \"corp\" }",
         "[host]\n\"desk-{1..4}\" = \"branch\"",
         "`desk-{1..4}` is a text, not a table (a host)",
     ),

@@ -108,8 +108,8 @@ fn success_is_0_and_a_failed_expectation_is_1() {
     let said = stdout(&output);
     assert!(said.contains("PASS") || said.contains("pass"), "{said}");
     let (_folder, path) = scenario(|text| {
-        text + "\n[[expect]]\nalways = \"nothing is asked\"\n\
-                measure = { name = \"lookup.count\", at_most = 0 }\n"
+        text + "\n[[expect]]\nalways = \"nothing is asked\"\nmeasure = { name = \"lookup.count\", \
+                at_most = 0 }\n"
     });
     let output = expect_code(1, &["run", text(&path)]);
     let said = stdout(&output);
@@ -299,7 +299,8 @@ fn a_full_disk_is_4_and_leaves_no_damaged_file() {
     let program = env!("CARGO_BIN_EXE_winstorm");
     for more in ["", "--trace", "--pcap", "--trace --pcap"] {
         let script = format!(
-            "trap '' XFSZ; ulimit -f 8; exec '{program}' run {TWO_HOSTS} --seed 2 --out '{}' {more}",
+            "trap '' XFSZ; ulimit -f 8; exec '{program}' run {TWO_HOSTS} --seed 2 --out '{}' \
+             {more}",
             text(&out)
         );
         let mut shell = Command::new("sh");

@@ -380,8 +380,8 @@ fn a_release_is_believed_only_when_the_name_is_gone() {
     let held = || vec![entry("10.0.0.7", false)];
     let peer = keeper(3, held(), false);
     let (out, _) = ask(1, &peer, &["release", "DESK7"]);
-    let description = "DESK7<20>  not released, still held by 10.0.0.7: only the holder can release it, and this \
-                request came from 127.0.0.1";
+    let description = "DESK7<20>  not released, still held by 10.0.0.7: only the holder can \
+                       release it, and this request came from 127.0.0.1";
     assert!(out.starts_with(description), "{out}");
     peer.seen();
     // Passing the holder's address does not help either.
@@ -511,11 +511,9 @@ fn a_status_shows_names_flags_and_mac() {
     };
     let peer = Peer::new(1, script);
     let (out, _) = expect(0, &["status", "127.0.0.1", "--port", &peer.port]);
-    let expected = "names of 127.0.0.1\n  \
-        FILES1          <00>  unique  H node  registered, permanent\n  \
-        CORP            <00>  group   H node  registered\n  \
-        FILES1          <20>  unique  H node  conflict\n\
-        MAC address 00-A0-C9-12-34-56\n";
+    let expected = "names of 127.0.0.1\n  FILES1          <00>  unique  H node  registered, permanent\n  \
+         CORP            <00>  group   H node  registered\n  FILES1          <20>  unique  H node  \
+         conflict\nMAC address 00-A0-C9-12-34-56\n";
     assert_eq!(out, expected);
     let seen = peer.seen();
     assert_eq!(asked(&NamePacket::decode(&seen[0]).expect("a request")).0, NetbiosName::ANY);

@@ -76,7 +76,8 @@ fn a_group_without_resources_is_offline_and_says_why() {
         step("00:12", "delete_resource = \"other\""),
         step("00:15", "online_group = \"stock\""),
     ];
-    let goal = "[[expect]]\ngoal = \"it\"\nafter = \"00:15\"\nwithin = \"5min\"\ngroup_online = \"stock\"\n";
+    let goal = "[[expect]]\ngoal = \"it\"\nafter = \"00:15\"\nwithin = \"5min\"\ngroup_online = \
+                \"stock\"\n";
     let result = run_with(&(emptied.concat() + goal));
     let detail = &expectation(&result, "it", Verdict::Fail).detail;
     assert!(detail.ends_with("stock has no resources, and such a group is offline"), "{detail}");
@@ -103,8 +104,8 @@ fn a_loss_is_always_reported_with_key_value_node_and_times() {
     let plan = lab::file_plan(file, &[]);
     let result = run("offline", &Arc::new(plan), RunOptions::default()).expect("it holds together");
     assert_eq!(lost(&result), 1.0, "{}", timeline(&result));
-    let limits = "[[expect]]\nalways = \"nothing is lost\"\nlost_changes = { at_most = 0 }\n\
-                  [[expect]]\nalways = \"something is lost\"\nlost_changes = { at_least = 1 }\n";
+    let limits = "[[expect]]\nalways = \"nothing is lost\"\nlost_changes = { at_most = 0 \
+                  }\n[[expect]]\nalways = \"something is lost\"\nlost_changes = { at_least = 1 }\n";
     let edit = [
         step("00:08", "offline_group = \"stock\""),
         set("00:10", "node-1", 7),
@@ -146,8 +147,8 @@ fn what_was_edited_while_the_key_was_on_no_list_is_not_lost() {
         step("00:20", "move_group = { group = \"stock\", to = \"node-2\" }"),
     ];
     let stays = format!(
-        "[[expect]]\nalways = \"it stays\"\nfrom = \"00:16\"\n\
-         registry_value = {{ on = \"owner-of stock\", {KEY}, value = \"Limit\", data = 7 }}\n"
+        "[[expect]]\nalways = \"it stays\"\nfrom = \"00:16\"\nregistry_value = {{ on = \"owner-of \
+         stock\", {KEY}, value = \"Limit\", data = 7 }}\n"
     );
     let result = run_with(&(steps.concat() + &stays));
     assert_eq!(lost(&result), 0.0, "{}", timeline(&result));
@@ -196,9 +197,9 @@ fn of_a_deleted_key_nothing_is_due_to_be_saved_and_its_checkpoint_brings_it_back
         step("00:20", "move_group = { group = \"stock\", to = \"node-2\" }"),
     ];
     let rules = format!(
-        "[[expect]]\nalways = \"no rule is broken\"\nno_violation = true\n\
-         [[expect]]\ngoal = \"it is back\"\nafter = \"00:20\"\nwithin = \"1min\"\n\
-         registry_value = {{ on = \"node-2\", {KEY}, value = \"Limit\", data = 1 }}\n"
+        "[[expect]]\nalways = \"no rule is broken\"\nno_violation = true\n[[expect]]\ngoal = \"it \
+         is back\"\nafter = \"00:20\"\nwithin = \"1min\"\nregistry_value = {{ on = \"node-2\", \
+         {KEY}, value = \"Limit\", data = 1 }}\n"
     );
     let result = run_with(&(steps.concat() + &rules));
     expectation(&result, "no rule is broken", Verdict::Pass);
@@ -243,10 +244,10 @@ fn groups_are_evaluated_by_their_current_resources() {
         step("00:20", "offline_group = \"stock\""),
         step("00:21", "online_group = \"stock\""),
     ];
-    let expect = "[[expect]]\ngoal = \"online without it\"\nafter = \"00:10\"\nwithin = \"10s\"\n\
-                  group_online = \"stock\"\n\
-                  [[expect]]\nalways = \"away for two minutes\"\nfrom = \"00:06\"\n\
-                  downtime = { group = \"stock\", at_least = \"2min\", at_most = \"2min 5s\" }\n";
+    let expect = "[[expect]]\ngoal = \"online without it\"\nafter = \"00:10\"\nwithin = \
+                  \"10s\"\ngroup_online = \"stock\"\n[[expect]]\nalways = \"away for two \
+                  minutes\"\nfrom = \"00:06\"\ndowntime = { group = \"stock\", at_least = \
+                  \"2min\", at_most = \"2min 5s\" }\n";
     let result = run_with(&(steps.concat() + expect));
     expectation(&result, "online without it", Verdict::Pass);
     expectation(&result, "away for two minutes", Verdict::Pass);
@@ -265,10 +266,11 @@ fn a_condition_on_the_owner_is_not_broken_between_two_owners() {
         "registry_value = {{ on = \"owner-of stock\", {KEY}, value = \"Limit\", data = 7 }}\n"
     );
     let expect = format!(
-        "[[expect]]\nalways = \"the owner has it\"\nfrom = \"00:11\"\n{value}\
-         [[expect]]\ngoal = \"and keeps it\"\nafter = \"00:11\"\nwithin = \"1min\"\nstays = \"20min\"\n{value}\
-         [[expect]]\ngoal = \"for ever\"\nafter = \"00:09\"\nwithin = \"30s\"\nstays = \"20min\"\n\
-         registry_value = {{ on = \"owner-of stock\", {KEY}, value = \"Limit\", data = 1 }}\n"
+        "[[expect]]\nalways = \"the owner has it\"\nfrom = \"00:11\"\n{value}[[expect]]\ngoal = \
+         \"and keeps it\"\nafter = \"00:11\"\nwithin = \"1min\"\nstays = \
+         \"20min\"\n{value}[[expect]]\ngoal = \"for ever\"\nafter = \"00:09\"\nwithin = \
+         \"30s\"\nstays = \"20min\"\nregistry_value = {{ on = \"owner-of stock\", {KEY}, value = \
+         \"Limit\", data = 1 }}\n"
     );
     let result = run_with(&(steps.concat() + &expect));
     expectation(&result, "the owner has it", Verdict::Pass);
@@ -304,8 +306,8 @@ fn the_four_moments_of_a_checkpoint_are_in_the_timeline() {
 fn a_group_that_stays_down_reports_which_node_gave_up_and_why() {
     let steps =
         (10..30).map(|minute| step(&format!("00:{minute}"), "fail_resource = \"inventory\""));
-    let expect = "[[expect]]\nalways = \"never long away\"\n\
-                  downtime = { group = \"stock\", at_most = \"5min\" }\n";
+    let expect = "[[expect]]\nalways = \"never long away\"\ndowntime = { group = \"stock\", \
+                  at_most = \"5min\" }\n";
     let thresholds =
         "[cluster.mars.group.stock]\nfailover_threshold = 1\npreferred = [\"node-1\"]\n";
     let base = BASE.replace("[cluster.mars.group.stock]\npreferred = [\"node-1\"]\n", thresholds);
@@ -376,8 +378,8 @@ fn a_dirty_volume_is_checked_by_its_new_owner() {
 #[test]
 fn a_slow_disk_takes_its_time_for_a_checkpoint() {
     let change = set("00:10", "node-1", 7);
-    let slow = "[[fault]]\nat = \"00:09\"\nlasts = \"5min\"\n\
-                disk_slow = { disk = \"quorum\", factor = 500 }\n";
+    let slow = "[[fault]]\nat = \"00:09\"\nlasts = \"5min\"\ndisk_slow = { disk = \"quorum\", \
+                factor = 500 }\n";
     let at_once = |result: &RunResult| {
         timeline(result).contains(r"00:10:00.5") && timeline(result).contains("(Limit = 7)")
     };
@@ -395,10 +397,9 @@ fn lost_checkpoints_are_made_anew_and_no_group_has_two_owners() {
         "[[fault]]\nat = \"00:20\"\npower_cut = \"node-1\"\n".to_string(),
     ];
     let expect = format!(
-        "[[expect]]\ngoal = \"it\"\nafter = \"00:20\"\nwithin = \"2min\"\n\
-         registry_value = {{ on = \"node-2\", {KEY}, value = \"Limit\", data = 7 }}\n\
-         [[expect]]\nalways = \"one\"\none_owner = true\n\
-         [[expect]]\nnever = \"two\"\none_owner = true\n"
+        "[[expect]]\ngoal = \"it\"\nafter = \"00:20\"\nwithin = \"2min\"\nregistry_value = {{ on \
+         = \"node-2\", {KEY}, value = \"Limit\", data = 7 }}\n[[expect]]\nalways = \
+         \"one\"\none_owner = true\n[[expect]]\nnever = \"two\"\none_owner = true\n"
     );
     let lost = steps.concat() + &expect;
     expectation(&run_with(&lost), "it", Verdict::Fail);
@@ -413,10 +414,10 @@ fn a_never_condition_during_a_fault_is_violated_by_any_occurrence() {
     // The first outage takes the group down; by the second, the group is already on the other node.
     let never = |length: &str| {
         let result = run_with(&format!(
-            "[[fault]]\nlabel = \"outage\"\nat = \"00:10\"\nevery = \"15min\"\nlasts = \"3min\"\n\
-             power_cut = \"node-1\"\n\
-             [[expect]]\nnever = \"away\"\nfrom = \"outage\"\nuntil = \"heal of outage\"\n\
-             downtime = {{ group = \"stock\", at_least = \"{length}\" }}\n"
+            "[[fault]]\nlabel = \"outage\"\nat = \"00:10\"\nevery = \"15min\"\nlasts = \
+             \"3min\"\npower_cut = \"node-1\"\n[[expect]]\nnever = \"away\"\nfrom = \
+             \"outage\"\nuntil = \"heal of outage\"\ndowntime = {{ group = \"stock\", at_least = \
+             \"{length}\" }}\n"
         ));
         assert_eq!(result.faults.len(), 2);
         result.expectations[0].verdict

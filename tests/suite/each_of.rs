@@ -121,7 +121,8 @@ fn overrides_reach_the_entry_and_each_in_it() {
 #[test]
 fn nested_errors_are_located() {
     refused(
-        "[[fault]]\neach_of = [{ at = \"1h\", crash = \"desk-1\" }, { at = \"3h\", crash = \"desk-2\" }]\n",
+        "[[fault]]\neach_of = [{ at = \"1h\", crash = \"desk-1\" }, { at = \"3h\", crash = \
+         \"desk-2\" }]\n",
         "03:00:00.000 is after the end of the run",
         "the run ends at 02:00:00.000",
     );
@@ -138,7 +139,8 @@ fn nested_errors_are_located() {
         "give `at` here, or once for all beside `each_of`",
     );
     refused(
-        "[[fault]]\nlasts = \"1min\"\neach_of = [{ at = \"1h\", lasts = \"2min\", crash = \"desk-1\" }]\n",
+        "[[fault]]\nlasts = \"1min\"\neach_of = [{ at = \"1h\", lasts = \"2min\", crash = \
+         \"desk-1\" }]\n",
         "`lasts` counts for none of these faults",
         "each of them says otherwise",
     );

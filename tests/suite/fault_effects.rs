@@ -424,8 +424,8 @@ fn one_half_and_some_of_a_set_are_hit() {
     for (who, left) in [("one of desk-*", 5), ("half of desk-*", 3), ("2 of desk-*", 4)] {
         let share = |hosts: u32| {
             format!(
-                "[[expect]]\nalways = \"{hosts} are left\"\nfrom = \"1h\"\n\
-                 registered = {{ hosts = \"desk-*\", at_least = \"{hosts}/6\" }}\n"
+                "[[expect]]\nalways = \"{hosts} are left\"\nfrom = \"1h\"\nregistered = {{ hosts \
+                 = \"desk-*\", at_least = \"{hosts}/6\" }}\n"
             )
         };
         let text = expecting(SITES, &(share(left) + &share(left + 1)));

@@ -141,7 +141,8 @@ fn an_unknown_or_unrecorded_metric_is_an_error() {
             errors(&format!("{text}[[expect]]\nalways = \"it\"\nmeasure = {{ {measure} }}\n"));
         assert!(told.contains(said) && told.contains("1 mistake in"), "{measure}:\n{told}");
     }
-    let part = "[[expect]]\nalways = \"it\"\nfrom = \"5min\"\nmeasure = { name = \"net.packets\", at_most = 5 }\n";
+    let part = "[[expect]]\nalways = \"it\"\nfrom = \"5min\"\nmeasure = { name = \"net.packets\", \
+                at_most = 5 }\n";
     assert!(errors(&(text + part)).contains("a measure is of the whole run"));
 }
 
@@ -149,18 +150,19 @@ fn an_unknown_or_unrecorded_metric_is_an_error() {
 /// diagnostic.
 const NEVER: &[(&str, &str)] = &[
     (
-        "[[fault]]\nat = \"50min\"\nlasts = \"30min\"\ncrash = \"wins\"\n[[expect]]\ngoal = \"back\"\n\
-         after = \"heal\"\nwithin = \"1min\"\ndatabases = true\n",
+        "[[fault]]\nat = \"50min\"\nlasts = \"30min\"\ncrash = \"wins\"\n[[expect]]\ngoal = \
+         \"back\"\nafter = \"heal\"\nwithin = \"1min\"\ndatabases = true\n",
         "the deadline, 01:21:00.000, is after the end of the run",
     ),
     (
-        "[[fault]]\nlabel = \"late\"\nbetween = \"50min..55min\"\nlasts = \"30min\"\ncrash = \"wins\"\n\
-         [[expect]]\nalways = \"back\"\nfrom = \"heal of late\"\none_holder = true\n",
+        "[[fault]]\nlabel = \"late\"\nbetween = \"50min..55min\"\nlasts = \"30min\"\ncrash = \
+         \"wins\"\n[[expect]]\nalways = \"back\"\nfrom = \"heal of late\"\none_holder = true\n",
         "nothing of the run is left after 01:20:00.000",
     ),
     (
-        "[[step]]\nlabel = \"first\"\nat = \"10min\"\nrelease_refresh = \"desk\"\n[[expect]]\n\
-         always = \"it\"\nfrom = \"20min\"\nuntil = \"first\"\none_holder = true\n",
+        "[[step]]\nlabel = \"first\"\nat = \"10min\"\nrelease_refresh = \
+         \"desk\"\n[[expect]]\nalways = \"it\"\nfrom = \"20min\"\nuntil = \"first\"\none_holder = \
+         true\n",
         "it ends before it begins",
     ),
     (
@@ -170,7 +172,8 @@ const NEVER: &[(&str, &str)] = &[
     ("[[probe]]\nname = \"p\"\nevery = \"2h\"\nrecords = \"wins\"\n", "is longer than the run"),
     ("[[step]]\nat = \"1h\"\nrelease_refresh = \"desk\"\n", "the run is over when this begins"),
     (
-        "workload.x.churn = { hosts = \"desk\", every = \"5min\", off_for = \"1min\", from = \"1h\" }\n",
+        "workload.x.churn = { hosts = \"desk\", every = \"5min\", off_for = \"1min\", from = \
+         \"1h\" }\n",
         "the run is over when this begins",
     ),
 ];
@@ -209,10 +212,9 @@ fn a_goal_after_a_step_is_not_reached_by_what_the_step_takes_away() {
 fn what_is_gone_is_reported_as_gone() {
     let shipped =
         std::fs::read_to_string("scenarios/cluster/failover.toml").expect("it is shipped");
-    let more = "[[step]]\nat = \"01:10\"\noffline_group = \"files\"\n\
-                [[step]]\nat = \"01:15\"\ndelete_resource = \"inventory\"\n\
-                [[expect]]\nalways = \"it\"\nfrom = \"01:20\"\n\
-                resource_state = { resource = \"inventory\", state = \"online\" }\n";
+    let more = "[[step]]\nat = \"01:10\"\noffline_group = \"files\"\n[[step]]\nat = \
+                \"01:15\"\ndelete_resource = \"inventory\"\n[[expect]]\nalways = \"it\"\nfrom = \
+                \"01:20\"\nresource_state = { resource = \"inventory\", state = \"online\" }\n";
     let result = run(&(shipped + more));
     let it = result.expectations.iter().find(|it| it.name == "it").expect("it is judged");
     assert!(it.detail.ends_with(": inventory is deleted"), "{}", it.detail);
@@ -220,7 +222,8 @@ fn what_is_gone_is_reported_as_gone() {
 
 #[test]
 fn a_goal_that_held_before_its_clock_started_says_so() {
-    let late = "[[expect]]\ngoal = \"one holder\"\nafter = \"30min\"\nwithin = \"1min\"\none_holder = true\n";
+    let late = "[[expect]]\ngoal = \"one holder\"\nafter = \"30min\"\nwithin = \
+                \"1min\"\none_holder = true\n";
     let result = domain("wins", "", late);
     let goal = result.expectations.iter().find(|e| e.name == "one holder").expect("it is judged");
     assert_eq!(goal.verdict, Verdict::Pass);

@@ -33,8 +33,10 @@ host.linux = { on = 'office', profile = 'samba', nbt.servers = ['wins'],
     dns = { servers = ['dns'], domain = 'c.example' } }
 host.'desk-{1..5}' = { on = 'office', profile = 'w11', nbt.servers = ['wins'],
     dns = { servers = ['dns'], domain = 'c.example' } }
-workload.all.lookups = { hosts = 'desk-*', names = ['files', 'old', 'near'], every = '1min', from = '5min' }
-workload.one.lookups = { hosts = 'desk-2', names = ['archive', 'CORP#1C'], every = '1min', from = '5min' }
+workload.all.lookups = { hosts = 'desk-*', names = ['files', 'old', 'near'], every = '1min', from \
+                      = '5min' }
+workload.one.lookups = { hosts = 'desk-2', names = ['archive', 'CORP#1C'], every = '1min', from = \
+                      '5min' }
 workload.linux.lookups = { hosts = 'linux', names = ['TWO#20'], every = '1min', from = '5min' }
 workload.lonely.lookups = { hosts = 'lonely', names = ['files'], every = '1min', from = '5min' }
 workload.rare.lookups = { hosts = 'near', names = ['files'], every = '3000d' }
@@ -128,7 +130,8 @@ fn impact_on_clients(
         .replace("'desk-{1..5}'", "'desk-{1..4}'")
         .replace("10min", "1d");
     let asks = format!(
-        "workload.all.lookups = {{ hosts = 'desk-*', names = {name}, every = '1min', from = '5min' }}"
+        "workload.all.lookups = {{ hosts = 'desk-*', names = {name}, every = '1min', from = \
+         '5min' }}"
     );
     let impact = impact(&format!("{network}{asks}\n{more}"));
     impact.findings().iter().map(|(harm, all)| (*harm, all[0].hosts())).collect()
@@ -144,7 +147,8 @@ fn what_a_run_cannot_know_is_not_reported_as_unaffected() {
         impact_on_clients("'old', cache = false", &step("shut_down = 'old'").replace("20", "25")),
         open
     );
-    let dhcp = "host.dhcp = { on = 'office', dhcp_server.scopes = [{ subnet = 'office', range = '10.2.0.99' }] }\n";
+    let dhcp = "host.dhcp = { on = 'office', dhcp_server.scopes = [{ subnet = 'office', range = \
+                '10.2.0.99' }] }\n";
     let option = step("set_dhcp_options = { server = 'dhcp', wins = [] }");
     assert_eq!(impact_on_clients("'old'", &[dhcp, &option].concat()), open, "nobody has renewed");
 }
@@ -152,7 +156,9 @@ fn what_a_run_cannot_know_is_not_reported_as_unaffected() {
 #[test]
 fn a_name_is_evaluated_by_its_host_and_a_host_by_its_own_history() {
     let step = |at: &str, what: &str| format!("[[step]]\nat = '{at}'\n{what}\n");
-    let sql = "host.db = { on = 'servers', profile = 'xp', names = ['SQL#20'], nbt.servers = ['wins'] }\n".to_string();
+    let sql = "host.db = { on = 'servers', profile = 'xp', names = ['SQL#20'], nbt.servers = \
+               ['wins'] }\n"
+        .to_string();
     assert_eq!(
         impact_on_clients("'SQL#20'", &(sql.clone() + &step("20min", "netbios_off = 'db'"))),
         [(NotFound, 4)]

@@ -162,8 +162,8 @@ fn generated_page_is_current() {
             let CatalogueEntry { what, seen, rule, scenario, seed, host, object, step, .. } = it;
             new += &format!(
                 "\n### {name}\n\n{what}\n\n- In the field: {seen}\n- Caught by the rule `{rule}`: \
-                 `winstorm why {scenario} --seed {seed} --set vary.planted={name}`\n\
-                 - Expected of `why`: host `{host}`, object `{object}`, step `{}`\n",
+                 `winstorm why {scenario} --seed {seed} --set vary.planted={name}`\n- Expected of \
+                 `why`: host `{host}`, object `{object}`, step `{}`\n",
                 step.join("` or `")
             );
         }

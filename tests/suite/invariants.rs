@@ -8,8 +8,8 @@ const ALL: &str = "rules_hold = true";
 
 fn office(story: &str, expected: &str) -> String {
     format!(
-        "title = 't'\nduration = '30min'\nsubnet.lan = '10.1.0.0/24'\n{story}\n\
-         [[expect]]\nalways = 'rules'\n{expected}\n"
+        "title = 't'\nduration = '30min'\nsubnet.lan = '10.1.0.0/24'\n{story}\n[[expect]]\nalways \
+         = 'rules'\n{expected}\n"
     )
 }
 
@@ -64,7 +64,8 @@ fn a_server_that_is_wiped_while_it_is_off_owes_nothing() {
         [host.server]
         on = 'lan'
         wins = { commit = 'strict' }
-        dhcp_server = { wins = ['server'], scopes = [{ subnet = 'lan', range = '10.1.0.100..10.1.0.120' }] }";
+        dhcp_server = { wins = ['server'], scopes = [{ subnet = 'lan', range = \
+                 '10.1.0.100..10.1.0.120' }] }";
     assert_eq!(first_violation(story, ALL), None);
 }
 

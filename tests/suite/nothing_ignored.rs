@@ -63,11 +63,12 @@ fn a_key_without_its_prerequisite_causes_a_warning() {
     }
     // The key has an effect if its prerequisite is present or a sweep varies it.
     for more in [
-        "host.b = { on = \"office\", wins = { partners = [\"c\"], pull_interval = \"10min\" } }\n\
-         host.c = { on = \"office\", wins = { partners = [\"b\"], push_after_changes = 30 } }\n",
-        "link.more = { joins = [\"office\", \"far\"], queue = \"9KB\", bandwidth = \"64kbit/s\" }\n",
-        "link.more = { joins = [\"office\", \"far\"], queue = \"9KB\" }\n\
-         vary.\"link.more.bandwidth\" = [\"64kbit/s\", \"2Mbit/s\"]\n",
+        "host.b = { on = \"office\", wins = { partners = [\"c\"], pull_interval = \"10min\" } \
+         }\nhost.c = { on = \"office\", wins = { partners = [\"b\"], push_after_changes = 30 } }\n",
+        "link.more = { joins = [\"office\", \"far\"], queue = \"9KB\", bandwidth = \"64kbit/s\" \
+         }\n",
+        "link.more = { joins = [\"office\", \"far\"], queue = \"9KB\" \
+         }\nvary.\"link.more.bandwidth\" = [\"64kbit/s\", \"2Mbit/s\"]\n",
     ] {
         assert_eq!(notes(more, &[]), [""; 0], "{more}");
     }
@@ -106,9 +107,9 @@ fn one_error_has_one_message_and_hides_no_other() {
 
 #[test]
 fn a_message_leads_to_what_was_meant() {
-    let flap = "[[fault]]\nlabel = \"flap\"\nat = \"1h\"\nevery = \"10min\"\nlasts = \"1min\"\n\
-                link_down = \"wan\"\n[[expect]]\nalways = \"few\"\n\
-                measure = { name = \"fault.flap.failed_lookups\", at_most = 9 }\n";
+    let flap = "[[fault]]\nlabel = \"flap\"\nat = \"1h\"\nevery = \"10min\"\nlasts = \
+                \"1min\"\nlink_down = \"wan\"\n[[expect]]\nalways = \"few\"\nmeasure = { name = \
+                \"fault.flap.failed_lookups\", at_most = 9 }\n";
     let told = refused(flap, &[]);
     assert!(told.contains("did you mean `fault.flap.1.failed_lookups`?"), "{told}");
     let told = refused("", &["host.desk.nbt={ node = \"b\" }"]);

@@ -91,16 +91,15 @@ fn utf16(text: &str) -> Vec<u8> {
 #[test]
 fn what_a_file_sets_counts_at_a_wins_server() {
     let text = format!(
-        "Windows Registry Editor Version 5.00\r\n\r\n[{PARAMETERS}]\r\n\
-         \"RefreshInterval\"=dword:00000960\r\n\"BackupDirPath\"=\"D:\\\\wins\"\r\n\
-         \"BurstHandling\"=dword:0\r\n\"InitTimePause\"=dword:1\r\n\
-         [{PARAMETERS}\\Datafiles]\r\n\"DFile0001\"=\"C:\\\\lmhosts\"\r\n\
-         [HKEY_LOCAL_MACHINE\\SYSTEM\\CurrentControlSet\\Services\\Wins\\Partners]\r\n\
-         \"PersonaNonGrata\"=hex(7):31,00,30,00,2e,00,30,00,2e,00,30,00,2e,00,37,00,00,00,00,00\r\n\
-         [HKEY_LOCAL_MACHINE\\SYSTEM\\CurrentControlSet\\Services\\Wins\\Partners\\Pull\\10.0.0.3]\r\n\
-         \"TimeInterval\"=dword:00000708\r\n\
-         [HKEY_LOCAL_MACHINE\\SYSTEM\\CurrentControlSet\\Services\\Wins\\Partners\\Push\\10.0.0.9]\r\n\
-         \"UpdateCount\"=dword:00000020\r\n"
+        "Windows Registry Editor Version \
+         5.00\r\n\r\n[{PARAMETERS}]\r\n\"RefreshInterval\"=dword:00000960\r\n\"BackupDirPath\"=\"\
+         D:\\\\wins\"\r\n\"BurstHandling\"=dword:0\r\n\"InitTimePause\"=dword:1\r\n[{PARAMETERS}\\\
+         Datafiles]\r\n\"DFile0001\"=\"C:\\\\lmhosts\"\r\n[HKEY_LOCAL_MACHINE\\SYSTEM\\\
+         CurrentControlSet\\Services\\Wins\\Partners]\r\n\"PersonaNonGrata\"=hex(7):31,00,30,00,\
+         2e,00,30,00,2e,00,30,00,2e,00,37,00,00,00,00,00\r\n[HKEY_LOCAL_MACHINE\\SYSTEM\\\
+         CurrentControlSet\\Services\\Wins\\Partners\\Pull\\10.0.0.3]\r\n\"TimeInterval\"=dword:\
+         00000708\r\n[HKEY_LOCAL_MACHINE\\SYSTEM\\CurrentControlSet\\Services\\Wins\\Partners\\\
+         Push\\10.0.0.9]\r\n\"UpdateCount\"=dword:00000020\r\n"
     );
     let key = r"System\CurrentControlSet\Services\Wins\Parameters";
     let partner = r"System\CurrentControlSet\Services\Wins\Partners\Pull\10.0.0.3";
@@ -135,8 +134,9 @@ fn a_server_without_settings_of_its_own_follows_its_registry_too() {
     let key = "SYSTEM\\ControlSet001\\Services\\Wins\\Parameters";
     // Use the format that Samba's `net registry export` writes.
     let text = format!(
-        "Windows Registry Editor Version 5.00\n\n[HKLM\\SYSTEM]\n\n[HKLM\\{key}]\n\
-         \"RefreshInterval\"=dword:00000960\n;Local Variables:\n;coding: UTF-8\n;End:\n"
+        "Windows Registry Editor Version \
+         5.00\n\n[HKLM\\SYSTEM]\n\n[HKLM\\{key}]\n\"RefreshInterval\"=dword:00000960\n;Local \
+         Variables:\n;coding: UTF-8\n;End:\n"
     );
     let key = r"System\CurrentControlSet\Services\Wins\Parameters";
     let scenario = server("wins.reg", &expect("wins", key, "RefreshInterval", "2400"));
@@ -150,10 +150,10 @@ fn a_server_without_settings_of_its_own_follows_its_registry_too() {
 #[test]
 fn unusable_values_are_reported_with_their_line() {
     let text = format!(
-        "REGEDIT4\n\n[{PARAMETERS}]\n\"RefreshInterval\"=\"2400\"\n\"DbFileNm\"=\"C:\\\\wins.mdb\"\n\
-         \"VerifyIntervall\"=dword:1\n\
-         [HKEY_LOCAL_MACHINE\\SYSTEM\\CurrentControlSet\\Services\\Wins\\Partners\\Pull\\OTHER]\n\
-         \"TimeInterval\"=dword:1\n[HKEY_CURRENT_USER\\Software]\n\"a\"=dword:1\n"
+        "REGEDIT4\n\n[{PARAMETERS}]\n\"RefreshInterval\"=\"2400\"\n\"DbFileNm\"=\"C:\\\\wins.mdb\"\
+         \n\"VerifyIntervall\"=dword:1\n[HKEY_LOCAL_MACHINE\\SYSTEM\\CurrentControlSet\\Services\\\
+         Wins\\Partners\\Pull\\OTHER]\n\"TimeInterval\"=dword:1\n[HKEY_CURRENT_USER\\Software]\n\"\
+         a\"=dword:1\n"
     );
     let folder = Folder::new(&server("a.reg", ""), &[("a.reg", text.as_bytes())]);
     let mut found = notes(&folder.plan());
@@ -189,10 +189,10 @@ fn unusable_values_are_reported_with_their_line() {
 fn what_a_file_sets_counts_at_a_client() {
     let key = r"HKEY_LOCAL_MACHINE\SYSTEM\ControlSet001\Services\NetBT";
     let text = format!(
-        "Windows Registry Editor Version 5.00\n\n[{key}\\Parameters]\n\
-         \"NameSrvQueryTimeout\"=dword:000003e8\n\"BcastNameQueryCount\"=dword:5\n\
-         \"EnableDns\"=dword:1\n\"DhcpNodeType\"=dword:2\n\
-         [{key}\\Adapters\\El90x1]\n\"NameServer\"=\"\"\n\"DhcpNameServer\"=\"10.0.0.2\"\n"
+        "Windows Registry Editor Version \
+         5.00\n\n[{key}\\Parameters]\n\"NameSrvQueryTimeout\"=dword:000003e8\n\"\
+         BcastNameQueryCount\"=dword:5\n\"EnableDns\"=dword:1\n\"DhcpNodeType\"=dword:2\n[{key}\\\
+         Adapters\\El90x1]\n\"NameServer\"=\"\"\n\"DhcpNameServer\"=\"10.0.0.2\"\n"
     );
     let more = "[host.desk]\non = 'office'\nregistry = 'desk.reg'\n";
     let empty = b"REGEDIT4\n";
@@ -209,7 +209,8 @@ fn what_a_file_sets_counts_at_a_client() {
 
 #[test]
 fn keys_of_every_hive_survive_a_boot() {
-    let text = "REGEDIT4\n[HKEY_LOCAL_MACHINE\\SAM\\X]\n\"a\"=dword:1\n[HKLM\\Cluster\\App]\n\"b\"=hex(b):01,00,00,00,00,00,00,00\n";
+    let text = "REGEDIT4\n[HKEY_LOCAL_MACHINE\\SAM\\X]\n\"a\"=dword:1\n[HKLM\\Cluster\\App]\n\"b\"\
+                =hex(b):01,00,00,00,00,00,00,00\n";
     let more = [
         "[[fault]]\nat = '5min'\nreboot = 'wins'\nlasts = '1min'\n".to_string(),
         expect("wins", r"SAM\X", "a", "1").replace("00:01", "00:10"),
@@ -241,13 +242,18 @@ import_reg = { on = 'wins', file = 'later.reg' }
 #[test]
 #[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_node_takes_keys_of_the_cluster_into_its_database() {
-    let text = "REGEDIT4\n[HKLM\\Cluster]\n\"ClusterName\"=\"OTHER\"\n[HKLM\\Cluster\\App]\n\"b\"=hex(0):01,02\n\
-                [HKLM\\Cluster\\Nodes\\7]\n\"NodeName\"=\"X\"\n";
+    let text = "REGEDIT4\n[HKLM\\Cluster]\n\"ClusterName\"=\"OTHER\"\n[HKLM\\Cluster\\App]\n\"b\"\
+                =hex(0):01,02\n[HKLM\\Cluster\\Nodes\\7]\n\"NodeName\"=\"X\"\n";
     let scenario = fs::read_to_string("scenarios/cluster/wins-on-a-cluster.toml").expect("a file");
-    let scenario = scenario.replacen("[[expect]]", &format!(
-        "{}[[expect]]",
-        "[[expect]]\nreach = 'the key is in the database'\nregistry_value = { on = 'node-1', key = 'Cluster\\App', value = 'b', data = { kind = 'REG_NONE', hex = '0102' } }\n"
-    ), 1);
+    let scenario = scenario.replacen(
+        "[[expect]]",
+        &format!(
+            "{}[[expect]]",
+            "[[expect]]\nreach = 'the key is in the database'\nregistry_value = { on = 'node-1', \
+             key = 'Cluster\\App', value = 'b', data = { kind = 'REG_NONE', hex = '0102' } }\n"
+        ),
+        1,
+    );
     let host = scenario.find("[host.\"node").expect("nodes");
     let line = host + scenario[host..].find('\n').expect("a line");
     let scenario = format!("{}\nregistry = 'a.reg'{}", &scenario[..line], &scenario[line..]);
@@ -312,7 +318,8 @@ fn what_a_step_writes_is_checked_against_the_same_limits() {
     let wins = r"System\CurrentControlSet\Services\Wins\Parameters";
     let set = |key: &str, value: &str, data: &str| {
         format!(
-            "[[step]]\nat = '5min'\nset_registry = {{ on = 'wins', key = '{key}', value = '{value}', data = {data} }}\n"
+            "[[step]]\nat = '5min'\nset_registry = {{ on = 'wins', key = '{key}', value = \
+             '{value}', data = {data} }}\n"
         )
     };
     let more = [
@@ -343,16 +350,17 @@ fn what_a_step_writes_is_checked_against_the_same_limits() {
 fn names_that_no_service_reads_are_reported_wherever_they_appear() {
     let root = r"HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\Wins";
     let text = format!(
-        "REGEDIT4\n[{root}]\n\"Start\"=dword:4\n\"Description\"=\"names\"\n[{root}\\Security]\n\"Security\"=hex:01\n\
-         [{root}\\Parameter]\n\"RefreshInterval\"=dword:00000e10\n\
-         [{root}\\Partner\\Pull\\10.0.0.3]\n\"TimeInterval\"=dword:00000708\n\
-         [{root}\\Partners\\Pull]\n\"PersonaNonGrata\"=hex(7):31,00,00\n\
-         [{root}\\Partners\\Pull\\10.0.0.3]\n\"TimeIntervall\"=dword:00000708\n\"OnlyDynRecs\"=dword:1\n"
+        "REGEDIT4\n[{root}]\n\"Start\"=dword:4\n\"Description\"=\"names\"\n[{root}\\Security]\n\"\
+         Security\"=hex:01\n[{root}\\Parameter]\n\"RefreshInterval\"=dword:00000e10\n[{root}\\\
+         Partner\\Pull\\10.0.0.3]\n\"TimeInterval\"=dword:00000708\n[{root}\\Partners\\Pull]\n\"\
+         PersonaNonGrata\"=hex(7):31,00,00\n[{root}\\Partners\\Pull\\10.0.0.3]\n\"TimeIntervall\"\
+         =dword:00000708\n\"OnlyDynRecs\"=dword:1\n"
     );
     let wins = r"System\CurrentControlSet\Services\Wins";
     let set = |host: &str, key: &str, value: &str| {
         format!(
-            "[[step]]\nat = '5min'\nset_registry = {{ on = '{host}', key = '{key}', value = '{value}', data = 4 }}\n"
+            "[[step]]\nat = '5min'\nset_registry = {{ on = '{host}', key = '{key}', value = \
+             '{value}', data = 4 }}\n"
         )
     };
     let more = [
@@ -432,8 +440,8 @@ within = "4min"
 fn what_a_step_deletes_no_longer_counts_from_the_next_boot() {
     let services = r"System\CurrentControlSet\Services";
     let text = format!(
-        "REGEDIT4\n[HKLM\\{services}\\NetBT\\Parameters]\n\"NameSrvQueryTimeout\"=dword:2710\n\
-         [HKLM\\{services}\\Wins\\Parameters]\n\"RefreshInterval\"=dword:960\n"
+        "REGEDIT4\n[HKLM\\{services}\\NetBT\\Parameters]\n\"NameSrvQueryTimeout\"=dword:2710\\
+         n[HKLM\\{services}\\Wins\\Parameters]\n\"RefreshInterval\"=dword:960\n"
     );
     let more = r#"
 [host.desk]

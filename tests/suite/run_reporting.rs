@@ -33,7 +33,8 @@ fn steps(result: &RunResult) -> Vec<&str> {
 #[test]
 fn a_random_victim_is_named_everywhere_and_metrics_keep_their_names() {
     let text = format!(
-        "{SITES}\n[[fault]]\nlabel = \"outage\"\nat = \"1h\"\nlasts = \"10min\"\npower_cut = \"one of desk-n*\"\n"
+        "{SITES}\n[[fault]]\nlabel = \"outage\"\nat = \"1h\"\nlasts = \"10min\"\npower_cut = \
+         \"one of desk-n*\"\n"
     );
     let mut hit = Vec::new();
     for seed in 1..=4 {
@@ -125,8 +126,8 @@ fn an_event_log_says_which_name_and_which_partner() {
     // Each side has a static mapping for the same name.
     let mapped = |server: &str, address: &str| {
         format!(
-            "[[step]]\nat = \"20min\"\n[step.add_static]\nserver = \"{server}\"\nname = \"vault\"\n\
-             addresses = [\"{address}\"]\n"
+            "[[step]]\nat = \"20min\"\n[step.add_static]\nserver = \"{server}\"\nname = \
+             \"vault\"\naddresses = [\"{address}\"]\n"
         )
     };
     let clash = mapped("wins-a", "10.1.0.77") + &mapped("wins-b", "10.2.0.77");
@@ -250,7 +251,8 @@ fn the_epoch_moves_captures_and_timeline_together() {
     let (moved, _) = first(&["--set", "epoch=1999-12-31"]);
     assert_eq!(moved, 946_598_400 / 86_400);
     let text = format!(
-        "epoch = \"1999-12-31\"\n{ONE_SERVER}\n[[step]]\nat = \"1h\"\nscavenge = {{ server = \"wins\" }}\n"
+        "epoch = \"1999-12-31\"\n{ONE_SERVER}\n[[step]]\nat = \"1h\"\nscavenge = {{ server = \
+         \"wins\" }}\n"
     );
     assert!(winstorm_report::timeline(&run(&text)).starts_with("Friday, 1999-12-31\n"));
 }

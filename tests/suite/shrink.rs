@@ -128,8 +128,8 @@ fn an_unrelated_fault_goes_though_it_made_the_phase() {
 #[test]
 fn a_swarm_and_hosts_that_come_and_go_are_written_out() {
     let shop = ShrinkFixture::with(&format!(
-        "{OFFICE}from = 'heal'\n[swarm]\nheal_at = '8min'\nodds = '100%'\n\
-         [workload.lunch]\nchurn = {{ hosts = 'files', every = '2min', off_for = '20min..30min' }}\n{FAULTS}"
+        "{OFFICE}from = 'heal'\n[swarm]\nheal_at = '8min'\nodds = '100%'\n[workload.lunch]\nchurn \
+         = {{ hosts = 'files', every = '2min', off_for = '20min..30min' }}\n{FAULTS}"
     ));
     let (_, text, plan) = shop.shrunk("");
     assert!(plan.swarm.is_none() && plan.workloads.is_empty() && text.contains("shut_down"));
@@ -138,10 +138,10 @@ fn a_swarm_and_hosts_that_come_and_go_are_written_out() {
 #[test]
 fn files_are_found_from_the_new_place() {
     let shop = ShrinkFixture::with(
-        "title = 'a table'\nduration = '1h'\nsubnet = { a = '10.1.0.0/24', b = '10.2.0.0/24' }\n\
-         host.files = { on = 'b', address = '10.2.0.9' }\nhost.desk = { on = 'a', nbt.lmhosts = 'own' }\n\
-         step = [{ at = '9min', lookup = { host = 'desk', name = 'files' } }]\n\
-         expect = [{ never = 'found', hosts_resolve = { hosts = 'desk', name = 'files' } }]",
+        "title = 'a table'\nduration = '1h'\nsubnet = { a = '10.1.0.0/24', b = '10.2.0.0/24' \
+         }\nhost.files = { on = 'b', address = '10.2.0.9' }\nhost.desk = { on = 'a', nbt.lmhosts \
+         = 'own' }\nstep = [{ at = '9min', lookup = { host = 'desk', name = 'files' } }]\nexpect \
+         = [{ never = 'found', hosts_resolve = { hosts = 'desk', name = 'files' } }]",
     );
     shop.write("own", "#INCLUDE more\n");
     shop.write("more", "10.2.0.9 files #PRE\n");
@@ -231,11 +231,11 @@ fn one_server_stands_in_for_two_but_none_would_be_trivial() {
 fn where_only_randomness_differs_the_scenario_can_still_pass() {
     // The host returns in time only because it boots so quickly.
     let shop = ShrinkFixture::with(
-        "title = 'luck'\nduration = '11min'\nsubnet.a = '10.1.0.0/24'\n\
-         host = { files = { on = 'a', boot_takes = '1s' }, desk.on = 'a', other.on = 'a' }\n\
-         fault = [{ at = '9min', lasts = '40s..80s', power_cut = 'files' }]\n\
-         step = [{ at = '10min', lookup = { host = 'desk', name = 'files' } }]\n\
-         expect = [{ always = 'found', hosts_resolve = { hosts = 'desk', name = 'files' } }]",
+        "title = 'luck'\nduration = '11min'\nsubnet.a = '10.1.0.0/24'\nhost = { files = { on = \
+         'a', boot_takes = '1s' }, desk.on = 'a', other.on = 'a' }\nfault = [{ at = '9min', lasts \
+         = '40s..80s', power_cut = 'files' }]\nstep = [{ at = '10min', lookup = { host = 'desk', \
+         name = 'files' } }]\nexpect = [{ always = 'found', hosts_resolve = { hosts = 'desk', \
+         name = 'files' } }]",
     );
     let (said, text, plan) = shop.shrunk("--seed 4 --log tried.txt");
     assert!(
@@ -249,12 +249,11 @@ fn where_only_randomness_differs_the_scenario_can_still_pass() {
 fn another_failure_does_not_count() {
     // Without the laptop, the same expectation fails at the other client.
     let shop = ShrinkFixture::with(
-        "title = 'two ask'\nduration = '5min'\nsubnet.a = '10.1.0.0/24'\n\
-         host = { files.on = 'a', desk.on = 'a', laptop.on = 'a' }\n\
-         fault = [{ at = '1min', power_cut = 'files' }]\n\
-         step = [{ at = '2min', lookup = { host = 'laptop', name = 'files' } }]\n\
-         workload.day.lookups = { hosts = 'desk', names = 'files', every = '2s', from = '121s' }\n\
-         expect = [{ always = 'found', hosts_resolve = { hosts = ['desk', 'laptop'], name = 'files' } }]",
+        "title = 'two ask'\nduration = '5min'\nsubnet.a = '10.1.0.0/24'\nhost = { files.on = 'a', \
+         desk.on = 'a', laptop.on = 'a' }\nfault = [{ at = '1min', power_cut = 'files' }]\nstep = \
+         [{ at = '2min', lookup = { host = 'laptop', name = 'files' } }]\nworkload.day.lookups = \
+         { hosts = 'desk', names = 'files', every = '2s', from = '121s' }\nexpect = [{ always = \
+         'found', hosts_resolve = { hosts = ['desk', 'laptop'], name = 'files' } }]",
     );
     assert!(shop.shrunk("--log tried.txt").0.contains("as found/laptop/during-fault"));
     assert!(shop.read("tried.txt").contains("another failure: found/desk/during-fault"));

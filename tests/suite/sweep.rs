@@ -409,8 +409,8 @@ fn equivalent_settings_are_reported_and_printed_metrics_can_be_requested() {
     let out = folder.path().join("out");
     let vary = "host.wins.wins.renewal_interval=1h,60min";
     let sweep = ["sweep", text(&path), "--seeds", "1..2", "--vary", vary, "--vary", "design=one"];
-    let again = "fault.outage={ label = \"outage\", at = \"3min\", every = \"2min\", lasts = \"30s\", \
-                 crash = \"wins\" }";
+    let again = "fault.outage={ label = \"outage\", at = \"3min\", every = \"2min\", lasts = \
+                 \"30s\", crash = \"wins\" }";
     let wanted = "outage: messages spent, median of a run";
     let more = ["--set", again, "--measure", wanted, "--out", text(&out)];
     let output = winstorm(&[&sweep[..], &more].concat()).output().expect("the program starts");

@@ -38,8 +38,8 @@ fn notes(text: &str) -> String {
 
 #[test]
 fn a_never_condition_is_not_reported_as_if_it_held() {
-    let never = "[[expect]]\nnever = \"the desk loses its name\"\nfrom = \"5min\"\n\
-                 server_lacks = { server = \"wins\", name = \"desk\" }\n";
+    let never = "[[expect]]\nnever = \"the desk loses its name\"\nfrom = \"5min\"\nserver_lacks = \
+                 { server = \"wins\", name = \"desk\" }\n";
     let result = office(never);
     assert_eq!(verdict(&result, "the desk loses its name"), Verdict::Pass);
     let text = terminal(&result);
@@ -71,8 +71,9 @@ fn periods_without_lookups_do_not_pass() {
 #[test]
 fn what_a_stopped_run_did_not_finish_is_inconclusive() {
     let text = format!(
-        "{OFFICE}[[expect]]\nalways = \"share\"\nlookup_success = {{ at_least = \"100%\" }}\n\
-         [[expect]]\nalways = \"few\"\nmeasure = {{ name = \"net.packets\", at_most = 9999 }}\n"
+        "{OFFICE}[[expect]]\nalways = \"share\"\nlookup_success = {{ at_least = \"100%\" \
+         }}\n[[expect]]\nalways = \"few\"\nmeasure = {{ name = \"net.packets\", at_most = 9999 \
+         }}\n"
     );
     let until = Some(winstorm_base::SimTime(3_600_000_000_000));
     let stopped = RunOptions { until, ..RunOptions::default() };
@@ -181,8 +182,9 @@ fn conditions_on_hosts_that_are_never_on_are_inconclusive() {
 
 #[test]
 fn a_stale_answer_counts_as_stale_in_every_metric() {
-    let fault = "[[fault]]\nlabel = \"outage\"\nat = \"1h\"\npower_cut = \"files\"\n\
-                 [[expect]]\nalways = \"it\"\nlookup_success = { at_least = \"100%\" }\n";
+    let fault = "[[fault]]\nlabel = \"outage\"\nat = \"1h\"\npower_cut = \
+                 \"files\"\n[[expect]]\nalways = \"it\"\nlookup_success = { at_least = \"100%\" \
+                 }\n";
     let result = office(fault);
     let stale = figure(&result, "lookup.stale");
     assert!(stale > 50.0, "{stale}");
@@ -222,8 +224,8 @@ fn what_cannot_happen_is_not_reported_as_done() {
         ("release = { host = \"late\", name = \"late\" }", "late is off"),
         ("release_refresh = [\"desk\", \"spare\"]", "spare is off"),
     ];
-    let spare = "[host.spare]\non = \"a\"\nboot = \"off\"\nnbt.servers = [\"wins\"]\n\
-                 [host.late]\non = \"a\"\nboot = \"90min\"\nnbt.servers = [\"wins\"]\n";
+    let spare = "[host.spare]\non = \"a\"\nboot = \"off\"\nnbt.servers = \
+                 [\"wins\"]\n[host.late]\non = \"a\"\nboot = \"90min\"\nnbt.servers = [\"wins\"]\n";
     let steps = cases.map(|(step, _)| format!("[[step]]\nat = \"30min\"\n{step}\n")).concat();
     let fault = "[[fault]]\nat = \"10min\"\nlasts = \"5min\"\npower_cut = \"spare\"\n";
     let result = office(&format!("{spare}{steps}{fault}"));
@@ -256,8 +258,8 @@ fn impossible_names_and_lookups_are_reported() {
 
 #[test]
 fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
-    let again = "[[fault]]\nlabel = \"again\"\nat = \"30min\"\nevery = \"20min\"\nuntil = \"80min\"\n\
-                 lasts = \"5min\"\npower_cut = \"one of files\"\n";
+    let again = "[[fault]]\nlabel = \"again\"\nat = \"30min\"\nevery = \"20min\"\nuntil = \
+                 \"80min\"\nlasts = \"5min\"\npower_cut = \"one of files\"\n";
     let text = format!("{OFFICE}{again}");
     let mut said = Vec::new();
     let mut keep =
@@ -334,9 +336,9 @@ from = "5min"
 fn more_members_than_a_list_holds_are_always_reported() {
     let printers = |count: u32| {
         notes(&format!(
-            "title = \"printers\"\nduration = \"1h\"\nsubnet.a = \"10.1.0.0/24\"\n\
-             host.wins = {{ on = \"a\", wins = true }}\n[host.\"printer-{{1..{count}}}\"]\non = \"a\"\n\
-             nbt.servers = [\"wins\"]\ngroup_names = [\"PRINT#1C\"]\n"
+            "title = \"printers\"\nduration = \"1h\"\nsubnet.a = \"10.1.0.0/24\"\nhost.wins = {{ \
+             on = \"a\", wins = true }}\n[host.\"printer-{{1..{count}}}\"]\non = \
+             \"a\"\nnbt.servers = [\"wins\"]\ngroup_names = [\"PRINT#1C\"]\n"
         ))
     };
     assert_eq!(printers(25), "");

@@ -36,8 +36,8 @@ const CATALOGS: [RuleCatalog; 3] = [
         rules: "tests/wins_rules.txt",
         listing: "docs/wins-rules.md",
         protocol: "the WINS server",
-        legend: "Letters: U unique, G normal group, S special group, M multihomed; A active, R released,\n\
-                 T tombstone.",
+        legend: "Letters: U unique, G normal group, S special group, M multihomed; A active, R \
+                 released,\nT tombstone.",
         mark: "rule: ",
         too_few: 500,
         not_shown_max: 30,
@@ -46,8 +46,9 @@ const CATALOGS: [RuleCatalog; 3] = [
         rules: "tests/cluster_rules.txt",
         listing: "docs/cluster-rules.md",
         protocol: "the cluster service",
-        legend: "Q and KB are articles of the Knowledge Base, SDK the Windows SDK's pages on clusters,\n\
-                 US patents, FTCS-28 the paper of Vogels and others on the design of the service.",
+        legend: "Q and KB are articles of the Knowledge Base, SDK the Windows SDK's pages on \
+                 clusters,\nUS patents, FTCS-28 the paper of Vogels and others on the design of \
+                 the service.",
         mark: "cluster rule: ",
         too_few: 100,
         not_shown_max: 8,
@@ -192,9 +193,9 @@ fn listing(
     marks: &[Mark],
 ) -> String {
     let mut text = format!(
-        "# What shows which rule of {}\n\n\
-         Written by `cargo xtask regenerate` from `{}` and the comments above the tests.\n\
-         `tests/NAME::` stands for `tests/suite/NAME.rs`; other tests are below `src/`.\n{}\n",
+        "# What shows which rule of {}\n\nWritten by `cargo xtask regenerate` from `{}` and the \
+         comments above the tests.\n`tests/NAME::` stands for `tests/suite/NAME.rs`; other tests \
+         are below `src/`.\n{}\n",
         book.protocol, book.rules, book.legend
     );
     let mut topic = "";

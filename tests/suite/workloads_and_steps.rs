@@ -119,8 +119,8 @@ fn boot_storms_follow_their_law() {
 /// Returns the gaps between the client's lookups, and the times of the first and last lookup.
 fn lookups(law: &str) -> (Vec<f64>, f64, f64) {
     let text = format!(
-        "{ONE_SERVER}\n[workload.work.lookups]\nhosts = \"desk\"\nnames = [\"ghost\"]\n\
-         every = \"10s\"\nfrom = \"1h\"\nuntil = \"2h\"\nlaw = \"{law}\"\n"
+        "{ONE_SERVER}\n[workload.work.lookups]\nhosts = \"desk\"\nnames = [\"ghost\"]\nevery = \
+         \"10s\"\nfrom = \"1h\"\nuntil = \"2h\"\nlaw = \"{law}\"\n"
     );
     let seen = events(&text, 1, &["workload"]);
     // Exclude the last event, which only finds that the workload has ended.
@@ -149,8 +149,8 @@ fn lookups_come_at_their_law_within_their_time() {
 fn lookups_ask_the_server_or_the_cache() {
     let text = |cache: &str| {
         format!(
-            "{ONE_SERVER}\n[workload.work.lookups]\nhosts = \"desk\"\nnames = [\"ghost\"]\n\
-             every = \"10s\"\nlaw = \"fixed\"\nfrom = \"1h\"\nuntil = \"2h\"\ncache = {cache}\n"
+            "{ONE_SERVER}\n[workload.work.lookups]\nhosts = \"desk\"\nnames = [\"ghost\"]\nevery \
+             = \"10s\"\nlaw = \"fixed\"\nfrom = \"1h\"\nuntil = \"2h\"\ncache = {cache}\n"
         )
     };
     let (cached, asked) = (run(&text("true")), run(&text("false")));
@@ -217,10 +217,10 @@ stays = "50min"
 fn clean_churn_releases_names_and_dirty_churn_does_not() {
     let churn = |clean: &str| {
         let text = format!(
-            "{SITES}\n[workload.going.churn]\nhosts = \"desk-n1\"\nevery = \"20min\"\n\
-             off_for = \"10min\"\nclean = {clean}\n\
-             [[expect]]\nreach = \"a record is released\"\n\
-             server_knows = {{ server = \"wins-a\", name = \"desk-n1\", state = \"released\" }}\n"
+            "{SITES}\n[workload.going.churn]\nhosts = \"desk-n1\"\nevery = \"20min\"\noff_for = \
+             \"10min\"\nclean = {clean}\n[[expect]]\nreach = \"a record is \
+             released\"\nserver_knows = {{ server = \"wins-a\", name = \"desk-n1\", state = \
+             \"released\" }}\n"
         );
         holds(&run(&text), "a record is released")
     };
@@ -231,10 +231,9 @@ fn clean_churn_releases_names_and_dirty_churn_does_not() {
 #[test]
 fn roaming_moves_hosts_between_subnets() {
     let roaming = format!(
-        "{SITES}\n[workload.on-foot.roaming]\nhosts = \"files\"\nto = [\"north\", \"south\"]\n\
-         every = \"20min\"\nfrom = \"1h\"\nuntil = \"2h\"\n\
-         [[expect]]\nreach = \"it is seen in the south\"\n\
-         answer = {{ name = \"files\", contains = [\"10.2.0.6\"] }}\n"
+        "{SITES}\n[workload.on-foot.roaming]\nhosts = \"files\"\nto = [\"north\", \
+         \"south\"]\nevery = \"20min\"\nfrom = \"1h\"\nuntil = \"2h\"\n[[expect]]\nreach = \"it \
+         is seen in the south\"\nanswer = {{ name = \"files\", contains = [\"10.2.0.6\"] }}\n"
     );
     let result = run(&roaming);
     let moves: Vec<&str> = result.notable.iter().map(|n| n.what.as_str()).collect();
@@ -255,8 +254,9 @@ fn roaming_moves_hosts_between_subnets() {
 fn a_roaming_host_whose_address_is_taken_stays_where_it_is() {
     let cabin = |roaming: &str| {
         format!(
-            "{ONE_SERVER}subnet.cabin = \"10.2.0.0/30\"\nrouter.gate = {{ on = [\"office\", \"cabin\"] }}\n\
-             workload.walk.roaming = {{ hosts = {roaming}, to = [\"cabin\"], every = \"1min\", from = \"10min\" }}\n"
+            "{ONE_SERVER}subnet.cabin = \"10.2.0.0/30\"\nrouter.gate = {{ on = [\"office\", \
+             \"cabin\"] }}\nworkload.walk.roaming = {{ hosts = {roaming}, to = [\"cabin\"], every \
+             = \"1min\", from = \"10min\" }}\n"
         )
     };
     let moved = |result: &RunResult| -> Vec<String> {
@@ -286,8 +286,8 @@ lookup_success = { at_least = "100%" }
 fn each_host_draws_from_a_stream_of_its_own() {
     let text = |names: &str| {
         format!(
-            "{ONE_SERVER}\nhost.more = {{ on = \"office\", nbt = {{ servers = [\"wins\"] }} }}\n\
-             [workload.work.lookups]\nhosts = {names}\nnames = [\"ghost\"]\nevery = \"5min\"\n"
+            "{ONE_SERVER}\nhost.more = {{ on = \"office\", nbt = {{ servers = [\"wins\"] }} \
+             }}\n[workload.work.lookups]\nhosts = {names}\nnames = [\"ghost\"]\nevery = \"5min\"\n"
         )
     };
     let by_host = |names: &str| {
@@ -308,16 +308,17 @@ fn each_host_draws_from_a_stream_of_its_own() {
 fn add_static_makes_a_static_record() {
     step_decides(
         ONE_SERVER,
-        "at = \"1h\"\n[step.add_static]\nserver = \"wins\"\nname = \"ARCHIVE\"\n\
-         addresses = [\"10.1.0.240\"]",
-        "server_knows = { server = \"wins\", name = \"ARCHIVE#20\", static = true, \
-         kind = \"unique\", addresses = [\"10.1.0.240\"] }",
+        "at = \"1h\"\n[step.add_static]\nserver = \"wins\"\nname = \"ARCHIVE\"\naddresses = \
+         [\"10.1.0.240\"]",
+        "server_knows = { server = \"wins\", name = \"ARCHIVE#20\", static = true, kind = \
+         \"unique\", addresses = [\"10.1.0.240\"] }",
     );
     let word = "add_static = { server = \"wins\", name = \"CLERKS\", kind = \"group\" }";
     step_decides(
         ONE_SERVER,
         &format!("at = \"1h\"\n{word}"),
-        "server_knows = { server = \"wins\", name = \"CLERKS#1E\", static = true, kind = \"group\" }",
+        "server_knows = { server = \"wins\", name = \"CLERKS#1E\", static = true, kind = \
+         \"group\" }",
     );
 }
 
@@ -326,8 +327,8 @@ fn import_lmhosts_makes_static_records() {
     step_decides(
         ONE_SERVER,
         "at = \"1h\"\nimport_lmhosts = { server = \"wins\", file = \"lmhosts\" }",
-        "server_knows = { server = \"wins\", name = \"SCANNER#20\", static = true, \
-         addresses = [\"10.1.0.78\"] }",
+        "server_knows = { server = \"wins\", name = \"SCANNER#20\", static = true, addresses = \
+         [\"10.1.0.78\"] }",
     );
 }
 
@@ -335,7 +336,8 @@ fn import_lmhosts_makes_static_records() {
 fn lazy_partners() -> String {
     let sites = SITES.replace("pull_interval = \"10min\"", "pull_interval = \"10h\"");
     format!(
-        "{sites}\n[host.late]\non = \"north\"\nboot = \"30min\"\nnbt = {{ servers = [\"wins-a\"] }}\n"
+        "{sites}\n[host.late]\non = \"north\"\nboot = \"30min\"\nnbt = {{ servers = [\"wins-a\"] \
+         }}\n"
     )
 }
 
@@ -362,8 +364,8 @@ fn set_partners_makes_servers_replicate() {
         );
     assert!(!strangers.contains("partners"));
     let strangers = strangers
-        + "\n[[step]]\nat = \"1h\"\nset_partners = { server = \"wins-a\", \
-                                 push_to = [\"wins-b\"] }\n";
+        + "\n[[step]]\nat = \"1h\"\nset_partners = { server = \"wins-a\", push_to = [\"wins-b\"] \
+           }\n";
     step_decides(
         &strangers,
         "at = \"61min\"\nset_partners = { server = \"wins-b\", pull_from = [\"wins-a\"], \
@@ -482,15 +484,14 @@ fn delete_owner_forgets_an_owner_with_its_records() {
     step_decides(
         SITES,
         "at = \"1h\"\ndelete_owner = { server = \"wins-b\", owner = \"wins-a\" }",
-        "from = \"30min\"\n\
-         owner_known = { server = \"wins-b\", owner = \"wins-a\", at_most = 0 }",
+        "from = \"30min\"\nowner_known = { server = \"wins-b\", owner = \"wins-a\", at_most = 0 }",
     );
 }
 
 /// A step that inserts a replica that its owner never had.
-const INVENTED: &str = "at = \"1h\"\n[step.put_record]\nserver = \"wins-b\"\nname = \"FAKE#20\"\n\
-                        kind = \"multihomed\"\nowner = \"wins-a\"\nversion = 3\n\
-                        addresses = [\"10.1.0.77\", \"10.1.0.78\"]\n";
+const INVENTED: &str = "at = \"1h\"\n[step.put_record]\nserver = \"wins-b\"\nname = \
+                        \"FAKE#20\"\nkind = \"multihomed\"\nowner = \"wins-a\"\nversion = \
+                        3\naddresses = [\"10.1.0.77\", \"10.1.0.78\"]\n";
 
 #[test]
 fn put_record_invents_and_check_consistency_finds_out() {
@@ -498,8 +499,8 @@ fn put_record_invents_and_check_consistency_finds_out() {
     step_decides(
         SITES,
         INVENTED,
-        "server_knows = { server = \"wins-b\", name = \"FAKE#20\", kind = \"multihomed\", \
-         owner = \"wins-a\", version_min = 3, version_max = 3 }",
+        "server_knows = { server = \"wins-b\", name = \"FAKE#20\", kind = \"multihomed\", owner = \
+         \"wins-a\", version_min = 3, version_max = 3 }",
     );
     step_decides(
         &format!("{SITES}\n[[step]]\n{INVENTED}"),
@@ -525,13 +526,14 @@ fn a_claim_is_a_packet_and_nothing_else() {
     step_decides(
         ONE_SERVER,
         claim,
-        "server_knows = { server = \"wins\", name = \"SQL#20\", kind = \"multihomed\", \
-         addresses = [\"10.1.0.99\"] }",
+        "server_knows = { server = \"wins\", name = \"SQL#20\", kind = \"multihomed\", addresses \
+         = [\"10.1.0.99\"] }",
     );
     let claimed = format!("{ONE_SERVER}\n[[step]]\n{}\n", claim.replace("10.1.0.99", "desk"));
     step_decides(
         &claimed,
-        "at = \"2h\"\nclaim = { host = \"desk\", server = \"wins\", name = \"SQL#20\", release = true }",
+        "at = \"2h\"\nclaim = { host = \"desk\", server = \"wins\", name = \"SQL#20\", release = \
+         true }",
         "server_knows = { server = \"wins\", name = \"SQL#20\", state = \"released\" }",
     );
 }
@@ -553,8 +555,8 @@ fn a_malformed_packet_is_logged_and_stops_what_dies_of_it() {
     step_decides(ONE_SERVER, step, logged);
     let sp3 = ONE_SERVER.replace("host.wins = {", "host.wins = { profile = \"nt40-sp3\",");
     step_decides(&sp3, step, logged);
-    let known = "[[expect]]\nalways = \"it\"\nserver_knows = { server = \"wins\", name = \"wins\" }\n\
-                 from = \"5min\"\n";
+    let known = "[[expect]]\nalways = \"it\"\nserver_knows = { server = \"wins\", name = \"wins\" \
+                 }\nfrom = \"5min\"\n";
     for (text, survives) in [(ONE_SERVER, true), (sp3.as_str(), false)] {
         let (without, with) = without_and_with(&format!("{text}\n{known}"), step);
         assert!(holds(&without, "it"));
@@ -566,8 +568,8 @@ fn a_malformed_packet_is_logged_and_stops_what_dies_of_it() {
 fn a_service_can_start_later_than_its_host() {
     let text = |after: &str| {
         let wins = format!("wins = {{ starts_after = \"{after}\", renewal_interval");
-        let expect = "[[expect]]\ngoal = \"it\"\nserver_knows = { server = \"wins\", name = \"wins\" }\n\
-                      within = \"2min\"\n";
+        let expect = "[[expect]]\ngoal = \"it\"\nserver_knows = { server = \"wins\", name = \
+                      \"wins\" }\nwithin = \"2min\"\n";
         ONE_SERVER.replace("wins = { renewal_interval", &wins) + expect
     };
     assert!(holds(&run(&text("0s")), "it"));

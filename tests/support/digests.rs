@@ -10,8 +10,8 @@ use std::path::Path;
 use std::sync::{Mutex, OnceLock};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../digests.txt");
-const HEADER: &str = "# scenario, until when, seed, events, digest. Checked by the tests `scenarios` and \
-                      `determinism`,\n# refreshed by: cargo xtask regenerate\n";
+const HEADER: &str = "# scenario, until when, seed, events, digest. Checked by the tests \
+                      `scenarios` and `determinism`,\n# refreshed by: cargo xtask regenerate\n";
 
 /// The key of a line in the file: scenario, end time and seed.
 pub type Run = (String, String, u64);
@@ -66,7 +66,8 @@ pub fn compare(found: &BTreeMap<Run, Outcome>, is_mine: impl Fn(&Run) -> bool) -
         match known.remove(run) {
             Some((e, d)) if (e, d) == (*events, *digest) => {}
             Some((e, d)) => out.push(format!(
-                "{what}: {events} events, digest {digest:016x}; tests/digests.txt has {e}, {d:016x}"
+                "{what}: {events} events, digest {digest:016x}; tests/digests.txt has {e}, \
+                 {d:016x}"
             )),
             None => out.push(format!("{what} is not in tests/digests.txt")),
         }

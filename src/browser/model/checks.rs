@@ -170,14 +170,13 @@ fn two_primaries(builder: &mut PlanBuilder<'_>) {
             ([other, host].map(|it| plan.name_of(it)), plan.domain_name(nbt.domain));
         let what =
             if nbt.role == Role::PrimaryController { "PDC" } else { "domain master browser" };
-        let diagnostic = Diagnostic::new(
-            span,
-            format!("`{one}` and `{two}` are both the {what} of {of}"),
-        )
-        .hint(format!("only one can hold the name {of}<1B>"))
-        .note(
-            "to stage that conflict, give one of them `boot = \"off\"` and switch it on in a step",
-        );
+        let diagnostic =
+            Diagnostic::new(span, format!("`{one}` and `{two}` are both the {what} of {of}"))
+                .hint(format!("only one can hold the name {of}<1B>"))
+                .note(
+                    "to stage that conflict, give one of them `boot = \"off\"` and switch it on \
+                     in a step",
+                );
         match is_master(other) && is_master(host) {
             true => builder.out.add(diagnostic),
             false => builder.out.warn(diagnostic),

@@ -28,13 +28,14 @@ use winstorm_wire::NetbiosName;
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key("master_browsers", Table(&MASTERS), "Each subnet has so many master browsers."),
-        "What `browstat status` says on each subnet where a host of the domain is on. Who expects two or more has \
-         staged that: the rule of one master does not fail the run there.",
+        "What `browstat status` says on each subnet where a host of the domain is on. Who expects \
+         two or more has staged that: the rule of one master does not fail the run there.",
         master_browsers,
     ),
     table_keyword(
         key("browser_role", Table(&ROLE), "Hosts have this part in browsing."),
-        "What `nbtstat -n` and `browstat view` show of a machine: whether it keeps the list, or a copy of it.",
+        "What `nbtstat -n` and `browstat view` show of a machine: whether it keeps the list, or a \
+         copy of it.",
         browser_role,
     ),
     keyword(
@@ -48,26 +49,30 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     ),
     keyword(
         key("not_in_browse_list", Table(&LISTED), "None of them is in any of these lists."),
-        "A machine that was switched off is gone from the Network Neighborhood at last, or never got there.",
+        "A machine that was switched off is gone from the Network Neighborhood at last, or never \
+         got there.",
         |builder, entry| listed(builder, entry, false),
     ),
     keyword(
         key(
             "browse_lists_complete",
             Either(&[Switch, Table(&PLACE)]),
-            "Masters and backups list every running server of their domain; of a workgroup, of their subnet.",
+            "Masters and backups list every running server of their domain; of a workgroup, of \
+             their subnet.",
         ),
         "Nobody calls the help desk because a server is missing in the Network Neighborhood.",
         lists_complete,
     ),
     table_keyword(
         key("browse_succeeds", Table(&BROWSED), "The latest request of each host brought a list."),
-        "Whoever has opened the Network Neighborhood sees servers, and among them those that he looks for.",
+        "Whoever has opened the Network Neighborhood sees servers, and among them those that he \
+         looks for.",
         |builder, table| browsed(builder, table, true),
     ),
     table_keyword(
         key("browse_fails", Table(&BROWSED), "It brought none, or one without these servers."),
-        "\"The list of servers for this workgroup is not currently available\", or a server is not in it.",
+        "\"The list of servers for this workgroup is not currently available\", or a server is \
+         not in it.",
         |builder, table| browsed(builder, table, false),
     ),
     table_keyword(
@@ -76,7 +81,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             Table(&FRAMES),
             "Hosts send so many browser frames of a kind in the period.",
         ),
-        "What a capture with a filter counts: a storm of announcements, elections without end, calls over a line.",
+        "What a capture with a filter counts: a storm of announcements, elections without end, \
+         calls over a line.",
         frames_sent,
     ),
 ];

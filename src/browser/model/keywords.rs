@@ -23,7 +23,8 @@ pub(super) static KEYS: &[ContributedKeys] = &[ContributedKeys {
     keys: &[key(
         "browser",
         Either(&[Switch, Table(&SERVICE)]),
-        "Whether it announces itself, browses and can be a browser, in the domain of its `nbt`. Default false.",
+        "Whether it announces itself, browses and can be a browser, in the domain of its `nbt`. \
+         Default false.",
     )],
 }];
 

@@ -32,7 +32,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     keyword(
         key("force_election", Hosts, "Hosts call for a browser election on their subnets."),
-        "An administrator who does not like the master types `browstat elect`, or `smbcontrol nmbd force-election`.",
+        "An administrator who does not like the master types `browstat elect`, or `smbcontrol \
+         nmbd force-election`.",
         |builder, entry| {
             at_browsers(
                 builder,
@@ -47,7 +48,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     keyword(
         key("stop_browser", Hosts, "Stops the browser until it or its host is started again."),
-        "`net stop browser`: the machine keeps no list and stands in no election, and goes on announcing itself.",
+        "`net stop browser`: the machine keeps no list and stands in no election, and goes on \
+         announcing itself.",
         |builder, entry| {
             let idle = |it: &BrowserStatus| {
                 (it.role == BrowserRole::NonBrowser).then_some("is no browser")
@@ -69,14 +71,16 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     table_keyword(
         key("reset_browser", Table(&RESET), "A host tells browsers to step down."),
-        "An administrator types `browstat tickle` to be rid of a master, or of a list that is wrong.",
+        "An administrator types `browstat tickle` to be rid of a master, or of a list that is \
+         wrong.",
         reset,
     ),
 ];
 
 pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
     key("browsing", Table(&BROWSING), "Hosts ask for the list of servers, again and again."),
-    "People look for a share or a printer in the Network Neighborhood. One who finds no master forces an election.",
+    "People look for a share or a printer in the Network Neighborhood. One who finds no master \
+     forces an election.",
     |builder, table| {
         let (pace, request) = (WorkPace::read(builder, table), request(builder, table, "hosts"));
         let (pace, (hosts, domain, description)) = (pace?, request?);

@@ -85,7 +85,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             Table(&RESOURCES_ONLINE),
             "So many resources of a group are online.",
         ),
-        "How much of a large group, such as a file server with a thousand shares, is there already.",
+        "How much of a large group, such as a file server with a thousand shares, is there \
+         already.",
         |builder, table| {
             let range = builder.count_range(table, ["at_least", "at_most"], true);
             let (cluster, group) = group_named(builder, table.get("group")?)?;
@@ -110,7 +111,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     ),
     keyword(
         key("one_owner", Either(ANY_CLUSTER), "No group has two owners."),
-        "Never do two machines believe that the same disk is theirs: that would destroy what is on it.",
+        "Never do two machines believe that the same disk is theirs: that would destroy what is \
+         on it.",
         |builder, entry| {
             let cluster = cluster_named(builder, Some(&entry.node), entry.key_span)?;
             let name = &builder.plan.cluster(cluster).name;

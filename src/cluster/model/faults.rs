@@ -30,14 +30,14 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
             Either(CUT_KINDS),
             "Adapters of nodes on a cluster network carry nothing.",
         ),
-        "The cable of a network card is out, or its port at the switch is dead. Some cards fail by halves: they \
-         still send, and hear nothing, or the other way round.",
+        "The cable of a network card is out, or its port at the switch is dead. Some cards fail \
+         by halves: they still send, and hear nothing, or the other way round.",
         |builder, entry| cut_network(builder, &entry.node),
     ),
     keyword(
         key("bus_reset", Either(ANY_CLUSTER), "Every reservation on the shared bus is broken."),
-        "A SCSI adapter resets the shared bus, as it does after an error: all reservations of disks are gone, and \
-         whoever owned one has to take it again before another does.",
+        "A SCSI adapter resets the shared bus, as it does after an error: all reservations of \
+         disks are gone, and whoever owned one has to take it again before another does.",
         |builder, entry| {
             let site = cluster_named(builder, Some(&entry.node), entry.key_span)?.index();
             let description = format!("the bus of {} is reset", builder.plan.clusters()[site].name);
@@ -54,7 +54,8 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
     ),
     keyword(
         key("cable_pulled", Hosts, "Nodes are cut off from the shared disks."),
-        "The cable between a node and the shared disks comes loose: the node is well, and sees none of them.",
+        "The cable between a node and the shared disks comes loose: the node is well, and sees \
+         none of them.",
         |builder, entry| {
             let (cluster, nodes) = node_target(builder, &entry.node)?;
             let who = builder.describer().target(&nodes);
@@ -86,7 +87,8 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
     ),
     keyword(
         key("disk_full", Refs("disk"), "Shared disks accept no further write."),
-        "The last free space of a shared disk is used up. On the quorum disk that stops the whole cluster.",
+        "The last free space of a shared disk is used up. On the quorum disk that stops the whole \
+         cluster.",
         |builder, entry| {
             disks(builder, &entry.node, ("full", "is full"), |disk, begins| {
                 Some(BusFault::DiskFull { disk, full: begins })
@@ -106,8 +108,8 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
     ),
     keyword(
         key("dirty_volume", Refs("disk"), "Volumes are marked dirty: the next mount checks them."),
-        "A volume was not closed properly. Whoever takes it next has chkdsk look through it first, which can take \
-         hours, and the group waits.",
+        "A volume was not closed properly. Whoever takes it next has chkdsk look through it \
+         first, which can take hours, and the group waits.",
         |builder, entry| {
             let fault =
                 disks(builder, &entry.node, ("dirty", "is marked dirty"), |disk, begins| {
@@ -119,8 +121,8 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
     ),
     keyword(
         key("monitor_dies", Ref("resource"), "The resource monitor of a resource dies."),
-        "The process that watches a cluster's resources (resrcmon.exe) ends with an error, and takes with it what \
-         it had started.",
+        "The process that watches a cluster's resources (resrcmon.exe) ends with an error, and \
+         takes with it what it had started.",
         |builder, entry| {
             let (cluster, id) = resource_named(builder, &entry.node)?;
             let resource = describe_resource(&builder.describer(), cluster, id);

@@ -68,7 +68,8 @@ static CLUSTER: Spec = Spec {
             key(
                 "profile",
                 Keyword(CLUSTER_PROFILES),
-                "The version it behaves like. Default: that of its hosts, with the last service pack.",
+                "The version it behaves like. Default: that of its hosts, with the last service \
+                 pack.",
             ),
             key("computer", Text, "Its network name. Default: its name in capitals."),
             key("address", Address, "The address of the Cluster Group. Default: none."),
@@ -114,7 +115,8 @@ static GROUP: Spec = spec(
         key(
             "failback",
             Text,
-            "When it goes back: \"never\", \"immediate\" or hours such as \"22:00-06:00\". Default never.",
+            "When it goes back: \"never\", \"immediate\" or hours such as \"22:00-06:00\". \
+             Default never.",
         ),
         key("failover_threshold", Number(0, 1_000_000), "Failovers in a period. Default 10."),
         key("failover_period", Interval, "That period. Default 6h."),

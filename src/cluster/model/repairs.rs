@@ -45,7 +45,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     keyword(
         key("start_cluster_service", Either(START_KINDS), "Starts the cluster service."),
-        "Somebody types `net start clussvc`, perhaps with a switch that repairs the quorum (KB 258078).",
+        "Somebody types `net start clussvc`, perhaps with a switch that repairs the quorum (KB \
+         258078).",
         |builder, entry| start_service(builder, &entry.node),
     ),
     keyword(
@@ -60,7 +61,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     keyword(
         key("hang_cluster_service", Either(HANG_KINDS), "The cluster service stands still."),
-        "The machine is so busy that its cluster service gets no time: to the others it looks dead.",
+        "The machine is so busy that its cluster service gets no time: to the others it looks \
+         dead.",
         |builder, entry| {
             let (_, nodes) = nodes_of(builder, entry.node.or_key("on")?)?;
             let lasts = entry.node.keys().parse("lasts", values::range);
@@ -79,8 +81,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     keyword(
         key("change_password", Either(ANY_CLUSTER), "The services' account gets a new password."),
-        "The password of the account under which the cluster services run is changed in the domain: who starts \
-         anew with the old one is let in nowhere (Q317232).",
+        "The password of the account under which the cluster services run is changed in the \
+         domain: who starts anew with the old one is let in nowhere (Q317232).",
         |builder, entry| {
             let node = &entry.node;
             let cluster = cluster_named(builder, Some(node), node.span)?;
@@ -120,8 +122,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     keyword(
         key("replace_disk", Ref("disk"), "Puts a new, empty disk in the place of a shared one."),
-        "A shared disk has died and a new one is in its place. The cluster knows disks by their signatures, and \
-         does not know this one (Q243195).",
+        "A shared disk has died and a new one is in its place. The cluster knows disks by their \
+         signatures, and does not know this one (Q243195).",
         |builder, entry| {
             let (cluster, disk) = disk_named(builder, &entry.node)?;
             let description = format!(
@@ -146,7 +148,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     table_keyword(
         key("set_signature", Table(&SIGNATURE), "Changes the signature of a shared disk."),
-        "An administrator writes the old signature onto the new disk with dumpcfg, so that the cluster knows it.",
+        "An administrator writes the old signature onto the new disk with dumpcfg, so that the \
+         cluster knows it.",
         |builder, table| {
             let (cluster, disk) = disk_named(builder, table.get("disk")?)?;
             let signature = signature_in(builder, table.get("signature")?)?;

@@ -138,7 +138,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     keyword(
         key("fail_resource", Ref("resource"), "Initiates a failure of a resource."),
-        "\"Initiate Failure\" in Cluster Administrator: the way to see whether a restart or a failover works.",
+        "\"Initiate Failure\" in Cluster Administrator: the way to see whether a restart or a \
+         failover works.",
         |builder, entry| {
             let (cluster, id) = resource_named(builder, &entry.node)?;
             let what =
@@ -163,7 +164,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     table_keyword(
         key("add_checkpoint", Table(&CHECKPOINT), "Adds a registry key to those of a resource."),
-        "A program keeps its settings in the registry: from now on they go with it to the other node.",
+        "A program keeps its settings in the registry: from now on they go with it to the other \
+         node.",
         |builder, table| {
             let (cluster, resource, key, through) = checkpoint(builder, table)?;
             let whose = describe_resource(&builder.describer(), cluster, resource);
@@ -186,8 +188,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     keyword(
         key("recover_checkpoints", Either(ANY_CLUSTER), "Makes every checkpoint anew."),
-        "The files on the quorum disk are lost or wrong; the tool ClusterRecovery writes them anew from what the \
-         nodes have.",
+        "The files on the quorum disk are lost or wrong; the tool ClusterRecovery writes them \
+         anew from what the nodes have.",
         |builder, entry| {
             let cluster = cluster_named(builder, Some(&entry.node), entry.node.span)?;
             let what = "every checkpoint is made anew from its owner's registry".to_string();
@@ -227,7 +229,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     keyword(
         key("set_quorum_log_max", Table(&QUORUM_LOG), "Sets the size of the quorum log."),
-        "With many resources the log is full too soon (Q225081): an administrator allows it to grow.",
+        "With many resources the log is full too soon (Q225081): an administrator allows it to \
+         grow.",
         |builder, entry| {
             let table = entry.node.table()?;
             let cluster = cluster_named(builder, table.get("cluster"), entry.key_span)?;

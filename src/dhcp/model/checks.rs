@@ -226,7 +226,8 @@ fn overlapping_ranges(plan: &Plan) -> Vec<Diagnostic> {
                 let warning =
                     Diagnostic::new(*span, message).hint("split the range with `exclude`");
                 found.push(warning.note(
-                    "neither knows the other's leases: a client finds its new address in use, and asks again",
+                    "neither knows the other's leases: a client finds its new address in use, and \
+                     asks again",
                 ));
             }
         }

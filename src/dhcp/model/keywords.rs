@@ -85,8 +85,8 @@ const RELAY: Keyword<InstalledService> = keyword(
         List(&HostOrAddress),
         "DHCP servers to which it relays what clients broadcast.",
     ),
-    "Broadcasts end at routers: an agent (\"IP helper\") carries the questions of a branch to the server at the head \
-     office, and its answers back.",
+    "Broadcasts end at routers: an agent (\"IP helper\") carries the questions of a branch to the \
+     server at the head office, and its answers back.",
     |builder, entry| {
         let servers = builder.addresses_of(entry.node.items());
         if servers.is_empty() {
@@ -103,7 +103,8 @@ const RELAY: Keyword<InstalledService> = keyword(
 /// The steps for administrator actions on DHCP servers.
 pub(super) static STEPS: &[Keyword<Step>] = &[keyword(
     key("set_dhcp_options", Table(&CHANGE), "Changes what a DHCP server tells its clients."),
-    "An administrator opens DHCP Manager and changes option 44 or 46; clients learn of it when they renew.",
+    "An administrator opens DHCP Manager and changes option 44 or 46; clients learn of it when \
+     they renew.",
     |builder, entry| {
         let table = entry.node.table()?;
         let host = builder.host(table.get("server")?)?;

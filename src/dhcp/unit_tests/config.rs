@@ -38,9 +38,8 @@ fn every_error_describes_the_problem_and_its_location() {
     );
     assert_eq!(
         error_messages(|c| c.scopes[0].exclusions = vec![range(101, 103), range(103, 104)]),
-        [
-            "scope 10.0.0.0/24: the exclusions 10.0.0.101 to 10.0.0.103 and 10.0.0.103 to 10.0.0.104 overlap"
-        ]
+        ["scope 10.0.0.0/24: the exclusions 10.0.0.101 to 10.0.0.103 and 10.0.0.103 to \
+          10.0.0.104 overlap"]
     );
     assert_eq!(
         error_messages(|c| c.scopes[1].subnet = ScopeSubnet::new(near(0), 23)),

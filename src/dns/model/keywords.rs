@@ -45,7 +45,8 @@ static CLIENT: Spec = Spec {
             key(
                 "order",
                 ORDER,
-                "Where socket programs look, in turn; an inner list is asked at once. See docs/dns.md.",
+                "Where socket programs look, in turn; an inner list is asked at once. See \
+                 docs/dns.md.",
             ),
             key(
                 "smb_order",
@@ -120,7 +121,8 @@ const CONTENT: &[Key] = &[
     key(
         "records",
         RECORDS,
-        "Names within the zone, each with addresses or with the name that it is an alias of; [] for none.",
+        "Names within the zone, each with addresses or with the name that it is an alias of; [] \
+         for none.",
     ),
     key(
         "wins",

@@ -19,7 +19,8 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// The steps that model administration of a DNS server.
 pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
     key("set_zone", Kind::Table(&CHANGE), "Changes records of a DNS zone, or its WINS record."),
-    "An administrator opens DNS Manager and adds a host, an alias in GlobalNames, or clears \"Use WINS forward lookup\".",
+    "An administrator opens DNS Manager and adds a host, an alias in GlobalNames, or clears \"Use \
+     WINS forward lookup\".",
     set_zone,
 )];
 

@@ -19,8 +19,8 @@ pub enum ShrinkError {
     /// The scenario fails because an expected event never occurs, and no change is known that would
     /// make the event occur. Even an empty scenario would fail in this way.
     #[error(
-        "`{0}` cannot be shrunk: it fails because something does not happen, with other seeds and without \
-         faults too, and so it would in an empty scenario"
+        "`{0}` cannot be shrunk: it fails because something does not happen, with other seeds and \
+         without faults too, and so it would in an empty scenario"
     )]
     NothingHappens(String),
     /// Every candidate was rejected.

@@ -22,7 +22,8 @@ impl WinsAudit<'_> {
         if seen.span < enough {
             let [span, enough] = [seen.span, enough].map(|time| duration(time.as_secs_f64()));
             notes.push(format!(
-                "{span} is short: every client shows only in half a renewal interval ({enough}), some programs at a month's end"
+                "{span} is short: every client shows only in half a renewal interval ({enough}), \
+                 some programs at a month's end"
             ));
         }
         let users = seen.hosts.values().filter(|host| !host.wins_servers.is_empty()).count();
@@ -32,14 +33,16 @@ impl WinsAudit<'_> {
         let mut needs = self.clients.iter().flat_map(|client| client.needs());
         if users > 0 && seen.files.iter().all(|file| file.dns_packets == 0) {
             notes.push(
-                "no DNS was captured: it may have names that only WINS was seen to answer; add a capture of port 53"
+                "no DNS was captured: it may have names that only WINS was seen to answer; add a \
+                 capture of port 53"
                     .into(),
             );
         } else if needs
             .any(|it| is_host_name(&it.name) && it.seen.dns.asked == 0 && !it.seen.is_for_dns)
         {
             notes.push(
-                "\"DNS not asked\" is weak evidence: DNS may have answered before the capture began"
+                "\"DNS not asked\" is weak evidence: DNS may have answered before the capture \
+                 began"
                     .into(),
             );
         }

@@ -41,8 +41,8 @@ impl WinsAudit<'_> {
     pub(super) fn tasks(&self) -> impl Iterator<Item = AuditTask> {
         let look_up = self.for_clients(
             "dns-asks-wins",
-            "DNS asks WINS: a zone has a WINS look-up record, so any client of DNS may live on WINS. Put the names \
-             it finds there into the zone, then remove the record.",
+            "DNS asks WINS: a zone has a WINS look-up record, so any client of DNS may live on \
+             WINS. Put the names it finds there into the zone, then remove the record.",
             |client| client.asks_for_dns(),
         );
         look_up.into_iter().chain(self.for_names()).chain(self.last_tasks().into_iter().flatten())
@@ -97,7 +97,8 @@ impl WinsAudit<'_> {
             (NameTask::PutInDns, Some(full)) => (
                 "suffix",
                 format!(
-                    "{name} ({at}) is in DNS as {full}: give these clients that suffix, and see that they ask DNS."
+                    "{name} ({at}) is in DNS as {full}: give these clients that suffix, and see \
+                     that they ask DNS."
                 ),
             ),
             (NameTask::PutInDns, None) if !fits_dns(question.name.base()) => (
@@ -112,7 +113,8 @@ impl WinsAudit<'_> {
                 (
                     "put-in-dns",
                     format!(
-                        "Put {name} ({at}) into DNS unless it is there, and see that these clients ask DNS."
+                        "Put {name} ({at}) into DNS unless it is there, and see that these \
+                         clients ask DNS."
                     ),
                 )
             }
@@ -134,7 +136,8 @@ impl WinsAudit<'_> {
             (NameTask::AnsweredNoise, _) => (
                 "answered-noise",
                 format!(
-                    "{name} counts as noise, but WINS answers it with {at}: if that is meant, set it by DHCP or policy."
+                    "{name} counts as noise, but WINS answers it with {at}: if that is meant, set \
+                     it by DHCP or policy."
                 ),
             ),
         }
@@ -149,18 +152,21 @@ impl WinsAudit<'_> {
             self.for_clients(
                 "silent-server",
                 &format!(
-                    "No answer of {silent} was seen: clients wait for it in vain, or the capture has one direction only."
+                    "No answer of {silent} was seen: clients wait for it in vain, or the capture \
+                     has one direction only."
                 ),
                 |client| client.host.wins_servers.iter().any(|server| is_silent(*server)),
             ),
             self.for_clients(
                 "dead-names",
-                "Find what asks for names that WINS does not know: with a stopped server each look-up waits 4.5 s more.",
+                "Find what asks for names that WINS does not know: with a stopped server each \
+                 look-up waits 4.5 s more.",
                 |client| client.questions.iter().any(is_dead),
             ),
             self.for_clients(
                 "p-node",
-                "Change node type P (DHCP option 46, or NodeType): without WINS it finds not even its neighbours by NetBIOS.",
+                "Change node type P (DHCP option 46, or NodeType): without WINS it finds not even \
+                 its neighbours by NetBIOS.",
                 |client| client.node_type().as_deref() == Some("P"),
             ),
             self.for_clients(
@@ -178,7 +184,8 @@ impl WinsAudit<'_> {
             ),
             self.for_clients(
                 "remove-address",
-                "Remove the WINS addresses before a server stops: by hand or in DHCP, the capture shows no lease.",
+                "Remove the WINS addresses before a server stops: by hand or in DHCP, the capture \
+                 shows no lease.",
                 |client| client.host.lease.is_none() && !client.host.wins_servers.is_empty(),
             ),
         ]
@@ -227,7 +234,8 @@ fn remedy_for(suffix: Suffix) -> &'static str {
             "it finds domain controllers; use the domain's DNS name, or before Windows 2000 LMHOSTS"
         }
         Suffix::DOMAIN_MASTER => {
-            "it finds the PDC, for passwords, trusts and browsing across routers; LMHOSTS can stand in"
+            "it finds the PDC, for passwords, trusts and browsing across routers; LMHOSTS can \
+             stand in"
         }
         Suffix::MESSENGER => "messages are sent to it; find the sender",
         _ => "a program speaks NetBIOS; find it, then replace it or give it LMHOSTS",

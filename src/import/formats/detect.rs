@@ -27,15 +27,15 @@ pub enum FormatError {
     Empty,
     /// The file is a Jet database, such as `wins.mdb` or `dhcp.mdb`.
     #[error(
-        "it is a Jet database, such as wins.mdb, whose tables are not documented: start the WINS service \
-         and let winstorm pull from it, or run `winsdmp ADDRESS > records.txt`; for dhcp.mdb run \
-         `netsh dhcp server dump > dhcp.txt`"
+        "it is a Jet database, such as wins.mdb, whose tables are not documented: start the WINS \
+         service and let winstorm pull from it, or run `winsdmp ADDRESS > records.txt`; for \
+         dhcp.mdb run `netsh dhcp server dump > dhcp.txt`"
     )]
     Database,
     /// The file is a TDB database without WINS names or partners.
     #[error(
-        "it is a database of Samba in which no WINS records or partners were found: take wins.ldb, \
-         wins_config.ldb or wins.dat, or what `ldbsearch -H FILE` prints"
+        "it is a database of Samba in which no WINS records or partners were found: take \
+         wins.ldb, wins_config.ldb or wins.dat, or what `ldbsearch -H FILE` prints"
     )]
     OtherTdb,
     /// The file is a zip or gzip archive.
@@ -46,10 +46,10 @@ pub enum FormatError {
     TooLong,
     /// The file matches no known format.
     #[error(
-        "its format is not known; winstorm reads captures, WINSDMP lists, lists of the WINS console, \
-         `netsh wins` and `netsh dhcp` dumps and outputs, Export-DhcpServer, dhcpd.conf, dnsmasq.conf, \
-         LMHOSTS, zone files, `ipconfig /all`, wins.dat, wins.ldb, smb.conf and browse.dat: \
-         docs/formats.md says how to get each"
+        "its format is not known; winstorm reads captures, WINSDMP lists, lists of the WINS \
+         console, `netsh wins` and `netsh dhcp` dumps and outputs, Export-DhcpServer, dhcpd.conf, \
+         dnsmasq.conf, LMHOSTS, zone files, `ipconfig /all`, wins.dat, wins.ldb, smb.conf and \
+         browse.dat: docs/formats.md says how to get each"
     )]
     Unknown,
 }
@@ -109,7 +109,8 @@ pub fn read(name: &str, bytes: &[u8], code_page: CodePage) -> Result<Export, For
     } else if export.base_name() == "lmhosts.sam" {
         export.format = "LMHOSTS example";
         export.warn_on_file(LineIssue::warning(
-            "ignored: this is Microsoft's example; Windows reads the file `lmhosts`, without an ending",
+            "ignored: this is Microsoft's example; Windows reads the file `lmhosts`, without an \
+             ending",
         ));
     } else {
         read_text(bytes, &mut export)?;

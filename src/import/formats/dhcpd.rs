@@ -24,9 +24,10 @@ const OPTIONS: [(&str, u16); 8] = [
 ];
 /// The keywords of `dhcpd.conf` statements that are recognized but do not affect name resolution. A
 /// statement is matched by its first word, up to the first hyphen.
-const OTHERS: &str = "authoritative not allow deny ignore ddns max min log hardware filename next server \
-    update use get ping one always boot lease local omapi failover subclass spawn set do db dynamic pid \
-    site stash adaptive dhcp infinite interface match vendor";
+const OTHERS: &str = "authoritative not allow deny ignore ddns max min log hardware filename next \
+                      server update use get ping one always boot lease local omapi failover \
+                      subclass spawn set do db dynamic pid site stash adaptive dhcp infinite \
+                      interface match vendor";
 
 /// A statement in `dhcpd.conf`: the words up to the next semicolon, brace or the end of the file.
 struct DhcpdStatement<'a> {

@@ -200,7 +200,8 @@ impl<'a> DnsmasqConf<'a> {
             (Some(MachineRef::Address(own)), _) => (own.to_string(), Ok(())),
             (_, Some(scope)) => {
                 let own = Ipv4Addr::from(u32::from(scope.subnet.network()) + 1);
-                let why = "it means dnsmasq's own machine: taken as the first address of the first subnet";
+                let why = "it means dnsmasq's own machine: taken as the first address of the \
+                           first subnet";
                 (own.to_string(), Err(LineIssue::guessed(why)))
             }
             _ => {

@@ -57,11 +57,9 @@ fn entry(line: ExportLine, of_windows: bool, export: &mut Export) -> LineResult 
         Some(Ok(LmhostsLine::Mapping(mapping))) => mapping,
         Some(Err(LmhostsSkip::Address { .. })) => return Err("it begins with no address".into()),
         Some(Err(_)) => {
-            return Err(
-                "a name has up to 15 characters, or in double quotes exactly 15 and a suffix; \
-                        keywords or a comment may follow"
-                    .into(),
-            );
+            return Err("a name has up to 15 characters, or in double quotes exactly 15 and a \
+                        suffix; keywords or a comment may follow"
+                .into());
         }
     };
     if mapping.address.is_loopback() {

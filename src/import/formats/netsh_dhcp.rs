@@ -9,9 +9,10 @@ use std::net::Ipv4Addr;
 /// The objects of `add` and `set` commands in a `netsh dhcp` dump that are ignored because they do
 /// not affect name resolution.
 const OTHER_OBJECTS: &str = "class optiondef databasename databasepath databasebackuppath \
-    databasebackupinterval databaseloggingflag databaserestoreflag databasecleanupinterval dnsconfig \
-    dnscredentials auditlog detectconflictretry napstate napdeffail nappolicy delayoffer filter mscope \
-    comment bindings server";
+                             databasebackupinterval databaseloggingflag databaserestoreflag \
+                             databasecleanupinterval dnsconfig dnscredentials auditlog \
+                             detectconflictretry napstate napdeffail nappolicy delayoffer filter \
+                             mscope comment bindings server";
 /// The maximum number of values read for one DHCP option. An option holds at most 255 bytes, so it
 /// cannot have more values.
 const VALUES_MAX: usize = 255;

@@ -130,7 +130,8 @@ impl SmbConf {
                 if place("host hosts").is_none() {
                     machine.options.dns = Some(Vec::new());
                     return Err(LineIssue::warning(
-                        "without `host` Samba does not ask DNS: here it has no DNS server, unless by a lease",
+                        "without `host` Samba does not ask DNS: here it has no DNS server, unless \
+                         by a lease",
                     ));
                 }
             }

@@ -37,7 +37,8 @@ pub(super) fn read(text: &str, export: &mut Export) {
         false => read_record(line, written, export),
     });
     export.warn_on_file(LineIssue::warning(
-        "wins.dat has no scopes, and shows released names like live ones: some machines may be gone",
+        "wins.dat has no scopes, and shows released names like live ones: some machines may be \
+         gone",
     ));
 }
 

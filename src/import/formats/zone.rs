@@ -10,8 +10,8 @@ use crate::facts::{Citation, Export, WinsLookupFact, ZoneFact};
 use winstorm_base::{BigEndian, SimDuration};
 use winstorm_dns::CONTROLLERS;
 
-const OTHER_TYPES: &str = "AAAA MX TXT SRV PTR HINFO SPF CAA DHCID DNAME DS DNSKEY RRSIG NSEC NSEC3 \
-    NSEC3PARAM SSHFP TLSA NAPTR RP LOC WKS AFSDB HTTPS SVCB";
+const OTHER_TYPES: &str = "AAAA MX TXT SRV PTR HINFO SPF CAA DHCID DNAME DS DNSKEY RRSIG NSEC \
+                           NSEC3 NSEC3PARAM SSHFP TLSA NAPTR RP LOC WKS AFSDB HTTPS SVCB";
 /// Zone name used when none can be determined (RFC 2606).
 const FALLBACK_ZONE_NAME: &str = "zone.example";
 
@@ -152,7 +152,8 @@ impl ZoneParser {
         match (kind, data) {
             ("winsr" | "wins-r" | "type65282", _) => {
                 return Err(LineIssue::warning(
-                    "reverse look-ups ask the host itself by NetBIOS, not WINS (Q154553): not simulated",
+                    "reverse look-ups ask the host itself by NetBIOS, not WINS (Q154553): not \
+                     simulated",
                 ));
             }
             ("srv", [.., target]) if owner.starts_with(CONTROLLERS) => {
@@ -184,7 +185,8 @@ impl ZoneParser {
                     parse_wins_record(at, data).ok_or("a WINS record without usable servers")?,
                 );
                 return Err(LineIssue::warning(
-                    "this zone asks WINS for names that it lacks: clients of DNS depend on WINS too",
+                    "this zone asks WINS for names that it lacks: clients of DNS depend on WINS \
+                     too",
                 ));
             }
             ("wins", _) => {

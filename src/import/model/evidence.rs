@@ -126,7 +126,8 @@ impl ImportedNetwork {
             {
                 let (name, data) = (label.to_uppercase(), comma_list(data));
                 stale.push(format!(
-                    "{name} is {address} in NetBIOS by {at}, but {data} in DNS by {by}; both are kept"
+                    "{name} is {address} in NetBIOS by {at}, but {data} in DNS by {by}; both are \
+                     kept"
                 ));
             }
         }

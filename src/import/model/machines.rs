@@ -199,8 +199,8 @@ impl ImportedNetwork {
                     origin(*name).filter(|(by, other)| by.file != at.file || *other != owner)
                 {
                     self.uncertainties.contradictions.insert(format!(
-                        "{address} is {} by {at}, but {} by {by}; one host has both names here. If two subnets \
-                         have the same addresses, import each site alone",
+                        "{address} is {} by {at}, but {} by {by}; one host has both names here. \
+                         If two subnets have the same addresses, import each site alone",
                         computer.text_in(self.code_page),
                         name.text_in(self.code_page)
                     ));

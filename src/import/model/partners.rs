@@ -117,7 +117,8 @@ impl ImportedNetwork {
                     {
                         let limit = (*count).clamp(*UPDATE_COUNTS.start(), *UPDATE_COUNTS.end());
                         self.uncertainties.guesses.push(format!(
-                            "{address} notifies {other} after {limit} changes, the limit, not {count}"
+                            "{address} notifies {other} after {limit} changes, the limit, not \
+                             {count}"
                         ));
                         *count = limit;
                     }

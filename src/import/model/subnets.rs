@@ -205,7 +205,12 @@ impl ImportedNetwork {
             Vec::from_iter(self.overlapping(prefix).map(|it| (it.prefix, it.at.clone())))
         {
             self.subnets.remove(&old.network());
-            self.uncertainties.contradictions.extend(at.map(|at| format!("{old} by {at} leaves no place for the machine at {address}: {prefix} is taken, without DHCP")));
+            self.uncertainties.contradictions.extend(at.map(|at| {
+                format!(
+                    "{old} by {at} leaves no place for the machine at {address}: {prefix} is \
+                     taken, without DHCP"
+                )
+            }));
         }
         self.put_subnet(prefix, None);
     }

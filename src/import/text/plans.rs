@@ -215,7 +215,8 @@ impl ImportedNetwork {
             [(at, "stop_wins"), (at + REPLACEMENT_TIME, "start_wins")]
                 .map(|(at, what)| step(at, format_args!("{what} = {}", self.reference(server))))
         });
-        let story = "Other servers take over addresses and databases (`winstorm serve wins`): to clients, a restart.";
+        let story = "Other servers take over addresses and databases (`winstorm serve wins`): to \
+                     clients, a restart.";
         plan(page, "replacement", story, &[&Vec::from_iter(exchanges)]);
     }
 

@@ -45,8 +45,8 @@ pub enum CaptureReadError {
     Compressed,
     /// The file is neither pcap nor pcapng.
     #[error(
-        "this is neither pcap nor pcapng; `editcap -F pcapng` converts Network Monitor's and other captures, \
-         `pktmon etl2pcap` or `etl2pcapng` an .etl file"
+        "this is neither pcap nor pcapng; `editcap -F pcapng` converts Network Monitor's and \
+         other captures, `pktmon etl2pcap` or `etl2pcapng` an .etl file"
     )]
     Foreign,
     /// The file is truncated or damaged before its first packet.

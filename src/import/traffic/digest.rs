@@ -127,7 +127,8 @@ impl TrafficDigest {
         seen.notes.extend(self.tables.full.0.iter().map(|TableBound(what, most)| {
             let most = grouped(*most as u64);
             format!(
-                "the table of {what} is full at {most}: further ones are left out; filter the capture by subnet"
+                "the table of {what} is full at {most}: further ones are left out; filter the \
+                 capture by subnet"
             )
         }));
         seen.notes.extend(shared_note(&seen));
@@ -223,8 +224,8 @@ fn shared_note(seen: &SeenTraffic) -> Option<String> {
         shared.iter().map(|(address, [a, b])| format!("{address} ({} and {})", a.text(), b.text()));
     (!shared.is_empty()).then(|| {
         format!(
-            "two machines with one address count as one: {}; a lease changed hands, or two subnets have the same \
-             addresses: then take their captures one by one",
+            "two machines with one address count as one: {}; a lease changed hands, or two \
+             subnets have the same addresses: then take their captures one by one",
             abbreviate_list(each)
         )
     })

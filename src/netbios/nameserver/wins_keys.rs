@@ -333,13 +333,12 @@ mod tests {
 
     #[test]
     fn setup_keeps_existing_registry_values() {
-        let text = "REGEDIT4\n[HKLM\\System\\CurrentControlSet\\Services\\Wins\\Parameters]\n\
-            \"RefreshInterval\"=\"2400\"\n\"BackupDirPath\"=\"D:\\\\b\"\n\"BurstQueSize\"=dword:64\n\
-            \"McastTtl\"=dword:2\n\"Own\"=dword:1\n\
-            [HKLM\\System\\CurrentControlSet\\Services\\Wins\\Partners]\n\
-            \"PersonaNonGrata\"=hex(7):31,30,2e,30,2e,30,2e,37,00,00\n\
-            [HKLM\\System\\CurrentControlSet\\Services\\Wins\\Partners\\Pull\\10.0.0.8]\n\
-            \"TimeInterval\"=dword:e10\n";
+        let text = "REGEDIT4\n[HKLM\\System\\CurrentControlSet\\Services\\Wins\\Parameters]\n\"\
+                    RefreshInterval\"=\"2400\"\n\"BackupDirPath\"=\"D:\\\\b\"\n\"BurstQueSize\"\
+                    =dword:64\n\"McastTtl\"=dword:2\n\"Own\"=dword:1\n[HKLM\\System\\\
+                    CurrentControlSet\\Services\\Wins\\Partners]\n\"PersonaNonGrata\"=hex(7):31,\
+                    30,2e,30,2e,30,2e,37,00,00\n[HKLM\\System\\CurrentControlSet\\Services\\Wins\\\
+                    Partners\\Pull\\10.0.0.8]\n\"TimeInterval\"=dword:e10\n";
         let mut registry = Registry::with_hives();
         registry.import(text).expect("a text");
         let before = registry.clone();

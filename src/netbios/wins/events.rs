@@ -137,13 +137,15 @@ mod tests {
     /// The expected event IDs, as pairs of the ID in version 3.5 and the ID in later versions. They
     /// were copied from the Knowledge Base articles and the administration protocol, independently
     /// of the code.
-    const LISTED: &str = "4102-4102 4114-4119 4116-4121 4117-none 4118-none 4119-4124 4120-4125 4121-4126 \
-        4129-4134 4130-4135 4131-none 4132-4137 4134-4139 4137-4150 4138-4151 4141-none 4144-none none-4141 \
-        none-4142 4140-4153 4142-4155 none-4143 none-4144 none-4161 none-4162 none-4163 none-4164 \
-        4145-4165 4162-4183 4196-none 4197-none 4203-4224 4206-4227 4230-4251 4236-none 4237-none \
-        4239-4260 4240-4261 4241-4262 4247-4268 4249-none 4250-none 4265-none 4266-none 4267-4288 \
-        4268-4289 4273-4294 4274-4295 4278-none 4279-none none-4280 4281-4288 4285-none 4290-4318 \
-        none-4312 none-4328 none-4329 none-4330 none-5001 none-5002";
+    const LISTED: &str = "4102-4102 4114-4119 4116-4121 4117-none 4118-none 4119-4124 4120-4125 \
+                          4121-4126 4129-4134 4130-4135 4131-none 4132-4137 4134-4139 4137-4150 \
+                          4138-4151 4141-none 4144-none none-4141 none-4142 4140-4153 4142-4155 \
+                          none-4143 none-4144 none-4161 none-4162 none-4163 none-4164 4145-4165 \
+                          4162-4183 4196-none 4197-none 4203-4224 4206-4227 4230-4251 4236-none \
+                          4237-none 4239-4260 4240-4261 4241-4262 4247-4268 4249-none 4250-none \
+                          4265-none 4266-none 4267-4288 4268-4289 4273-4294 4274-4295 4278-none \
+                          4279-none none-4280 4281-4288 4285-none 4290-4318 none-4312 none-4328 \
+                          none-4329 none-4330 none-5001 none-5002";
 
     // rule: event/*
     #[test]

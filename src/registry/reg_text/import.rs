@@ -98,7 +98,8 @@ pub enum RegParseErrorKind {
     RootDeleted,
     /// A value appears before the first key.
     #[error(
-        "a value stands below no key; a line such as `[HKEY_LOCAL_MACHINE\\Software]` is expected first"
+        "a value stands below no key; a line such as `[HKEY_LOCAL_MACHINE\\Software]` is expected \
+         first"
     )]
     NoKey,
     /// A value appears in a section that deletes its key.
@@ -127,7 +128,8 @@ pub enum RegParseErrorKind {
     Dword(String),
     /// The type code in parentheses is invalid.
     #[error(
-        "the number of a kind in 1 to 8 hexadecimal digits is expected between the brackets, not `{0}`"
+        "the number of a kind in 1 to 8 hexadecimal digits is expected between the brackets, not \
+         `{0}`"
     )]
     Kind(String),
     /// A hexadecimal byte is invalid.

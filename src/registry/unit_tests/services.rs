@@ -88,16 +88,16 @@ fn wins_reads_what_an_administrator_wrote() {
         errors,
         [
             format!(
-                "`VerifyInterval` of key `{key}\\Parameters` is the text `soon`, where a REG_DWORD is \
-             expected"
+                "`VerifyInterval` of key `{key}\\Parameters` is the text `soon`, where a \
+                 REG_DWORD is expected"
             ),
             format!(
-                "`SpTime` of key `{key}\\Partners\\Pull\\10.1.0.2` is the text `25:00:00`, where a time of \
-             day such as 02:00:00 is expected"
+                "`SpTime` of key `{key}\\Partners\\Pull\\10.1.0.2` is the text `25:00:00`, where \
+                 a time of day such as 02:00:00 is expected"
             ),
             format!(
-                "`wins-2` of key `{key}\\Partners\\Pull` is no address, where a key named after an \
-             address is expected"
+                "`wins-2` of key `{key}\\Partners\\Pull` is no address, where a key named after \
+                 an address is expected"
             ),
         ]
     );

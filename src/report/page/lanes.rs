@@ -55,7 +55,8 @@ fn placed(class: &str, (from, until): (f64, f64), end: f64, description: &str) -
     let (left, width, title) =
         (from / end * 100.0, (until - from) / end * 100.0, escape(description));
     format!(
-        "class=\"{class}\" style=\"left:{left:.4}%;width:{width:.4}%\" data-at=\"{from}\" title=\"{}: {title}\"",
+        "class=\"{class}\" style=\"left:{left:.4}%;width:{width:.4}%\" data-at=\"{from}\" \
+         title=\"{}: {title}\"",
         clock(from)
     )
 }
@@ -128,6 +129,7 @@ fn lane(lane: &TimeLane, end: f64, bars_max: usize) -> String {
         None => (String::new(), name.clone()),
     };
     format!(
-        "<div class=\"lane\"{host}><b title=\"{name}\">{label}</b><div role=\"img\" aria-label=\"{name}: {reported}\">{bars}</div></div>"
+        "<div class=\"lane\"{host}><b title=\"{name}\">{label}</b><div role=\"img\" \
+         aria-label=\"{name}: {reported}\">{bars}</div></div>"
     )
 }

@@ -67,8 +67,9 @@ pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
     if let Some(from) = first_gap.map(|from| from.since(SimTime::ZERO).secs()) {
         let stretch = format!("{from}s..{}s", (from + 60).min(result.sim_time.secs()));
         page.markup(&format!(
-            "<p class=\"soft\">This run is large: kept are its start and the time around faults, steps and its first \
-             failure. Any other stretch, however long, comes with <code>{} --messages {stretch} --out DIR</code></p>",
+            "<p class=\"soft\">This run is large: kept are its start and the time around faults, \
+             steps and its first failure. Any other stretch, however long, comes with <code>{} \
+             --messages {stretch} --out DIR</code></p>",
             escape(&replay_command(result))
         ));
     }

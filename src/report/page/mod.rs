@@ -62,8 +62,8 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
     timeline_section(&mut page, result);
     page.heading("Run it again");
     page.markup(&format!(
-        "<p>The same scenario, overrides and seed give the same history on any machine: the digest must \
-         read <code>{digest:016x}</code>.</p>\n<pre>{}</pre>",
+        "<p>The same scenario, overrides and seed give the same history on any machine: the \
+         digest must read <code>{digest:016x}</code>.</p>\n<pre>{}</pre>",
         escape(&replay_command(result))
     ));
     if let Some(why) = &result.why {
@@ -121,7 +121,8 @@ fn about(page: &mut Html, plan: &Plan) {
     page.heading("What this is");
     page.paragraph(
         "soft",
-        "One run of a simulated network, made by winstorm. Its seed decides all that is left to chance.",
+        "One run of a simulated network, made by winstorm. Its seed decides all that is left to \
+         chance.",
     );
     for lines in plan.opening_comment.split(String::is_empty).filter(|lines| !lines.is_empty()) {
         match lines.iter().any(|line| line.starts_with([' ', '-'])) {
@@ -167,8 +168,8 @@ fn faults(page: &mut Html, result: &RunResult) {
     if result.faults.len() > 1 {
         page.paragraph(
             "soft",
-            "Each has what went wrong while it lasted, and the look-ups that failed in the hour after it, \
-             whichever fault was to blame: so two faults can show the same damage.",
+            "Each has what went wrong while it lasted, and the look-ups that failed in the hour \
+             after it, whichever fault was to blame: so two faults can show the same damage.",
         );
     }
     let rows = result.faults.iter().take(ENTRIES_MAX).enumerate().map(|(i, fault)| {

@@ -124,7 +124,8 @@ fn hosts_on(plan: &Plan, subnet: usize) -> String {
         let mut chip = |host: u32, name: &str, fact: String| {
             let (name, fact) = (escape(name), escape(&format!("{fact} · {}", group.profile)));
             entries.push(format!(
-                "<a class=\"{class}\" href=\"#messages\" data-host=\"{host}\">{name} <small>{fact}</small></a>"
+                "<a class=\"{class}\" href=\"#messages\" data-host=\"{host}\">{name} \
+                 <small>{fact}</small></a>"
             ));
         };
         match here[..] {

@@ -266,7 +266,8 @@ impl SharedSweep {
         };
         if let Some(other) = begun.combinations.iter().find(|c| c.version != VERSION) {
             let why = format!(
-                "holds a sweep of winstorm {}, and this is {VERSION}; use that version, or another folder",
+                "holds a sweep of winstorm {}, and this is {VERSION}; use that version, or \
+                 another folder",
                 other.version
             );
             return Err(ShareError::Other { path: dir.to_path_buf(), why });
@@ -375,8 +376,8 @@ fn begin(dir: &Path, begun: &Sweep) -> Result<(), OutputError> {
     // caller finds the blocks and joins.
     if ours.has_results() {
         return Err(ours.refused(
-            "it holds results that were not made with `--share`; name another folder \
-             (`winstorm chart` shows two side by side), or remove this one",
+            "it holds results that were not made with `--share`; name another folder (`winstorm \
+             chart` shows two side by side), or remove this one",
         ));
     }
     let (part, blocks) =

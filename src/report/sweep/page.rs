@@ -45,10 +45,10 @@ pub(super) fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> St
     reach(&mut page, sweep);
     failed_runs(&mut page, sweep);
     page.markup(
-        "<h2>The files</h2>\n<p><code>runs.csv</code> has a row for each run, <code>failures.csv</code> a row \
-         for each expectation that failed or was not judged in a run, the <code>.parquet</code> files have \
-         measures, verdicts and values over time for analysis, <code>summary.json</code> what stands \
-         here.</p>",
+        "<h2>The files</h2>\n<p><code>runs.csv</code> has a row for each run, \
+         <code>failures.csv</code> a row for each expectation that failed or was not judged in a \
+         run, the <code>.parquet</code> files have measures, verdicts and values over time for \
+         analysis, <code>summary.json</code> what stands here.</p>",
     );
     page.end()
 }
@@ -64,9 +64,9 @@ fn side_by_side(page: &mut Html, sweep: &Sweep) {
     page.table(&columns.collect::<Vec<_>>(), rows);
     page.markup(
         "<p class=\"soft\">Median of the runs (10 % to 90 % of them). Unresolved time: \
-         client-seconds in which look-ups of live names got no answer or a failure; stale answers: with an \
-         address that led to no live holder; lost registrations: names of live hosts that no server that \
-         runs knew for over a minute.</p>",
+         client-seconds in which look-ups of live names got no answer or a failure; stale \
+         answers: with an address that led to no live holder; lost registrations: names of live \
+         hosts that no server that runs knew for over a minute.</p>",
     );
 }
 
@@ -185,8 +185,9 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
     page.heading(heading);
     if compared {
         page.markup(
-            "<p class=\"soft\">Against the first setting: on the seeds that both were run with. What is \
-             better is said where one direction is good; <code>winstorm measures</code> tells which.</p>",
+            "<p class=\"soft\">Against the first setting: on the seeds that both were run with. \
+             What is better is said where one direction is good; <code>winstorm measures</code> \
+             tells which.</p>",
         );
     }
     let mut columns = vec!["measure", "setting", "#runs", "#median", "#10 %", "#90 %", "#worst"];

@@ -17,7 +17,8 @@ use winstorm_sim::{Host, HostEventKind, ProgramState};
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("measure", Table(&METRIC), "A measure at the end of the run."),
-        "A number that was counted or timed all along, such as the longest time a change took to reach every server.",
+        "A number that was counted or timed all along, such as the longest time a change took to \
+         reach every server.",
         |builder, table| {
             let measured = builder.metric(table)?;
             let description =
@@ -54,7 +55,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             Either(&[Switch, List(&Text)]),
             "No rule is broken: of all, or of these.",
         ),
-        "Servers and clients keep their word whatever breaks around them; docs/rules.md has the rules.",
+        "Servers and clients keep their word whatever breaks around them; docs/rules.md has the \
+         rules.",
         super::invariants::rules_hold,
     ),
 ];

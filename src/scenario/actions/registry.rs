@@ -54,7 +54,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     table_keyword(
         key("protect_registry", Table(&PROTECT), "Gives a registry key a descriptor of its own."),
-        "Somebody hardens a server and takes away rights on a key; a service that needs it fails at its next start.",
+        "Somebody hardens a server and takes away rights on a key; a service that needs it fails \
+         at its next start.",
         |builder, table| {
             let (hosts, path) = hosts_and_key(builder, table)?;
             let accounts = table.items("accounts").iter().filter_map(|node| node.text());

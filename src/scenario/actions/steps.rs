@@ -14,13 +14,14 @@ use winstorm_sim::{HostState, World};
 pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("roam", Table(&ROAM), "Moves hosts to another subnet."),
-        "Somebody carries a laptop to another building, or a desk moves: the machine gets an address there, and \
-         whoever remembers the old one does not find it.",
+        "Somebody carries a laptop to another building, or a desk moves: the machine gets an \
+         address there, and whoever remembers the old one does not find it.",
         roam,
     ),
     keyword(
         key("shut_down", Hosts, "Shuts hosts down cleanly."),
-        "Somebody chooses \"Shut down\" and goes home: services end in order, and names are given up.",
+        "Somebody chooses \"Shut down\" and goes home: services end in order, and names are given \
+         up.",
         |builder, entry| {
             let hosts = builder.host_set(&entry.node);
             let description = format!("{} shut down cleanly", builder.describer().hosts(&hosts));

@@ -15,18 +15,20 @@ use winstorm_sim::{HostState, StopKind};
 pub(super) static WORKLOADS: &[Keyword<Workload>] = &[
     table_keyword(
         key("boot_storm", Table(&BOOT_STORM), "Many hosts are switched on at once."),
-        "Monday morning at nine, or the minute after a power failure: everybody starts, and every machine wants to \
-         register its names at the same server.",
+        "Monday morning at nine, or the minute after a power failure: everybody starts, and every \
+         machine wants to register its names at the same server.",
         boot_storm,
     ),
     table_keyword(
         key("churn", Table(&CHURN), "Hosts are switched off and on."),
-        "People come and go: machines are shut down over lunch, laptops are closed, batteries run empty.",
+        "People come and go: machines are shut down over lunch, laptops are closed, batteries run \
+         empty.",
         churn,
     ),
     table_keyword(
         key("roaming", Table(&ROAMING), "Hosts move between subnets."),
-        "Laptops are carried from meeting to meeting, and get an address of each subnet they are in.",
+        "Laptops are carried from meeting to meeting, and get an address of each subnet they are \
+         in.",
         roaming,
     ),
 ];

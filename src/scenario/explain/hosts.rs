@@ -98,7 +98,8 @@ fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
     let (cpu, usual) = (group.cpu, GroupPlan::CPU);
     if cpu != usual {
         lines.push(format!(
-            "processor: registration {}, release {}, query {}, replication {}; {} changes and {} queries may wait",
+            "processor: registration {}, release {}, query {}, replication {}; {} changes and {} \
+             queries may wait",
             time(cpu.registration),
             time(cpu.release),
             time(cpu.query),

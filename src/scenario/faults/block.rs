@@ -10,8 +10,8 @@ use winstorm_sim::net::PacketFilter;
 
 pub(super) const BLOCK: Keyword<Fault> = table_keyword(
     key("block", Table(&FILTER), "Packets to some ports, or broadcasts, do not arrive."),
-    "A firewall closes a port, or a machine with a wrong subnet mask does not take its neighbours' broadcasts \
-     for its own. `ping` works, so nobody suspects the network.",
+    "A firewall closes a port, or a machine with a wrong subnet mask does not take its \
+     neighbours' broadcasts for its own. `ping` works, so nobody suspects the network.",
     block,
 );
 

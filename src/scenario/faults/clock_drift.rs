@@ -5,7 +5,8 @@ use crate::table_keyword;
 
 pub(super) const CLOCK_DRIFT: Keyword<Fault> = table_keyword(
     key("clock_drift", Table(&DRIFT), "Clocks run fast or slow."),
-    "A cheap quartz, or a virtual machine that misses ticks of its clock: right today, minutes off in a month.",
+    "A cheap quartz, or a virtual machine that misses ticks of its clock: right today, minutes \
+     off in a month.",
     |builder, table| {
         let hosts = builder.target(table.get("hosts")?);
         // The drift is in parts per billion.

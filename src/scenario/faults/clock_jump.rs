@@ -6,8 +6,8 @@ use crate::table_keyword;
 
 pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
     key("clock_jump", Table(&JUMP), "Clocks jump."),
-    "Somebody sets the clock by hand, or its battery was empty: what is counted in hours and days is due at once, \
-     or not for a long time.",
+    "Somebody sets the clock by hand, or its battery was empty: what is counted in hours and days \
+     is due at once, or not for a long time.",
     |builder, table| {
         let hosts = builder.target(table.get("hosts")?);
         let by = table.parse("by", values::signed)?;

@@ -7,8 +7,8 @@ use winstorm_sim::net::Impairment;
 
 pub(super) const DELAY: Keyword<Fault> = table_keyword(
     key("delay", Table(&WINDOW), "Datagrams take longer."),
-    "The direct line is down and traffic goes the long way round, or a backup fills the line: everything arrives, \
-     but late.",
+    "The direct line is down and traffic goes the long way round, or a backup fills the line: \
+     everything arrives, but late.",
     |builder, table| {
         let by = table.parse("by", values::range);
         let fate = |by| format!("take {} longer", amounts::drawn(by));

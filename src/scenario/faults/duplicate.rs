@@ -8,7 +8,7 @@ use winstorm_sim::net::Impairment;
 
 pub(super) const DUPLICATE: Keyword<Fault> = table_keyword(
     key("duplicate", Table(&WINDOW), "Datagrams arrive twice."),
-    "Two switches are joined by two cables, or a radio bridge sends again what had arrived: whoever is asked \
-     answers twice.",
+    "Two switches are joined by two cables, or a radio bridge sends again what had arrived: \
+     whoever is asked answers twice.",
     |builder, table| by_odds(builder, table, Impairment::Duplicate, "arrive twice"),
 );

@@ -6,7 +6,8 @@ const FULL: &str = "full disk";
 
 pub(super) const FULL_DISK: Keyword<Fault> = keyword(
     key("full_disk", Hosts, "Disks accept no write that needs more room."),
-    "Log files have eaten the last free space: a database that has to grow stops until somebody makes room.",
+    "Log files have eaten the last free space: a database that has to grow stops until somebody \
+     makes room.",
     |builder, entry| {
         let hosts = builder.target(&entry.node)?;
         let description = format!("the disk of {} is full", builder.describer().target(&hosts));

@@ -7,8 +7,8 @@ use winstorm_sim::net::Impairment;
 
 pub(super) const LOSS: Keyword<Fault> = table_keyword(
     key("loss", Table(&WINDOW), "Datagrams are lost."),
-    "A bad cable, a line that is full or a weak radio link: some packets never arrive, and whoever waits for them \
-     has to ask again.",
+    "A bad cable, a line that is full or a weak radio link: some packets never arrive, and \
+     whoever waits for them has to ask again.",
     |builder, table| by_odds(builder, table, Impairment::Loss, "are lost"),
 );
 

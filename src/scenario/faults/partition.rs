@@ -7,8 +7,8 @@ use winstorm_sim::net::{SideMembers, SubnetId};
 
 pub(super) const PARTITION: Keyword<Fault> = keyword(
     key("partition", Either(SYNTAXES), "Two sides cannot talk."),
-    "A firewall rule or a wrong route parts two groups of machines, though each of them is well and every cable \
-     is in.",
+    "A firewall rule or a wrong route parts two groups of machines, though each of them is well \
+     and every cable is in.",
     |builder, entry| partition(builder, &entry.node),
 );
 

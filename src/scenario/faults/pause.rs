@@ -6,8 +6,8 @@ const PAUSED: &str = "paused";
 
 pub(super) const PAUSE: Keyword<Fault> = keyword(
     key("pause", Hosts, "The host stands still."),
-    "A virtual machine is snapshotted or moved to other hardware, or a server swaps so hard that it answers \
-     nobody. It knows nothing of it afterwards; others may have turned away meanwhile.",
+    "A virtual machine is snapshotted or moved to other hardware, or a server swaps so hard that \
+     it answers nobody. It knows nothing of it afterwards; others may have turned away meanwhile.",
     |builder, entry| {
         let hosts = builder.target(&entry.node)?;
         let description = format!("{} stands still", builder.describer().target(&hosts));

@@ -7,7 +7,8 @@ use winstorm_sim::{ProgramState, World};
 
 pub(super) const SERVICE_CRASH: Keyword<Fault> = table_keyword(
     key("service_crash", Table(&CRASH), "A service ends without a word."),
-    "One program ends with an error while its machine runs on; who looks at the machine alone sees nothing.",
+    "One program ends with an error while its machine runs on; who looks at the machine alone \
+     sees nothing.",
     |builder, table| {
         let hosts = table.get("on").and_then(|node| builder.target(node))?;
         let service = table.get("service")?;

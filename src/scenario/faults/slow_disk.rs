@@ -8,8 +8,8 @@ const SLOW: &str = "slow disk";
 
 pub(super) const SLOW_DISK: Keyword<Fault> = table_keyword(
     key("slow_disk", Table(&SLOWER), "Disk operations take longer."),
-    "A backup runs, an array rebuilds itself, or the disk is about to die: every write takes many times as long, \
-     and so does every answer that waits for it.",
+    "A backup runs, an array rebuilds itself, or the disk is about to die: every write takes many \
+     times as long, and so does every answer that waits for it.",
     |builder, table| {
         let hosts = builder.target(table.get("hosts")?);
         let factor = u32::try_from(table.count("factor")?).ok()?;

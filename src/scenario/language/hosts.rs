@@ -61,7 +61,8 @@ pub static HOST: Spec = spec(
         key(
             "address",
             Either(&[Address, List(&Text)]),
-            "Its address; of a template the first, or a list of addresses and ranges. Default: the next free.",
+            "Its address; of a template the first, or a list of addresses and ranges. Default: \
+             the next free.",
         ),
         key(
             "boot",
@@ -71,7 +72,8 @@ pub static HOST: Spec = spec(
         key(
             "also_on",
             Either(&[Named("subnet", &Address), Refs("subnet")]),
-            "Its other adapters: subnets, or subnets and its address there; of a template, the first.",
+            "Its other adapters: subnets, or subnets and its address there; of a template, the \
+             first.",
         ),
         key("service", Named("service", &Table(&PROGRAM)), "Services the scenario invents."),
         key("registry", Either(&[Text, List(&Text)]), "`.reg` files, or texts of several lines."),

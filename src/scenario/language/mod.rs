@@ -51,7 +51,8 @@ pub static SCENARIO: Spec = spec(
         key(
             "epoch",
             Calendar,
-            "The date of the first day (UTC), for hosts' clocks, captures and the timeline. Default 1998-03-02.",
+            "The date of the first day (UTC), for hosts' clocks, captures and the timeline. \
+             Default 1998-03-02.",
         ),
         key("small", Any, SMALL_DOC),
         key(
@@ -90,11 +91,13 @@ static IMPACT: Spec = spec(
     ],
 );
 
-const VARY_DOC: &str = "What a sweep tries: a path in quotes with a list of values, or a name with a table \
-     of alternatives, each a table of paths and values, in which `remove` lists paths taken out.";
+const VARY_DOC: &str = "What a sweep tries: a path in quotes with a list of values, or a name \
+                        with a table of alternatives, each a table of paths and values, in which \
+                        `remove` lists paths taken out.";
 
-const SMALL_DOC: &str = "A smaller size of the scenario in which everything expected holds too, for quick runs: a \
-     table of paths and values, in which `remove` lists paths taken out. `run --small` chooses it.";
+const SMALL_DOC: &str = "A smaller size of the scenario in which everything expected holds too, \
+                         for quick runs: a table of paths and values, in which `remove` lists \
+                         paths taken out. `run --small` chooses it.";
 
 const MEDIUM: &[Key] = &[
     key("delay", Range, "Delay of each datagram. Default 100us in a subnet, 5ms on a link."),

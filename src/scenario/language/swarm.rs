@@ -17,7 +17,8 @@ pub(super) static SWARM: Spec = spec(
         key(
             "beyond",
             Keyword(&["withhold", "safety-only"]),
-            "A fault beyond a budget is withheld (the default), or only rules and `never` can fail the run.",
+            "A fault beyond a budget is withheld (the default), or only rules and `never` can \
+             fail the run.",
         ),
     ],
 );

@@ -18,8 +18,8 @@ pub enum MergeError {
     Versions(String, String),
     /// The parts simulated different scenarios or settings.
     #[error(
-        "what they simulated is not the same: they are of different scenarios or settings, or the file was \
-         changed between them"
+        "what they simulated is not the same: they are of different scenarios or settings, or the \
+         file was changed between them"
     )]
     Plans,
     /// Two runs of the same seed produced different digests.

@@ -77,8 +77,8 @@ pub fn survey(order: &SurveyOptions) -> Result<Survey, ClientError> {
         order.subnets.iter().partition(|it| it.bits() >= SWEEP_BITS_MIN);
     if let Some(far) = large.iter().find(|subnet| !own.contains(subnet)) {
         return Err(ClientError::Local(format!(
-            "{far} is no subnet of this machine, and too large to ask address by address: name subnets of \
-             /{SWEEP_BITS_MIN} or smaller"
+            "{far} is no subnet of this machine, and too large to ask address by address: name \
+             subnets of /{SWEEP_BITS_MIN} or smaller"
         )));
     }
     let near =

@@ -50,9 +50,9 @@ pub(crate) fn streams() -> Vec<Vec<u8>> {
 }
 
 pub(crate) fn lmhosts() -> Vec<Vec<u8>> {
-    let all = "# a comment\n10.1.0.5 FILES1\n10.1.0.6 DC1 #PRE #DOM:CORP\n10.1.0.7 GATE #MH\n\
-        10.1.0.8 FARM1 #SG:FARM\n10.1.0.9 \"APP            \\0x14\"\n\n\t10.1.0.10\tX #pre\r\n\
-        10.1.0.11 ANAMETHATISFARTOOLONG\n300.1.1.1 BAD\n";
+    let all = "# a comment\n10.1.0.5 FILES1\n10.1.0.6 DC1 #PRE #DOM:CORP\n10.1.0.7 GATE \
+               #MH\n10.1.0.8 FARM1 #SG:FARM\n10.1.0.9 \"APP            \\0x14\"\n\n\t10.1.0.10\tX \
+               #pre\r\n10.1.0.11 ANAMETHATISFARTOOLONG\n300.1.1.1 BAD\n";
     let lines = all.lines().map(|line| line.as_bytes().to_vec());
     let wrong =
         ["10.1.0.5", "10.1.0.5 \"OPEN", "#INCLUDE \\\\a\\b", "1.2.3.4 A B", "1.2.3.4 A #DOM:"];

@@ -18,7 +18,8 @@ use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 const SERVER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
-const NAMES: &str = "PC1|PC2|PC03|pc1|CORP|CORE|HOSTS|HOST-1|WINS-1|007|A B|A.B|{n}|{1..2}|*|*X|\"#'\\|10.0.0.2||NET-10";
+const NAMES: &str = "PC1|PC2|PC03|pc1|CORP|CORE|HOSTS|HOST-1|WINS-1|007|A \
+                     B|A.B|{n}|{1..2}|*|*X|\"#'\\|10.0.0.2||NET-10";
 
 fn address() -> impl Strategy<Value = Ipv4Addr> {
     let usual =

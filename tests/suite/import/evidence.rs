@@ -29,7 +29,8 @@ fn the_capture_of_a_scenario_gives_its_answer_again() {
 
 #[test]
 fn a_question_without_its_answer_counts_whatever_dhcp_says() {
-    let dhcp = "option netbios-node-type 1;\nsubnet 10.0.0.0 netmask 255.255.255.0 { range 10.0.0.9 10.0.0.99; }";
+    let dhcp = "option netbios-node-type 1;\nsubnet 10.0.0.0 netmask 255.255.255.0 { range \
+                10.0.0.9 10.0.0.99; }";
     let mut exports = captured(
         &SyntheticCapture::default()
             .register(20, "JSMITH#03")
@@ -105,8 +106,8 @@ fn a_second_domain_removes_no_host_from_the_first() {
 #[test]
 fn a_host_seen_not_to_use_dns_is_not_helped_by_it() {
     let with = |export| cut_off(&scenario(&[vec![export], factory("")].concat()), "dns-first");
-    let nas = "[global]\nnetbios name = nas\ninterfaces = 10.20.3.9/24\nwins server = 10.20.1.2\n\
-                 name resolve order = wins host bcast";
+    let nas = "[global]\nnetbios name = nas\ninterfaces = 10.20.3.9/24\nwins server = \
+               10.20.1.2\nname resolve order = wins host bcast";
     assert_eq!(with(file("smb.conf", &nas.replace(" host", ""))), with(file("smb.conf", nas)) + 1);
     let press = of_factory("ipconfig.txt").replace("Windows NT", "Windows");
     let desk = press.replace("press-1", "old-desk").replace("3.21", "3.9");
@@ -124,8 +125,10 @@ fn contradictory_settings_and_zones_are_reported() {
         &scenario(&[factory("zone.txt"), others].concat()),
         &[
             "node type of 10.20.3.21: H by ipconfig.txt:2 (taken), but P by i.txt:2",
-            "DNS servers of 10.20.3.21: 10.20.1.5 by ipconfig.txt:2 (taken), but 10.20.1.6 by i.txt:2",
-            "WINS record of factory.example: 10.20.1.2 by stale.txt:5 (taken), but 10.20.3.2 by z.txt:5",
+            "DNS servers of 10.20.3.21: 10.20.1.5 by ipconfig.txt:2 (taken), but 10.20.1.6 by \
+             i.txt:2",
+            "WINS record of factory.example: 10.20.1.2 by stale.txt:5 (taken), but 10.20.3.2 by \
+             z.txt:5",
             "FILES is 10.20.1.10 in NetBIOS by records.txt:8, but 10.20.1.88 in DNS by stale.txt:9",
         ],
     );

@@ -3,7 +3,8 @@
 use crate::lab;
 use winstorm_scenario::load;
 
-const THREE: &str = "title = 'three'\nduration = '1h'\nsubnet.lan = '10.1.0.0/24'\n[host.'pc{1..2,7}']\non = 'lan'\n";
+const THREE: &str = "title = 'three'\nduration = '1h'\nsubnet.lan = \
+                     '10.1.0.0/24'\n[host.'pc{1..2,7}']\non = 'lan'\n";
 const LOOKUPS: &str = "[workload.w.lookups]\nhosts = 'pc1'\nevery = '1min'\nin_turn = true\n";
 
 #[test]
@@ -33,7 +34,8 @@ fn what_does_not_fit_is_refused() {
 #[test]
 fn names_in_turn_are_asked_equally_often() {
     let text = format!(
-        "{THREE}{LOOKUPS}names = ['pc1', 'pc2', 'NOBODY#20']\nlaw = 'fixed'\nfrom = '10min'\nuntil = '50min'"
+        "{THREE}{LOOKUPS}names = ['pc1', 'pc2', 'NOBODY#20']\nlaw = 'fixed'\nfrom = \
+         '10min'\nuntil = '50min'"
     );
     for seed in 1..=3 {
         assert_eq!(lab::figure(&lab::run_seed(&text, seed), "lookup.success"), 50.0);

@@ -71,8 +71,8 @@ fn expectations() -> Vec<ExpectationResult> {
         one(
             "databases agree after the return",
             Verdict::Fail,
-            "not by 10:00:00: wins-b lacks 3 of 812 records, first DESK-17<00> version 0x2a1, registered at \
-             09:12:44.020 with wins-a",
+            "not by 10:00:00: wins-b lacks 3 of 812 records, first DESK-17<00> version 0x2a1, \
+             registered at 09:12:44.020 with wins-a",
         ),
         one("no stale answer after a release", Verdict::Inconclusive, "no name was released"),
     ]

@@ -69,7 +69,8 @@ impl ListAges {
         // A master that is reset clears its list before it reports its new role.
         (at < received + period * PERIODS_MIN && list_as_master(id, world).is_some()).then(|| {
             let action = format!(
-                "drops {} from its list only {} after it announced itself with a period of {period}",
+                "drops {} from its list only {} after it announced itself with a period of \
+                 {period}",
                 name.text(),
                 at.since(received)
             );
@@ -97,7 +98,8 @@ impl ListAges {
                 if entry.is_some_and(|entry| entry.is_local()) {
                     let (rule, (received, period)) = (BrowserInvariant::SilentServersGo, last);
                     let action = format!(
-                        "still lists {}, which last announced itself at {received} with a period of {period}",
+                        "still lists {}, which last announced itself at {received} with a period \
+                         of {period}",
                         name.text()
                     );
                     found.push(BrowserViolation::new(

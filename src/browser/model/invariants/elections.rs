@@ -74,8 +74,8 @@ impl OpenElections {
         let other = plan.name_of(*open.outranks.get(&[rival, own])?);
         open.is_reported = true;
         let action = format!(
-            "still stands against {other} after {OVERDUE_AFTER} of the election of {}: each takes itself \
-             for the better",
+            "still stands against {other} after {OVERDUE_AFTER} of the election of {}: each takes \
+             itself for the better",
             describe_electorate(plan, there)
         );
         Some(BrowserViolation::new(BrowserInvariant::ElectionsEnd, at, host, action))

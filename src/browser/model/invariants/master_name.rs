@@ -53,7 +53,8 @@ impl PastWinners {
             (ElectionStep::Refused(by), Some(&Tenure::Won(won))) => {
                 let (loser, since) = self.stepped_down(world.net.interface_at(by)?)?;
                 let action = format!(
-                    "refuses {} to {}, the winner of the election, though it is no master since {since}",
+                    "refuses {} to {}, the winner of the election, though it is no master since \
+                     {since}",
                     plan.workgroup_of(loser).with_suffix(Suffix::LOCAL_MASTER),
                     plan.name_of(HostRef(id.0.0)),
                 );

@@ -129,8 +129,8 @@ impl RivalMasters {
             let mut staged = wanted.flat_map(|expect| expect.condition.facts.of());
             let is_staged = staged.any(|SeveralMasters(place)| place.matches(there));
             let action = format!(
-                "and {} are both master of {}, though one has announced itself to the other and no election \
-                 is going on",
+                "and {} are both master of {}, though one has announced itself to the other and \
+                 no election is going on",
                 plan.name_of(hosts[1]),
                 describe_electorate(plan, there)
             );

@@ -21,8 +21,8 @@ const BYTES_DEFAULT: u64 = 64;
 
 pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
     key("send_datagram", Table(&SEND), "A program writes to a mailslot of those who hold a name."),
-    "A workstation looks for a domain controller, or somebody types `net send /domain`: one message on UDP port \
-     138, to a name and not to an address, and nobody says whether it arrived.",
+    "A workstation looks for a domain controller, or somebody types `net send /domain`: one \
+     message on UDP port 138, to a name and not to an address, and nobody says whether it arrived.",
     send,
 )];
 
@@ -32,7 +32,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[table_keyword(
         Table(&RECEIVED),
         "Each of these hosts has received so many datagrams.",
     ),
-    "The message has popped up on these screens, or these domain controllers have heard of the logon.",
+    "The message has popped up on these screens, or these domain controllers have heard of the \
+     logon.",
     received,
 )];
 

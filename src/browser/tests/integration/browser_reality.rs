@@ -130,18 +130,13 @@ fn table(laboratories: &[fn(u64, &mut Figures)]) -> String {
 #[test]
 fn generated_comparison_with_real_browsers_holds() {
     let page = format!(
-        "# Simulated browsers beside real ones\n\n\
-         Written by `cargo xtask regenerate`, from \
-         whole simulated runs\n\
-         with {SEEDS} seeds each. Times are seconds; three are least, median and most. The \
-         model was made knowing these\n\
-         figures: they show that its mechanisms add up to them, and are no test on unseen data.\n\n\
-         ## Samba\n\n\
-         Real: nmbd 4.17.12 of Debian 12 in network namespaces, 241 starts in December 2026. C1 \
-         to C9 are the nine\n\
-         questions that were put to it.\n\n{}\n\
-         ## Windows\n\n\
-         Real: the Resource Kits, MS-BRWS 3.3.6, Q188001 and Q134985; for XP, captures.\n\n{}",
+        "# Simulated browsers beside real ones\n\nWritten by `cargo xtask regenerate`, from whole \
+         simulated runs\nwith {SEEDS} seeds each. Times are seconds; three are least, median and \
+         most. The model was made knowing these\nfigures: they show that its mechanisms add up to \
+         them, and are no test on unseen data.\n\n## Samba\n\nReal: nmbd 4.17.12 of Debian 12 in \
+         network namespaces, 241 starts in December 2026. C1 to C9 are the nine\nquestions that \
+         were put to it.\n\n{}\n## Windows\n\nReal: the Resource Kits, MS-BRWS 3.3.6, Q188001 and \
+         Q134985; for XP, captures.\n\n{}",
         table(nmbd::LABORATORIES),
         table(nt::LABORATORIES)
     );

@@ -403,9 +403,9 @@ fn ineffective_settings_cause_warnings() {
 fn any_number_of_equal_nmbd_that_start_together_find_a_master() {
     for (hosts, within) in [(4, "3h"), (20, "1min")] {
         let result = crate::lab::run(&format!(
-            "title = 'equals'\nduration = '4h'\nsubnet.a = '10.1.0.0/24'\n\
-             host.'h{{1..{hosts}}}' = {{ on = 'a', profile = 'samba', browser = true }}\n\
-             [[expect]]\nalways = 'one'\nmaster_browsers.count = 1\nfrom = '{within}'"
+            "title = 'equals'\nduration = '4h'\nsubnet.a = '10.1.0.0/24'\nhost.'h{{1..{hosts}}}' \
+             = {{ on = 'a', profile = 'samba', browser = true }}\n[[expect]]\nalways = \
+             'one'\nmaster_browsers.count = 1\nfrom = '{within}'"
         ));
         assert!(holds(&result, "one"), "{hosts}");
     }

@@ -67,8 +67,8 @@ fn quorum_disk(
         let describer = known.iter().copied().chain(["local", "majority-node-set"]);
         let diagnostic = Diagnostic::new(node.span, message).suggest(nearest(name, describer));
         let diagnostic = diagnostic.note(
-            "a Physical Disk is the only built-in resource that can arbitrate; or write \"local\" or \
-             \"majority-node-set\"",
+            "a Physical Disk is the only built-in resource that can arbitrate; or write \"local\" \
+             or \"majority-node-set\"",
         );
         let none = "the cluster has no disk: write disk.quorum = { letter = \"Q\" }";
         builder.out.add(diagnostic.note(format!("disks: {}", known.join(", "))).if_none(none));

@@ -121,7 +121,8 @@ fn reject_unsupported_type(
                     .based_on(Basis::Around)
                     .note("Cluster Server 1.0 does not support WINS, DHCP or DNS (Q174956): their")
                     .note(
-                        "databases and bindings belong to one node and do not fail over with a group",
+                        "databases and bindings belong to one node and do not fail over with a \
+                         group",
                     );
             builder.out.add(match word {
                 "dns" => diagnostic.note(
@@ -129,7 +130,8 @@ fn reject_unsupported_type(
                 ),
                 _ => diagnostic
                     .note(
-                        "instead: two WINS servers as push and pull partners, and clients with both,",
+                        "instead: two WINS servers as push and pull partners, and clients with \
+                         both,",
                     )
                     .note("primary and secondary; for DHCP, a scope split between two servers"),
             });
@@ -137,11 +139,13 @@ fn reject_unsupported_type(
         "dns" => builder.out.add(
             Diagnostic::new(span, format!("DNS is no resource of a {version} cluster"))
                 .note(
-                    "no version has a resource type for DNS: the service keeps its own copies of a zone,",
+                    "no version has a resource type for DNS: the service keeps its own copies of \
+                     a zone,",
                 )
                 .note("on a secondary server or in the directory, and needs no failover")
                 .note(
-                    "instead: two DNS servers for each zone; or, without support, a generic-service",
+                    "instead: two DNS servers for each zone; or, without support, a \
+                     generic-service",
                 ),
         ),
         "wins" | "dhcp" if !profile.clusters_wins_and_dhcp => {

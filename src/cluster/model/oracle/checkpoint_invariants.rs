@@ -324,7 +324,8 @@ impl CheckpointChecker {
                 }
                 StartPrecondition::Kept { digest, .. } if it.digest != digest => {
                     let detail = format!(
-                        "there is no file of checkpoint {number} of {r}, yet its key changed on {n}"
+                        "there is no file of checkpoint {number} of {r}, yet its key changed on \
+                         {n}"
                     );
                     scene.violation(rule::NOTHING_COMES_FROM_NOTHING, None, detail);
                 }

@@ -402,7 +402,8 @@ impl Invariants {
         let newest = self.committed.last_key_value().map_or(0, |(newest, _)| *newest);
         if newest > has {
             let action = format!(
-                "forms the cluster with its database as of update {has}, but update {newest} was confirmed"
+                "forms the cluster with its database as of update {has}, but update {newest} was \
+                 confirmed"
             );
             let rebuilt = profile.bad_log == crate::BadLogPolicy::Rebuild;
             let quirk = unlogged.or(rebuilt.then_some("Q217147"));

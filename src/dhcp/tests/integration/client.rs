@@ -159,7 +159,8 @@ fn lookup_evaluation_considers_scopes_and_lmhosts() {
     let hosts = "
 host.x = { on = 'office', names = ['DATA#20'], nbt = { scope = 'X', local_master = true } }
 host.y = { on = 'office', address = '10.1.0.77', names = ['DATA#20'], nbt.local_master = true }
-step = [{ at = '1min', shut_down = 'x' }, { at = '5min', lookup = { host = 'desk', name = 'ASKED' } }]";
+step = [{ at = '1min', shut_down = 'x' }, { at = '5min', lookup = { host = 'desk', name = 'ASKED' \
+                 } }]";
     for (keys, name, failed_and_wrong) in [
         ("scope = 'X'", "DATA#20", [0.0, 0.0]),
         ("scope = 'TYPO'", "DATA#20", [1.0, 0.0]),
@@ -210,7 +211,8 @@ fn a_name_that_is_wanted_twice_is_claimed_once() {
 fn more_domains_than_wins_can_list_are_noted() {
     let domain = |n| {
         format!(
-            "domain.d{n} = 'D{n}'\nhost.p{n} = {{ on = 'hall', nbt.domain = 'd{n}', nbt.role = 'pdc' }}\n"
+            "domain.d{n} = 'D{n}'\nhost.p{n} = {{ on = 'hall', nbt.domain = 'd{n}', nbt.role = \
+             'pdc' }}\n"
         )
     };
     for (count, notes) in [(82, 0), (83, 1)] {

@@ -21,8 +21,9 @@ fn timeline_has(result: &RunResult, who: &str, what: &str) -> bool {
 /// Returns an expectation that WINS maps `name` to `address` within two minutes of `after`.
 fn known_as(name: &str, address: &str, after: &str) -> String {
     format!(
-        "[[expect]]\ngoal = \"{name} is {address}\"\nafter = \"{after}\"\nwithin = \"2min\"\n\
-         server_knows = {{ server = \"wins\", name = \"{name}#00\", addresses = [\"{address}\"] }}\n"
+        "[[expect]]\ngoal = \"{name} is {address}\"\nafter = \"{after}\"\nwithin = \
+         \"2min\"\nserver_knows = {{ server = \"wins\", name = \"{name}#00\", addresses = \
+         [\"{address}\"] }}\n"
     )
 }
 
@@ -93,8 +94,9 @@ boot = "one"
 
 #[test]
 fn a_power_cut_of_the_server_loses_no_lease() {
-    let desks = "[host.\"early-{1..30}\"]\non = \"north\"\nboot = \"1min..6min\"\ndhcp = true\n\
-                 [host.\"late-{1..30}\"]\non = \"north\"\nboot = \"10min..12min\"\ndhcp = true\n";
+    let desks = "[host.\"early-{1..30}\"]\non = \"north\"\nboot = \"1min..6min\"\ndhcp = \
+                 true\n[host.\"late-{1..30}\"]\non = \"north\"\nboot = \"10min..12min\"\ndhcp = \
+                 true\n";
     let mut forgotten = 0.0;
     for seed in 1..=20 {
         // Cut the power while the first clients get their leases, at a different time for each
@@ -140,9 +142,9 @@ fn without_a_server_some_versions_give_themselves_an_address() {
 fn an_address_is_released_at_shutdown_only_if_the_client_is_configured_to() {
     for (dhcp, gives_back) in [("true", false), ("{ release_at_shutdown = true }", true)] {
         let text = format!(
-            "{SITES}[host.first]\non = \"north\"\nboot = \"1min\"\ndhcp = {dhcp}\n\
-             [host.second]\non = \"north\"\nboot = \"20min\"\ndhcp = true\n\
-             [[step]]\nat = \"10min\"\nshut_down = \"first\"\n"
+            "{SITES}[host.first]\non = \"north\"\nboot = \"1min\"\ndhcp = \
+             {dhcp}\n[host.second]\non = \"north\"\nboot = \"20min\"\ndhcp = true\n[[step]]\nat = \
+             \"10min\"\nshut_down = \"first\"\n"
         );
         // Both clients share a pool of one address.
         let result = run(&text.replace("10.1.0.50..10.1.0.149", "10.1.0.50..10.1.0.50"));
@@ -156,8 +158,9 @@ fn an_address_is_released_at_shutdown_only_if_the_client_is_configured_to() {
 fn a_renewal_brings_another_node_type() {
     for (profile, at_once) in [("nt40", true), ("w95", false)] {
         let text = format!(
-            "{SITES}[host.desk]\non = \"north\"\nboot = \"1min\"\nprofile = \"{profile}\"\ndhcp = true\n\
-             [[step]]\nat = \"10min\"\nset_dhcp_options = {{ server = \"dhcp\", node_type = \"H\" }}\n{}",
+            "{SITES}[host.desk]\non = \"north\"\nboot = \"1min\"\nprofile = \"{profile}\"\ndhcp = \
+             true\n[[step]]\nat = \"10min\"\nset_dhcp_options = {{ server = \"dhcp\", node_type = \
+             \"H\" }}\n{}",
             known_as("DESK", "10.1.0.50", "32min")
         );
         let result = run(&text.replacen("node_type = \"H\"", "node_type = \"B\"", 1));
@@ -264,8 +267,8 @@ fn what_concerns_a_host_without_the_service_is_refused() {
 #[test]
 fn ineffective_or_harmful_settings_cause_warnings() {
     let client = "dhcp = true\n";
-    let second = "dhcp = true\n[host.dhcp-2]\non = \"north\"\n[host.dhcp-2.dhcp_server]\n\
-                  scopes = [{ subnet = \"north\", range = \"10.1.0.100..10.1.0.199\" }]\n";
+    let second = "dhcp = true\n[host.dhcp-2]\non = \"north\"\n[host.dhcp-2.dhcp_server]\nscopes = \
+                  [{ subnet = \"north\", range = \"10.1.0.100..10.1.0.199\" }]\n";
     expect(client, second, "`dhcp` and `dhcp-2` both give out 10.1.0.100", "");
     let split = "range = \"10.1.0.150..10.1.0.199\"";
     let apart = format!(
@@ -409,8 +412,8 @@ fn a_host_that_does_not_notice_a_move_counts_as_without_until_it_is_back() {
 #[test]
 fn leases_and_changed_options_follow_a_clustered_server() {
     let text = CLUSTERED.replace("clustered = true", "clustered = true\nlease = \"20min\"")
-        + "[host.wins]\non = \"office\"\nwins = {}\n[[expect]]\nalways = \"told\"\nfrom = \"25min\"\n\
-           current_server = { hosts = [\"early-*\", \"late-*\"], server = \"wins\" }\n";
+        + "[host.wins]\non = \"office\"\nwins = {}\n[[expect]]\nalways = \"told\"\nfrom = \
+           \"25min\"\ncurrent_server = { hosts = [\"early-*\", \"late-*\"], server = \"wins\" }\n";
     let set = "set_dhcp_options = { server = \"node-2\", wins = [\"wins\"], node_type = \"H\" }";
     let result = run(&(text.clone() + &step("4min", set)));
     assert!(holds(&result, "told") && !holds(&run(&text), "told"));
@@ -432,8 +435,8 @@ fn a_server_serves_on_each_of_its_adapters() {
 #[test]
 fn option_44_can_be_taken_away() {
     let text = format!(
-        "{SITES}{LAPTOP}[[expect]]\nreach = \"asks\"\nfrom = \"1h\"\n\
-         current_server = {{ hosts = \"laptop\", server = \"wins\" }}\n"
+        "{SITES}{LAPTOP}[[expect]]\nreach = \"asks\"\nfrom = \"1h\"\ncurrent_server = {{ hosts = \
+         \"laptop\", server = \"wins\" }}\n"
     );
     let none = text.clone() + &step("10min", "set_dhcp_options = { server = \"dhcp\", wins = [] }");
     assert_eq!([&text, &none].map(|text| holds(&run(text), "asks")), [true, false]);
@@ -466,8 +469,8 @@ fn unused_or_duplicate_service_is_reported() {
         Err(errors) => errors.to_string(),
     };
     let range = "range = \"10.1.0.50..10.1.0.149\"";
-    let pair = "[host.\"d{1..2}\"]\non = \"north\"\n\
-        dhcp_server.scopes = [{ subnet = \"north\", range = \"10.1.0.200..10.1.0.210\" }]\n[host.wins]";
+    let pair = "[host.\"d{1..2}\"]\non = \"north\"\ndhcp_server.scopes = [{ subnet = \"north\", \
+                range = \"10.1.0.200..10.1.0.210\" }]\n[host.wins]";
     for (text, old, new, description) in [
         (CLUSTERED, "clustered = true", "", "the cluster of `node-1` has a DHCP resource"),
         (CLUSTERED, "dhcp = { type", "# ", "`node-1` is in no cluster with a DHCP resource"),

@@ -244,7 +244,8 @@ fn a_lease_switches_netbios_off_and_on_but_not_at_nt() {
     let lookups = ["5min", "20min", "40min"].map(|at| asks(at, "WONLY#20")).concat();
     let role = |kind, from, until| {
         format!(
-            "[[expect]]\n{kind} = '{from}'\nfrom = '{from}'\nuntil = '{until}'\nbrowser_role = {{ hosts = 'desk', role = 'master' }}\n"
+            "[[expect]]\n{kind} = '{from}'\nfrom = '{from}'\nuntil = '{until}'\nbrowser_role = {{ \
+             hosts = 'desk', role = 'master' }}\n"
         )
     };
     let roles = role("never", "0s", "10min")
@@ -259,9 +260,11 @@ fn a_lease_switches_netbios_off_and_on_but_not_at_nt() {
 #[test]
 fn an_option_changes_in_one_scope_only() {
     let story = |subnet| {
-        let server = "dhcp = true\n[host.dhcp]\non = 'office'\nalso_on = 'servers'\n[host.dhcp.dhcp_server]
+        let server = "dhcp = true\n[host.dhcp]\non = 'office'\nalso_on = \
+                      'servers'\n[host.dhcp.dhcp_server]
             lease = '10min'\nwins = ['wins']
-            scopes = [{ subnet = 'office', range = '10.2.0.50' }, { subnet = 'servers', range = '10.1.0.50' }]";
+            scopes = [{ subnet = 'office', range = '10.2.0.50' }, { subnet = 'servers', range = \
+                      '10.1.0.50' }]";
         server.to_string()
             + &step(
                 "2min",
@@ -290,7 +293,8 @@ fn servers_that_are_typed_in_count_at_once_and_after_a_restart() {
 fn an_update_reaches_a_server_of_the_zone_that_was_away() {
     let others = format!(
         "[host.files]\non = 'servers'\naddress = '10.1.0.77'\nprofile = 'w2022'\n{DNS}
-         [host.second]\non = 'servers'\nprofile = 'w2019'\nboot = '10min'\ndns_server.zones = [{{ name = 'corp.example' }}]"
+         [host.second]\non = 'servers'\nprofile = 'w2019'\nboot = '10min'\ndns_server.zones = [{{ \
+         name = 'corp.example' }}]"
     );
     let desk = DNS.replace("'dns'", "'second'");
     assert_lookup("77 0", "w11", &(desk.clone() + &others), "files");
@@ -306,7 +310,8 @@ fn an_update_reaches_a_server_of_the_zone_that_was_away() {
 fn an_alias_follows_its_host_and_dns_locates_only_the_own_domain() {
     let more = format!(
         "{WINS}{DNS}[domain]\ncorp = 'CORP'\nother = 'OTHER'
-         [host.dc]\non = 'servers'\nprofile = 'w2019'\nnbt = {{ domain = 'corp', role = 'pdc' }}\n{DNS}
+         [host.dc]\non = 'servers'\nprofile = 'w2019'\nnbt = {{ domain = 'corp', role = 'pdc' \
+         }}\n{DNS}
          [host.far]\non = 'servers'\naddress = '10.1.0.88'
          nbt = {{ domain = 'other', role = 'pdc', servers = ['wins'] }}"
     );

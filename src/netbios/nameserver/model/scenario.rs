@@ -139,7 +139,8 @@ static KEYS: &[ContributedKeys] = &[
             key(
                 "user",
                 Either(&[Text, Named("host", &Text)]),
-                "Who logs on at boot; {n} stands for the host's number. Or hosts of the entry, each with its user.",
+                "Who logs on at boot; {n} stands for the host's number. Or hosts of the entry, \
+                 each with its user.",
             ),
             key("group_names", List(&Text), "Group names it registers too."),
         ],

@@ -52,7 +52,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     ),
     table_keyword(
         key("lookup_success", Table(&LOOKUP_SUCCESS), "Share of look-ups that succeed."),
-        "What users would call \"the network works\": nearly every time somebody looks for something, it is found.",
+        "What users would call \"the network works\": nearly every time somebody looks for \
+         something, it is found.",
         |builder, table| {
             let hosts = querying_hosts(builder, table);
             let at_least = table.parse("at_least", values::odds)?;
@@ -150,7 +151,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     ),
     table_keyword(
         key("current_server", Table(&CURRENT_SERVER), "The server hosts use."),
-        "Which of its WINS servers a machine turns to at present; after an outage that may be the second one.",
+        "Which of its WINS servers a machine turns to at present; after an outage that may be the \
+         second one.",
         |builder, table| {
             let hosts = querying_hosts(builder, table);
             let server = table.get("server").and_then(|n| wins_host(builder, n))?;
@@ -246,7 +248,8 @@ static LOOKUP_SUCCESS: Spec = spec(
         key(
             "window",
             Interval,
-            "In each window of this length; half of them may not be without look-ups. Default: the whole period.",
+            "In each window of this length; half of them may not be without look-ups. Default: \
+             the whole period.",
         ),
         QUERYING_HOSTS,
     ],

@@ -15,8 +15,8 @@ use winstorm_wire::Suffix;
 
 pub(super) const PROMOTE: Keyword<Step> = keyword(
     key("promote", Ref("host"), "A backup controller becomes the primary one."),
-    "An administrator promotes it in Server Manager. The primary becomes a backup, unless it is off, stands \
-     still or is out of reach: then it comes back as a second primary.",
+    "An administrator promotes it in Server Manager. The primary becomes a backup, unless it is \
+     off, stands still or is out of reach: then it comes back as a second primary.",
     |builder, entry| {
         let host = controller(builder, &entry.node)?;
         let members = builder.plan.members_of(builder.plan.nbt_of(host)?.domain?);

@@ -111,13 +111,15 @@ pub static CLIENT: Spec = Spec {
             key(
                 "suffixes",
                 List(&Text),
-                "Its computer name with just these, [\"00\", \"20\"], instead of a member's five usual names.",
+                "Its computer name with just these, [\"00\", \"20\"], instead of a member's five \
+                 usual names.",
             ),
             key("services", List(&NamedService::KIND), "Services whose names it registers too."),
             key(
                 "local_master",
                 Switch,
-                "Whether it holds a master browser's names without being one; see `browser`. Default false.",
+                "Whether it holds a master browser's names without being one; see `browser`. \
+                 Default false.",
             ),
         ],
     )

@@ -28,8 +28,8 @@ use winstorm_wire::name_calls::CallerKind;
 /// The lookup workload.
 pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
     key("lookups", Table(&LOOKUPS), "Hosts look names up."),
-    "Ordinary work: people open files on a server, print, and start programs that look for a database. Each time \
-     a name has to become an address.",
+    "Ordinary work: people open files on a server, print, and start programs that look for a \
+     database. Each time a name has to become an address.",
     lookups,
 )];
 
@@ -65,7 +65,8 @@ pub(crate) const LOOKUP: Keyword<Step> = table_keyword(
 pub(super) static PROBES: &[Keyword<Probe>] = &[
     keyword(
         key("success", Hosts, "Share of successful look-ups by these hosts."),
-        "How many of those who look for something find it: what people complain about when it falls.",
+        "How many of those who look for something find it: what people complain about when it \
+         falls.",
         |builder, entry| {
             let hosts = builder.host_set(&entry.node);
             let description =
@@ -75,7 +76,8 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[
     ),
     keyword(
         key("registered", Hosts, "Share of these hosts with all names registered."),
-        "How many machines can be found under all their names, such as after a morning's boot storm.",
+        "How many machines can be found under all their names, such as after a morning's boot \
+         storm.",
         |builder, entry| {
             let hosts = builder.host_set(&entry.node);
             let who = builder.describer().hosts(&hosts);
@@ -88,7 +90,8 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[
     ),
     table_keyword(
         key("lookup", Table(&ONE_LOOKUP), "The time one look-up takes."),
-        "A monitoring tool asks for the same name again and again, and writes down how long it waits.",
+        "A monitoring tool asks for the same name again and again, and writes down how long it \
+         waits.",
         |builder, table| {
             let node = table.get("host")?;
             let hosts = builder.host_set(node);
@@ -140,7 +143,8 @@ static ONE_LOOKUP: Spec =
 const BY: Key = key(
     "by",
     CallerKind::KIND,
-    "What kind of program asks at a host with `dns`. Default: smb for suffix 20, sockets for 00, else netbios.",
+    "What kind of program asks at a host with `dns`. Default: smb for suffix 20, sockets for 00, \
+     else netbios.",
 );
 
 /// Reads the `by` key, which names the kind of program that performs the lookup, and checks it

@@ -42,7 +42,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     table_keyword(
         key("register", Table(&REGISTER), "A service registers a name."),
-        "A program is started that wants to be found under a name of its own, such as a database or a fax service.",
+        "A program is started that wants to be found under a name of its own, such as a database \
+         or a fax service.",
         |builder, table| {
             let host = client(builder, table)?;
             let name = NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?;
@@ -92,13 +93,14 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     table_keyword(
         key("claim", Table(&CLAIM), CLAIM_DOC),
-        "A printer, a Samba server or a test tool talks to the WINS server by itself: it says once that a name is \
-         its own, and does not wait for the answer.",
+        "A printer, a Samba server or a test tool talks to the WINS server by itself: it says \
+         once that a name is its own, and does not wait for the answer.",
         claim,
     ),
     keyword(
         key("release_refresh", Hosts, "nbtstat -RR: all names are released and registered again."),
-        "An administrator has repaired the WINS server and types `nbtstat -RR` at a machine that is missing there.",
+        "An administrator has repaired the WINS server and types `nbtstat -RR` at a machine that \
+         is missing there.",
         |builder, entry| {
             let hosts = netbt_hosts(builder, &entry.node);
             let who = builder.describer().hosts(&hosts);
@@ -115,7 +117,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     table_keyword(
         key("log_on", Table(&LOG_ON), "A user logs on."),
-        "Somebody sits down and types name and password: messages for the user now go to this machine.",
+        "Somebody sits down and types name and password: messages for the user now go to this \
+         machine.",
         |builder, table| {
             let host = client(builder, table)?;
             let user =
@@ -154,7 +157,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             Hosts,
             "nbtstat -R: the name cache is emptied, and #PRE lines are loaded.",
         ),
-        "A machine remembers an old address, or started while the server with its LMHOSTS file was away.",
+        "A machine remembers an old address, or started while the server with its LMHOSTS file \
+         was away.",
         |builder, entry| {
             let hosts = netbt_hosts(builder, &entry.node);
             let description =

@@ -18,8 +18,9 @@ host.files = { on = "a", also_on = "b", nbt = { servers = ["wins"] } }
 fn a_server_knows_every_address_of_a_host() {
     let known = |name: &str| {
         format!(
-            "[[expect]]\ngoal = \"{name}\"\nwithin = \"5min\"\nserver_knows = {{ server = \"wins\", \
-             name = \"{name}\", kind = \"multihomed\", addresses = [\"10.1.0.11\", \"10.2.0.10\"] }}\n"
+            "[[expect]]\ngoal = \"{name}\"\nwithin = \"5min\"\nserver_knows = {{ server = \
+             \"wins\", name = \"{name}\", kind = \"multihomed\", addresses = [\"10.1.0.11\", \
+             \"10.2.0.10\"] }}\n"
         )
     };
     let result = run(&(CARDS.to_string() + &known("FILES#20") + &known("FILES#00")));
@@ -67,8 +68,8 @@ fn a_host_asks_through_the_adapter_that_leads_to_its_server() {
     // The first adapter's link is down from the start, so the server learns that address but cannot
     // reach it.
     let text = LINES.replace("PROFILE", "nt40").replace("at = \"1h\"", "at = \"0s\"");
-    let known = "[[expect]]\ngoal = \"known\"\nwithin = \"5min\"\nserver_knows = { server = \"wins\", \
-                 name = \"FILES#20\", addresses = [\"10.2.0.10\"] }\n";
+    let known = "[[expect]]\ngoal = \"known\"\nwithin = \"5min\"\nserver_knows = { server = \
+                 \"wins\", name = \"FILES#20\", addresses = [\"10.2.0.10\"] }\n";
     let result = run(&(text + known));
     assert!(holds(&result, "known") && holds(&result, "found"));
 }

@@ -202,7 +202,8 @@ impl ServerHistory {
                 return whole(
                     kind,
                     format!(
-                        "scavenges: {released} released, {tombstoned} tombstones, {deleted} deleted"
+                        "scavenges: {released} released, {tombstoned} tombstones, {deleted} \
+                         deleted"
                     ),
                 );
             }

@@ -193,7 +193,8 @@ pub static SERVER: Spec = Spec {
             key(
                 "store",
                 Keyword(&["table", "redb"]),
-                "Its database: the name table with an undo log, or the real file. Default table; in a cluster redb.",
+                "Its database: the name table with an undo log, or the real file. Default table; \
+                 in a cluster redb.",
             ),
             key("statics", List(&Table(&STATIC)), "Static mappings from the start."),
             key(

@@ -249,7 +249,8 @@ impl WinsCollector {
         overload.into_iter().chain((waits > 0).then(|| {
             let (who, changes) = (named(|it| it.waited_for_versions), pluralize(waits, "change"));
             format!(
-                "{who}: out of version ids until the disk had committed more; {changes} had to wait"
+                "{who}: out of version ids until the disk had committed more; {changes} had to \
+                 wait"
             )
         }))
     }

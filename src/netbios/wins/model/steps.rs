@@ -29,8 +29,8 @@ use winstorm_wire::NetbiosName;
 pub(super) static STEPS: &[Keyword<Step>] = &[
     keyword(
         key("add_static", Table(&ADD_STATIC), "Types a static mapping in."),
-        "An administrator opens WINS Manager and types in a machine that does not register by itself, such as a \
-         printer.",
+        "An administrator opens WINS Manager and types in a machine that does not register by \
+         itself, such as a printer.",
         |builder, entry| {
             let table = entry.node.table()?;
             let server = server_of(builder, table);
@@ -45,7 +45,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     table_keyword(
         key("import_lmhosts", Table(&IMPORT), "Imports an LMHOSTS file."),
-        "The old table of names and addresses is read into the server, instead of typing it in line by line.",
+        "The old table of names and addresses is read into the server, instead of typing it in \
+         line by line.",
         |builder, table| {
             let server = server_of(builder, table);
             let file = table.get("file").and_then(|n| read_lmhosts(builder, n));
@@ -58,12 +59,14 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     table_keyword(
         key("replicate", Table(&REPLICATE), "Forces replication."),
-        "An administrator does not want to wait for the next interval and chooses \"Replicate Now\".",
+        "An administrator does not want to wait for the next interval and chooses \"Replicate \
+         Now\".",
         replicate,
     ),
     table_keyword(
         key("set_partners", Table(&SET_PARTNERS), "Replaces a server's partners."),
-        "A site is closed or a new one opened, and the servers are told with whom to replicate from now on.",
+        "A site is closed or a new one opened, and the servers are told with whom to replicate \
+         from now on.",
         |builder, table| {
             let server = server_of(builder, table)?;
             let (pull_from, push_to) = read_partners(builder, server, table);
@@ -84,7 +87,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     table_keyword(
         key("scavenge", Table(&SCAVENGE), "Starts a scavenging pass."),
-        "Spring cleaning on demand: the server goes through its database and lets go of what nobody has refreshed.",
+        "Spring cleaning on demand: the server goes through its database and lets go of what \
+         nobody has refreshed.",
         |builder, table| {
             let server = server_of(builder, table)?;
             let force = table.is_on("force");
@@ -96,7 +100,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     table_keyword(
         key("delete_record", Table(&RECORD), DELETE_DOC),
-        "An administrator deletes a wrong entry, and wonders why it is back tomorrow: the other servers still had it.",
+        "An administrator deletes a wrong entry, and wonders why it is back tomorrow: the other \
+         servers still had it.",
         |builder, table| {
             let (server, name) = record_of(builder, table)?;
             let (scope, in_scope) = scope_of_name(builder, table);
@@ -138,12 +143,14 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     table_keyword(
         key("put_record", Table(&PUT_RECORD), "Puts a record into a database, as repair tools do."),
-        "A repair tool writes an entry past all the server's rules, to mend a database or to make a bad one.",
+        "A repair tool writes an entry past all the server's rules, to mend a database or to make \
+         a bad one.",
         put_record,
     ),
     table_keyword(
         key("check_consistency", Table(&CHECK), "Starts a consistency check (Q154410)."),
-        "An administrator no longer trusts a copy, and has the server compare all of it with those who own it.",
+        "An administrator no longer trusts a copy, and has the server compare all of it with \
+         those who own it.",
         |builder, table| {
             let server = server_of(builder, table)?;
             let who = describe_server(&builder.describer(), server);

@@ -107,9 +107,9 @@ fn a_file_creates_all_types_and_reports_what_it_skips() {
     let mut bench = Bench::new(nt40());
     import(
         &mut bench,
-        "10.0.0.1 FILES1\n10.0.0.2 DC1 #DOM:CORP\n10.0.0.3 DC2 #PRE #DOM:CORP\n\
-         10.0.0.4 GATE #MH\n10.0.0.5 GATE #MH\n10.0.0.300 BAD\n10.0.0.6 \"OFFICE         \\0x1E\"\n\
-         10.0.0.7 S1 #SG:FARM\n",
+        "10.0.0.1 FILES1\n10.0.0.2 DC1 #DOM:CORP\n10.0.0.3 DC2 #PRE #DOM:CORP\n10.0.0.4 GATE \
+         #MH\n10.0.0.5 GATE #MH\n10.0.0.300 BAD\n10.0.0.6 \"OFFICE         \\0x1E\"\n10.0.0.7 S1 \
+         #SG:FARM\n",
     );
     assert_eq!(bench.query("FILES1"), Some((false, vec![host(1)])));
     assert_eq!(bench.query("DC2"), Some((false, vec![host(3)])));

@@ -48,8 +48,8 @@ const FIRST_ADDRESS: u8 = 10;
 
 impl LabScenario {
     pub(super) fn new(seed: u64) -> LabScenario {
-        let text = "subnet = { a = '10.77.1.0/24', b = '10.77.2.0/24', c = '10.77.3.0/24' }\n\
-                    router.r.on = ['a', 'b', 'c']\ndomain.lab = 'LAB'\n";
+        let text = "subnet = { a = '10.77.1.0/24', b = '10.77.2.0/24', c = '10.77.3.0/24' \
+                    }\nrouter.r.on = ['a', 'b', 'c']\ndomain.lab = 'LAB'\n";
         LabScenario { text: text.into(), seed }
     }
 
@@ -65,8 +65,8 @@ impl LabScenario {
         let (on, third) = (char::from(b'a' + n / 10), 1 + n / 10);
         let plain = if keys.contains("browser") { "" } else { "browser = true" };
         self.text += &format!(
-            "[host.h{n}]\non = '{on}'\naddress = '10.77.{third}.{}'\nprofile = '{profile}'\n\
-             boot = '{:.0}ms'\nboot_takes = '0s'\nnbt.domain = 'lab'\n{plain}\n{keys}\n",
+            "[host.h{n}]\non = '{on}'\naddress = '10.77.{third}.{}'\nprofile = '{profile}'\nboot \
+             = '{:.0}ms'\nboot_takes = '0s'\nnbt.domain = 'lab'\n{plain}\n{keys}\n",
             FIRST_ADDRESS + n,
             starts * 1e3
         );
