@@ -10,58 +10,59 @@
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
 
-mod clock;
+mod common;
 
-use clock::{median, seconds};
+use common::{cpu_seconds, has_flag, median};
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
-use winstorm_scenario::metrics::RunResult;
-use winstorm_scenario::{Plan, load_file};
+use winstorm_scenario::Plan;
 use winstorm_sim::World;
-use winstorm_test_support::root;
+use winstorm_test_support::lab::file_plan;
 
-const TURNS: usize = 3;
+const ROUNDS: usize = 3;
 const IDLE_DAY: &str = "scenarios/browser/idle-day.toml";
 const MONDAY: &str = "scenarios/storms/monday-morning.toml";
 
-fn plan(path: &str, overrides: &[String]) -> Arc<Plan> {
-    Arc::new(
-        load_file(&winstorm::plugins(), &root().join(path), overrides)
-            .unwrap_or_else(|errors| panic!("\n{errors}\n")),
-    )
-}
-
 fn idle(hosts: u64, duration: &str) -> Arc<Plan> {
-    plan(
-        IDLE_DAY,
-        &[format!(r#"host."desk-{{1..1000}}".count={hosts}"#), format!("duration={duration}")],
-    )
+    let count = format!(r#"host."desk-{{1..1000}}".count={hosts}"#);
+    Arc::new(file_plan(&winstorm::plugins(), IDLE_DAY, &[count, format!("duration={duration}")]))
 }
 
-/// Runs `plan` and returns the result, the number of times a broadcast woke a host, and the CPU
-/// seconds.
-fn timed(plan: &Arc<Plan>) -> (RunResult, u64, f64) {
-    let (begin, mut wake_ups) = (seconds(), 0);
-    let mut count = |world: &World| wake_ups = world.wake_ups();
-    let result =
-        run("bench", plan, RunOptions { at_end: Some(&mut count), ..RunOptions::default() });
-    (result.expect("a world"), wake_ups, seconds() - begin)
+#[derive(Default)]
+struct Measurement {
+    events: u64,
+    digest: u64,
+    /// The number of times that a broadcast woke a host.
+    wake_ups: u64,
+    seconds: f64,
+}
+
+fn measure(plan: &Arc<Plan>) -> Measurement {
+    let mut measured = Measurement::default();
+    measured.seconds = cpu_seconds(|| {
+        let mut count = |world: &World| measured.wake_ups = world.wake_ups();
+        let options = RunOptions { at_end: Some(&mut count), ..RunOptions::default() };
+        let result = run("bench", plan, options).expect("a world");
+        (measured.events, measured.digest) = (result.events, result.digest);
+    });
+    measured
 }
 
 fn main() {
-    if !std::env::args().any(|arg| arg == "--bench") {
-        let [first, second] = [0; 2].map(|_| timed(&idle(20, "1h")).0);
+    if !has_flag("--bench") {
+        let [first, second] = [0; 2].map(|_| measure(&idle(20, "1h")));
         assert_eq!(first.digest, second.digest, "two runs, one digest");
         return println!("browser: {} events, digest {:016x}", first.events, first.digest);
     }
     for hosts in [250, 500, 1000] {
-        let turns = [&idle(hosts, "24h"); TURNS].map(timed);
-        let time = median(turns.iter().map(|turn| turn.2));
-        let (events, wake_ups) = (turns[0].0.events / hosts, turns[0].1 / hosts);
+        let rounds = [&idle(hosts, "24h"); ROUNDS].map(measure);
+        let time = median(rounds.iter().map(|round| round.seconds));
+        let (events, wake_ups) = (rounds[0].events / hosts, rounds[0].wake_ups / hosts);
         println!(
             "idle day of {hosts:4}  {time:6.3} s  a host: {events} events, {wake_ups} wake-ups"
         );
     }
-    let (result, wake_ups, time) = timed(&plan(MONDAY, &[]));
-    println!("Monday morning    {time:6.3} s  {} events, {wake_ups} wake-ups", result.events);
+    let monday = Arc::new(file_plan(&winstorm::plugins(), MONDAY, &[]));
+    let Measurement { events, wake_ups, seconds, .. } = measure(&monday);
+    println!("Monday morning    {seconds:6.3} s  {events} events, {wake_ups} wake-ups");
 }

@@ -18,19 +18,20 @@
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
 
-mod clock;
+mod common;
 
-use clock::{median, seconds};
+use common::{cpu_seconds, has_flag, median};
+use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::hint::black_box;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
 use winstorm_scenario::metrics::RunResult;
-use winstorm_scenario::{Plan, load, load_file, parse_moment};
-use winstorm_test_support::root;
+use winstorm_scenario::{Plan, parse_moment};
+use winstorm_test_support::lab;
 
 /// Number of rounds per contender.
-const TURNS: usize = 5;
+const ROUNDS: usize = 5;
 /// Number of pending timers in the heap, about the same as in the cluster.
 const PENDING: u64 = 64;
 /// Number of swarm seeds per round.
@@ -55,17 +56,7 @@ disk.quorum = { letter = "Q" }
 "#;
 
 fn shipped(name: &str) -> Arc<Plan> {
-    let path = format!("scenarios/cluster/{name}.toml");
-    Arc::new(
-        load_file(&winstorm::plugins(), &root().join(&path), &[])
-            .unwrap_or_else(|errors| panic!("\n{errors}\n")),
-    )
-}
-
-fn bare() -> Arc<Plan> {
-    let plan =
-        load(&winstorm::plugins(), "bare.toml", BARE, &[], &|name| Err(format!("no file {name}")));
-    Arc::new(plan.unwrap_or_else(|errors| panic!("\n{errors}\n")))
+    Arc::new(lab::file_plan(&winstorm::plugins(), format!("scenarios/cluster/{name}.toml"), &[]))
 }
 
 fn day(plan: &Arc<Plan>, seed: u64, until: Option<&str>) -> RunResult {
@@ -76,26 +67,20 @@ fn day(plan: &Arc<Plan>, seed: u64, until: Option<&str>) -> RunResult {
 
 /// Runs `events` events through a bare binary heap.
 fn heap(events: u64) {
-    let mut heap: BinaryHeap<std::cmp::Reverse<(u64, u64)>> =
-        (0..PENDING).map(|n| std::cmp::Reverse((n, n))).collect();
+    let mut heap: BinaryHeap<_> = (0..PENDING).map(|n| Reverse((n, n))).collect();
     let mut rng = 1u64;
     for n in 0..events {
-        let std::cmp::Reverse((time, _)) = heap.pop().expect("each pop is followed by a push");
+        let Reverse((time, _)) = heap.pop().expect("each pop is followed by a push");
         rng = rng.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        heap.push(std::cmp::Reverse((time + 1 + (rng >> 44), n)));
+        heap.push(Reverse((time + 1 + (rng >> 44), n)));
     }
     black_box(heap.len());
 }
 
-fn timed(work: impl FnOnce()) -> f64 {
-    let begin = seconds();
-    work();
-    seconds() - begin
-}
-
 fn main() {
-    let (quiet, bare, swarm) = (shipped("quiet-day"), bare(), shipped("swarm-two-nodes"));
-    if !std::env::args().any(|arg| arg == "--bench") {
+    let (quiet, swarm) = (shipped("quiet-day"), shipped("swarm-two-nodes"));
+    let bare = lab::plan(&winstorm::plugins(), BARE);
+    if !has_flag("--bench") {
         for plan in [&quiet, &bare, &swarm] {
             let first = day(plan, 1, Some("00:20"));
             let second = day(plan, 1, Some("00:20"));
@@ -105,18 +90,16 @@ fn main() {
         return;
     }
     let events = day(&quiet, 1, None).events;
-    let mut turns: [Vec<f64>; 4] = Default::default();
-    for _ in 0..TURNS {
-        turns[0].push(timed(|| drop(day(&quiet, 1, None))));
-        turns[1].push(timed(|| drop(day(&bare, 1, None))));
-        turns[2].push(timed(|| heap(events)));
-        turns[3].push(timed(|| (1..=SEEDS).for_each(|seed| drop(day(&swarm, seed, None)))));
+    let mut rounds: [Vec<f64>; 4] = Default::default();
+    for _ in 0..ROUNDS {
+        rounds[0].push(cpu_seconds(|| drop(day(&quiet, 1, None))));
+        rounds[1].push(cpu_seconds(|| drop(day(&bare, 1, None))));
+        rounds[2].push(cpu_seconds(|| heap(events)));
+        rounds[3].push(cpu_seconds(|| (1..=SEEDS).for_each(|seed| drop(day(&swarm, seed, None)))));
     }
-    let [quiet, bare, heap, swarm] = turns.map(|turns| median(turns.into_iter()));
-    println!(
-        "quiet day  {quiet:6.3} s  {events} events, {:.0} ns an event",
-        quiet * 1e9 / events as f64
-    );
+    let [quiet, bare, heap, swarm] = rounds.map(|rounds| median(rounds.into_iter()));
+    let nanos = quiet * 1e9 / events as f64;
+    println!("quiet day  {quiet:6.3} s  {events} events, {nanos:.0} ns an event");
     println!("bare day   {bare:6.3} s  quiet day / bare day {:.2}", quiet / bare);
     println!("heap       {heap:6.3} s  quiet day / heap {:.1}", quiet / heap);
     println!("bad luck   {:6.3} s  a run of forty minutes", swarm / SEEDS as f64);

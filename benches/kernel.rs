@@ -18,9 +18,9 @@
 
 #![allow(clippy::disallowed_types)] // a benchmark measures real time; no run sees it
 
-mod clock;
+mod common;
 
-use clock::median;
+use common::{has_flag, median, nanos};
 use criterion::{Criterion, Throughput};
 use nexosim::model::{Context, Model, schedulable};
 use nexosim::simulation::{EventKey, Mailbox, SimInit, Simulation};
@@ -70,14 +70,30 @@ fn cells(count: usize) -> Vec<Cell> {
     (0..count).map(|i| Cell { rng: seed(i), count: 0 }).collect()
 }
 
-/// Returns the number of events and a hash of every generator and counter.
-fn outcome(cells: &[Cell]) -> (u64, u64) {
+/// The result of a model's run so far, which must be the same for all contenders.
+#[derive(Copy, Clone, PartialEq, Debug)]
+struct Outcome {
+    events: u64,
+    /// A hash of every generator and counter.
+    hash: u64,
+}
+
+fn outcome(cells: &[Cell]) -> Outcome {
     let mut digest = Digest::default();
     for cell in cells {
         digest.fold(cell.rng);
         digest.fold(cell.count);
     }
-    (cells.iter().map(|cell| cell.count).sum(), digest.value())
+    Outcome { events: cells.iter().map(|cell| cell.count).sum(), hash: digest.value() }
+}
+
+/// Draws the values for a PHOLD event at actor `at`: the delay and the target of the next event.
+#[inline(always)]
+fn hold_draws(cells: &mut [Cell], at: u32) -> (u64, u32) {
+    let count = cells.len();
+    let cell = &mut cells[at as usize];
+    cell.count += 1;
+    (cell.delay(), cell.below(count))
 }
 
 /// Draws the values for a firing timer: its own next delay, another timer to rearm, and that
@@ -87,16 +103,13 @@ fn churn_draws(cells: &mut [Cell], at: u32) -> (u64, u32, u64) {
     let count = cells.len();
     let cell = &mut cells[at as usize];
     cell.count += 1;
-    let own = cell.delay();
-    let other = cell.below(count);
-    (own, other, cell.delay())
+    (cell.delay(), cell.below(count), cell.delay())
 }
 
 trait Contender {
-    fn name(&self) -> &'static str;
     /// Runs every event up to and including this time.
     fn run_until(&mut self, end_ns: u64);
-    fn outcome(&self) -> (u64, u64);
+    fn outcome(&self) -> Outcome;
     fn memory(&self) -> Option<EngineMemory> {
         None
     }
@@ -117,24 +130,16 @@ fn bare_hold(count: usize) -> BareHold {
 }
 
 impl Contender for BareHold {
-    fn name(&self) -> &'static str {
-        "bare BinaryHeap"
-    }
     fn run_until(&mut self, end_ns: u64) {
-        let count = self.cells.len();
-        while let Some(&Reverse((time, at))) = self.heap.peek() {
-            if time > end_ns {
-                break;
-            }
+        while let Some(&Reverse((time, at))) = self.heap.peek()
+            && time <= end_ns
+        {
             self.heap.pop();
-            let cell = &mut self.cells[at as usize];
-            cell.count += 1;
-            let delay = cell.delay();
-            let target = cell.below(count);
+            let (delay, target) = hold_draws(&mut self.cells, at);
             self.heap.push(Reverse((time + delay, target)));
         }
     }
-    fn outcome(&self) -> (u64, u64) {
+    fn outcome(&self) -> Outcome {
         outcome(&self.cells)
     }
 }
@@ -164,14 +169,10 @@ impl BareChurn {
 }
 
 impl Contender for BareChurn {
-    fn name(&self) -> &'static str {
-        "bare BinaryHeap"
-    }
     fn run_until(&mut self, end_ns: u64) {
-        while let Some(&Reverse((time, at, generation))) = self.heap.peek() {
-            if time > end_ns {
-                break;
-            }
+        while let Some(&Reverse((time, at, generation))) = self.heap.peek()
+            && time <= end_ns
+        {
             self.heap.pop();
             if self.generations[at as usize] != generation {
                 continue;
@@ -181,7 +182,7 @@ impl Contender for BareChurn {
             self.arm(other, time + others);
         }
     }
-    fn outcome(&self) -> (u64, u64) {
+    fn outcome(&self) -> Outcome {
         outcome(&self.cells)
     }
 }
@@ -199,11 +200,7 @@ struct Churn(Vec<Cell>);
 impl<K: Scheduler> Actors<K> for Hold {
     #[inline(always)]
     fn dispatch(&mut self, event: Event, kernel: &mut K) {
-        let count = self.0.len();
-        let cell = &mut self.0[event.target.0 as usize];
-        cell.count += 1;
-        let delay = cell.delay();
-        let target = cell.below(count);
+        let (delay, target) = hold_draws(&mut self.0, event.target.0);
         kernel.schedule(event.time + SimDuration(delay), ActorId(target), 0);
     }
     #[inline(always)]
@@ -248,13 +245,10 @@ fn our_churn(count: usize) -> Ours<Churn, true> {
 }
 
 impl<const DIGEST: bool> Contender for Ours<Hold, DIGEST> {
-    fn name(&self) -> &'static str {
-        if DIGEST { "winstorm" } else { "winstorm, no digest" }
-    }
     fn run_until(&mut self, end_ns: u64) {
         self.kernel.run_until(SimTime(end_ns), &mut self.world);
     }
-    fn outcome(&self) -> (u64, u64) {
+    fn outcome(&self) -> Outcome {
         outcome(&self.world.0)
     }
     fn memory(&self) -> Option<EngineMemory> {
@@ -263,13 +257,10 @@ impl<const DIGEST: bool> Contender for Ours<Hold, DIGEST> {
 }
 
 impl Contender for Ours<Churn, true> {
-    fn name(&self) -> &'static str {
-        "winstorm"
-    }
     fn run_until(&mut self, end_ns: u64) {
         self.kernel.run_until(SimTime(end_ns), &mut self.world);
     }
-    fn outcome(&self) -> (u64, u64) {
+    fn outcome(&self) -> Outcome {
         outcome(&self.world.0)
     }
     fn memory(&self) -> Option<EngineMemory> {
@@ -306,34 +297,24 @@ fn simulacra_churn(count: usize) -> SimulacraChurn {
 }
 
 impl Contender for SimulacraHold {
-    fn name(&self) -> &'static str {
-        "simulacra"
-    }
     fn run_until(&mut self, end_ns: u64) {
-        let (end, count) = (simulacra::Time::from_nanos(end_ns), self.cells.len());
+        let end = simulacra::Time::from_nanos(end_ns);
         while self.sim.peek().is_some_and(|next| next.time <= end) {
-            let Some(scheduled) = self.sim.step() else { break };
-            let cell = &mut self.cells[scheduled.event as usize];
-            cell.count += 1;
-            let delay = simulacra::Duration::from_nanos(cell.delay());
-            let target = cell.below(count);
-            self.sim.schedule_in(delay, target);
+            let at = self.sim.step().expect("an event is pending").event;
+            let (delay, target) = hold_draws(&mut self.cells, at);
+            self.sim.schedule_in(simulacra::Duration::from_nanos(delay), target);
         }
     }
-    fn outcome(&self) -> (u64, u64) {
+    fn outcome(&self) -> Outcome {
         outcome(&self.cells)
     }
 }
 
 impl Contender for SimulacraChurn {
-    fn name(&self) -> &'static str {
-        "simulacra"
-    }
     fn run_until(&mut self, end_ns: u64) {
         let end = simulacra::Time::from_nanos(end_ns);
         while self.sim.peek().is_some_and(|next| next.time <= end) {
-            let Some(scheduled) = self.sim.step() else { break };
-            let (at, generation) = scheduled.event;
+            let (at, generation) = self.sim.step().expect("an event is pending").event;
             if self.generations[at as usize] != generation {
                 continue;
             }
@@ -346,7 +327,7 @@ impl Contender for SimulacraChurn {
             }
         }
     }
-    fn outcome(&self) -> (u64, u64) {
+    fn outcome(&self) -> Outcome {
         outcome(&self.cells)
     }
 }
@@ -372,12 +353,8 @@ impl NexosimHold {
 
     #[nexosim(schedulable)]
     fn hit(&mut self, at: u32, cx: &Context<Self>) {
-        let mut cells = self.cells.lock().expect("one thread");
-        let count = cells.len();
-        let cell = &mut cells[at as usize];
-        cell.count += 1;
-        let delay = Duration::from_nanos(cell.delay());
-        let target = cell.below(count);
+        let (delay, target) = hold_draws(&mut self.cells.lock().expect("one thread"), at);
+        let delay = Duration::from_nanos(delay);
         cx.schedule_event(delay, schedulable!(Self::hit), target).expect("in the future");
     }
 }
@@ -436,14 +413,11 @@ fn nexosim_churn(count: usize) -> Nexosim {
 }
 
 impl Contender for Nexosim {
-    fn name(&self) -> &'static str {
-        "nexosim"
-    }
     fn run_until(&mut self, end_ns: u64) {
         let end = MonotonicTime::EPOCH + Duration::from_nanos(end_ns);
         self.simulation.step_until(end).expect("it runs");
     }
-    fn outcome(&self) -> (u64, u64) {
+    fn outcome(&self) -> Outcome {
         outcome(&self.cells.lock().expect("one thread"))
     }
 }
@@ -457,11 +431,11 @@ struct Plan {
     criterion: bool,
 }
 
-/// Runs the contenders alternately, prints the table, and then passes them to criterion.
-fn compare(title: &str, count: usize, plan: &Plan, mut contenders: Vec<Box<dyn Contender>>) {
+/// Runs the named contenders alternately, prints the table, and then passes them to criterion.
+fn compare(title: &str, count: usize, plan: &Plan, contenders: &mut [(&str, &mut dyn Contender)]) {
     let per_event_ns = (DELAY_MEAN_NS as u64 + DELAY_MIN_NS) / count as u64;
     let mut end_ns = 2_200_000_000u64.max(per_event_ns * plan.events);
-    for contender in &mut contenders {
+    for (_, contender) in contenders.iter_mut() {
         contender.run_until(end_ns); // into the steady state
     }
     let mut samples = vec![Vec::new(); contenders.len()];
@@ -469,32 +443,32 @@ fn compare(title: &str, count: usize, plan: &Plan, mut contenders: Vec<Box<dyn C
         end_ns += per_event_ns * plan.events;
         for turn in 0..contenders.len() {
             let at = (turn + round) % contenders.len();
-            let before = contenders[at].outcome().0;
-            let from = clock::nanos();
-            contenders[at].run_until(end_ns);
-            let spent = clock::nanos() - from;
-            let events = (contenders[at].outcome().0 - before).max(1);
+            let (_, contender) = &mut contenders[at];
+            let before = contender.outcome().events;
+            let from = nanos();
+            contender.run_until(end_ns);
+            let spent = nanos() - from;
+            let events = (contender.outcome().events - before).max(1);
             samples[at].push(spent as f64 / events as f64);
         }
     }
-    let ours = contenders.iter().position(|c| c.name() == "winstorm").expect("we take part");
-    let (events, hash) = contenders[ours].outcome();
+    let ours = contenders.iter().position(|(name, _)| *name == "winstorm").expect("we take part");
+    let expected @ Outcome { events, hash } = contenders[ours].1.outcome();
     println!("\n{title}, {count} pending: {events} events each, hash {hash:016x}");
-    for (at, contender) in contenders.iter().enumerate() {
-        let same = contender.outcome() == (events, hash);
-        assert!(same, "{} computed something else: {:?}", contender.name(), contender.outcome());
+    for (at, (name, contender)) in contenders.iter().enumerate() {
+        assert_eq!(contender.outcome(), expected, "{name} computed something else");
         let each = median(samples[at].iter().copied());
         // Take the median of the per-round ratios, so that anything that slows a whole round
         // cancels out.
         let ratio = median(samples[at].iter().zip(&samples[ours]).map(|(a, b)| a / b));
-        let (name, rate) = (contender.name(), 1e3 / each);
+        let rate = 1e3 / each;
         println!("  {name:<20} {each:>8.1} ns/event {rate:>7.2} M/s   winstorm x {ratio:.2}");
     }
-    if let Some(memory) = contenders[ours].memory() {
+    if let Some(memory) = contenders[ours].1.memory() {
         print_memory(&memory);
     }
     if plan.criterion {
-        with_criterion(title, count, per_event_ns, end_ns, &mut contenders);
+        with_criterion(title, count, per_event_ns, end_ns, contenders);
     }
 }
 
@@ -518,7 +492,7 @@ fn with_criterion(
     count: usize,
     per_event_ns: u64,
     end_ns: u64,
-    contenders: &mut [Box<dyn Contender>],
+    contenders: &mut [(&str, &mut dyn Contender)],
 ) {
     const EVENTS: u64 = 20_000;
     let mut criterion = Criterion::default()
@@ -528,9 +502,9 @@ fn with_criterion(
         .without_plots();
     let mut group = criterion.benchmark_group(format!("{title}/{count}"));
     group.throughput(Throughput::Elements(EVENTS));
-    for contender in contenders {
+    for (name, contender) in contenders {
         let mut until_ns = end_ns;
-        group.bench_function(contender.name(), |bencher| {
+        group.bench_function(*name, |bencher| {
             bencher.iter(|| {
                 until_ns += per_event_ns * EVENTS;
                 contender.run_until(until_ns);
@@ -541,29 +515,27 @@ fn with_criterion(
 }
 
 fn main() {
-    let arguments: Vec<String> = std::env::args().collect();
-    let has = |flag: &str| arguments.iter().any(|argument| argument == flag);
-    let (sizes, churn, plan) = if has("--bench") {
-        let criterion = !has("--no-criterion");
+    let (sizes, churn, plan) = if has_flag("--bench") {
+        let criterion = !has_flag("--no-criterion");
         (vec![1024, 65_536, 1_000_000], 1_000_000, Plan { rounds: 9, events: 300_000, criterion })
     } else {
         (vec![256, 3_000], 2_000, Plan { rounds: 3, events: 2_000, criterion: false })
     };
     for &count in &sizes {
-        let contenders: Vec<Box<dyn Contender>> = vec![
-            Box::new(bare_hold(count)),
-            Box::new(our_hold::<true>(count)),
-            Box::new(our_hold::<false>(count)),
-            Box::new(simulacra_hold(count)),
-            Box::new(nexosim_hold(count)),
+        let contenders: &mut [(_, &mut dyn Contender)] = &mut [
+            ("bare BinaryHeap", &mut bare_hold(count)),
+            ("winstorm", &mut our_hold::<true>(count)),
+            ("winstorm, no digest", &mut our_hold::<false>(count)),
+            ("simulacra", &mut simulacra_hold(count)),
+            ("nexosim", &mut nexosim_hold(count)),
         ];
         compare("phold", count, &plan, contenders);
     }
-    let contenders: Vec<Box<dyn Contender>> = vec![
-        Box::new(bare_churn(churn)),
-        Box::new(our_churn(churn)),
-        Box::new(simulacra_churn(churn)),
-        Box::new(nexosim_churn(churn)),
+    let contenders: &mut [(_, &mut dyn Contender)] = &mut [
+        ("bare BinaryHeap", &mut bare_churn(churn)),
+        ("winstorm", &mut our_churn(churn)),
+        ("simulacra", &mut simulacra_churn(churn)),
+        ("nexosim", &mut nexosim_churn(churn)),
     ];
     compare("timer churn", churn, &plan, contenders);
 }

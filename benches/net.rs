@@ -13,9 +13,9 @@
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures wall time")]
 
-mod clock;
+mod common;
 
-use clock::{median, seconds};
+use common::{cpu_seconds, has_flag, median, option};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Instant;
 use winstorm_base::{
@@ -38,7 +38,7 @@ struct Host {
     rng: u64,
     address: Ipv4Addr,
     interface: InterfaceId,
-    asked: u32,
+    peer: u32,
     id: u16,
 }
 
@@ -56,7 +56,7 @@ impl Actors for Bench {
     #[inline]
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
         if event.payload & NETWORK_EVENT == 0 {
-            return self.ask(event.target.0 - HOSTS_FROM, kernel);
+            return self.send_query(event.target.0 - HOSTS_FROM, kernel);
         }
         let Some(Delivery::Unicast { host, packet, .. }) = self.network.on_event(&event, kernel)
         else {
@@ -68,15 +68,15 @@ impl Actors for Bench {
         let source = view.header.source;
         let message = NamePacket::decode(view.payload).expect("what we encoded");
         if message.flags.is_response() {
-            let asker = &self.hosts[host as usize];
+            let client = &self.hosts[host as usize];
             let answer = message.answer.as_ref().expect("a positive response");
             let entry = answer.entries().next().expect("one address");
-            let asked = &self.hosts[asker.asked as usize];
-            assert!(message.id == asker.id && entry.address == asked.address);
+            let peer = &self.hosts[client.peer as usize];
+            assert!(message.id == client.id && entry.address == peer.address);
             self.answers += 1;
             self.network.release(packet);
             if self.delivered < self.delivery_limit {
-                self.ask(host, kernel);
+                self.send_query(host, kernel);
             }
         } else {
             let question = message.question.as_ref().expect("a query");
@@ -113,7 +113,7 @@ impl Actors for Bench {
 
 impl Bench {
     #[inline]
-    fn ask(&mut self, index: u32, kernel: &mut Kernel) {
+    fn send_query(&mut self, index: u32, kernel: &mut Kernel) {
         let count = self.hosts.len() as u64;
         let host = &mut self.hosts[index as usize];
         // Use SplitMix64 to keep the model cheap.
@@ -122,8 +122,8 @@ impl Bench {
         z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
         z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
         let peer = (((z ^ (z >> 31)) >> 32) * (count - 1)) >> 32;
-        let peer = (u64::from(index) + 1 + peer) % count; // Anybody else.
-        host.asked = peer as u32;
+        let peer = (u64::from(index) + 1 + peer) % count; // Any other host.
+        host.peer = peer as u32;
         host.id = host.id.wrapping_add(1);
         let (interface, address, id) = (host.interface, host.address, host.id);
         self.bytes.clear();
@@ -151,28 +151,20 @@ fn address_of(host: usize, count: usize) -> Ipv4Addr {
     Ipv4Addr::new(10, (host / block) as u8, (offset / 256) as u8, offset as u8)
 }
 
-fn build(hosts: usize, enough: u64, kernel: &mut Kernel) -> Bench {
+fn build(hosts: usize, delivery_limit: u64, kernel: &mut Kernel) -> Bench {
     let mut network = Network::new(RngFactory::new(1));
     let lan = MediumConfig::fixed(SimDuration::from_micros(200));
     let wan = MediumConfig::fixed(SimDuration::from_millis(5));
-    let subnets: Vec<_> = (0..SUBNETS)
-        .map(|i| {
-            let prefix = Prefix::new(Ipv4Addr::new(10, i as u8, 0, 0), 16).expect("a /16");
-            let actor = kernel.add_actor();
-            network.add_subnet(&format!("subnet-{i}"), actor, prefix, lan).expect("no overlap")
-        })
-        .collect();
-    let routers: Vec<_> = subnets
-        .iter()
-        .enumerate()
-        .map(|(i, &subnet)| {
-            let at = [(subnet, Ipv4Addr::new(10, i as u8, 0, 1))];
-            let actor = kernel.add_actor();
-            network
-                .add_router(&format!("router-{i}"), actor, &at, RouterConfig::default())
-                .expect("a free address")
-        })
-        .collect();
+    let subnets: [_; SUBNETS] = std::array::from_fn(|i| {
+        let prefix = Prefix::new(Ipv4Addr::new(10, i as u8, 0, 0), 16).expect("a /16");
+        let actor = kernel.add_actor();
+        network.add_subnet(&format!("subnet-{i}"), actor, prefix, lan).expect("no overlap")
+    });
+    let routers: [_; SUBNETS] = std::array::from_fn(|i| {
+        let at = [(subnets[i], Ipv4Addr::new(10, i as u8, 0, 1))];
+        let (name, actor) = (format!("router-{i}"), kernel.add_actor());
+        network.add_router(&name, actor, &at, RouterConfig::default()).expect("a free address")
+    });
     for (i, &a) in routers.iter().enumerate() {
         for (j, &b) in routers.iter().enumerate().skip(i + 1) {
             network.add_link(&format!("link-{i}-{j}"), a, b, wan).expect("two routers");
@@ -186,36 +178,28 @@ fn build(hosts: usize, enough: u64, kernel: &mut Kernel) -> Bench {
         let subnet = subnets[host / hosts.div_ceil(SUBNETS)];
         let interface = network.attach_host(subnet, address, actor).expect("a free address");
         let rng = (host as u64) << 32;
-        all.push(Host { rng, address, interface, asked: 0, id: 0 });
+        all.push(Host { rng, address, interface, peer: 0, id: 0 });
         // Spread the start times over 10 ms, with a modulus that shares no divisor with the delays.
         let start = SimTime((host as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15) % 10_000_019);
         kernel.schedule(start, actor, 0);
     }
     network.start(kernel);
-    Bench {
-        network,
-        hosts: all,
-        delivered: 0,
-        answers: 0,
-        delivery_limit: enough,
-        bytes: Vec::new(),
-    }
+    Bench { network, hosts: all, delivered: 0, answers: 0, delivery_limit, bytes: Vec::new() }
 }
 
 /// Runs the benchmark once and returns the digest and the datagrams per second.
-fn run(hosts: usize, datagrams: u64, say: bool) -> (u64, f64) {
+fn run(hosts: usize, datagrams: u64, prints: bool) -> (u64, f64) {
     let mut kernel = Kernel::new();
     let mut bench = build(hosts, datagrams, &mut kernel);
-    let (begin, cpu_begin) = (Instant::now(), seconds());
-    kernel.run_until(SimTime::MAX, &mut bench);
+    let begin = Instant::now();
+    // Rates use CPU time, because wall time on a shared machine includes other processes.
+    let seconds = cpu_seconds(|| _ = kernel.run_until(SimTime::MAX, &mut bench));
     let wall = begin.elapsed().as_secs_f64();
-    // Use CPU time, because wall time on a shared machine includes other processes.
-    let seconds = seconds() - cpu_begin;
     let sum = bench.network.totals();
     assert_eq!(bench.answers * 2, bench.delivered, "every query is answered");
     assert_eq!((sum.dropped_total(), bench.network.packets_live()), (0, 0));
     let rate = bench.delivered as f64 / seconds;
-    if say {
+    if prints {
         let events = kernel.events_dispatched();
         let memory = kernel.memory();
         println!(
@@ -237,20 +221,15 @@ fn run(hosts: usize, datagrams: u64, say: bool) -> (u64, f64) {
 }
 
 fn main() {
-    let args: Vec<String> = std::env::args().collect();
-    let number = |key: &str| {
-        let at = args.iter().position(|a| a == key)?;
-        args.get(at + 1)?.parse::<u64>().ok()
-    };
-    if !args.iter().any(|a| a == "--bench") {
+    if !has_flag("--bench") {
         let (first, _) = run(100, 20_000, false);
         assert_eq!(run(100, 20_000, false).0, first, "two runs, one digest");
         println!("net: 100 hosts, 20000 datagrams, digest {first:016x}");
         return;
     }
-    let datagrams = number("--datagrams");
-    if let Some(hosts) = number("--hosts") {
-        run(hosts as usize, datagrams.unwrap_or(10_000_000), true);
+    let datagrams = option("--datagrams");
+    if let Some(hosts) = option("--hosts") {
+        run(hosts, datagrams.unwrap_or(10_000_000), true);
         return;
     }
     for (hosts, count) in [(1_000, 20_000_000), (100_000, 10_000_000)] {

@@ -10,10 +10,12 @@
 
 #![allow(clippy::disallowed_types)] // a benchmark measures real time; no run sees it
 
+mod common;
+
 use redb::StorageBackend;
 use std::io;
 use std::net::Ipv4Addr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::JoinHandle;
@@ -27,15 +29,21 @@ use winstorm_serve::StoreFile;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
+#[derive(Default, Debug)]
+struct Counts {
+    syncs: AtomicU64,
+    bytes: AtomicU64,
+}
+
 /// A file that counts its syncs and the bytes written to it.
 #[derive(Clone, Debug)]
 struct CountingFile {
     file: StoreFile,
-    counts: Arc<[AtomicU64; 2]>,
+    counts: Arc<Counts>,
 }
 
 impl CountingFile {
-    fn open(path: &Path, counts: &Arc<[AtomicU64; 2]>) -> CountingFile {
+    fn open(path: &Path, counts: &Arc<Counts>) -> CountingFile {
         let file = StoreFile::open(path).expect("the bench's own file");
         CountingFile { file, counts: counts.clone() }
     }
@@ -52,11 +60,11 @@ impl StorageBackend for CountingFile {
         self.file.set_len(len)
     }
     fn sync_data(&self) -> io::Result<()> {
-        self.counts[0].fetch_add(1, Ordering::Relaxed);
+        self.counts.syncs.fetch_add(1, Ordering::Relaxed);
         self.file.sync_data()
     }
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.counts[1].fetch_add(data.len() as u64, Ordering::Relaxed);
+        self.counts.bytes.fetch_add(data.len() as u64, Ordering::Relaxed);
         self.file.write(offset, data)
     }
 }
@@ -87,12 +95,12 @@ struct Store {
     out: Outbox<WinsOutput>,
     random: u64,
     version: u64,
-    counts: Arc<[AtomicU64; 2]>,
+    counts: Arc<Counts>,
 }
 
 impl Store {
     fn open(path: &Path, journaled: bool) -> Store {
-        let counts = Arc::new([AtomicU64::new(0), AtomicU64::new(0)]);
+        let counts = Arc::default();
         let file = CountingFile::open(path, &counts);
         let store = match journaled {
             false => WinsStore::open(file),
@@ -146,10 +154,6 @@ impl Store {
             self.store.end_checkpoint(checkpoint);
         }
     }
-
-    fn counted(&self) -> (u64, u64) {
-        (self.counts[0].load(Ordering::Relaxed), self.counts[1].load(Ordering::Relaxed))
-    }
 }
 
 /// Prints one row of the table.
@@ -165,7 +169,9 @@ fn line(what: &str, group: u64, mut times: Vec<Duration>, syncs: f64, bytes: f64
 }
 
 fn measure(what: &str, store: &mut Store, group: u64, records: u64, commits: usize) {
-    let (syncs, bytes) = store.counted();
+    let counts = Arc::clone(&store.counts);
+    let take = || [&counts.syncs, &counts.bytes].map(|count| count.swap(0, Ordering::Relaxed));
+    take();
     let times = (0..commits).map(|_| {
         for _ in 0..group {
             let n = store.next() % records;
@@ -176,7 +182,7 @@ fn measure(what: &str, store: &mut Store, group: u64, records: u64, commits: usi
         begin.elapsed()
     });
     let times: Vec<Duration> = times.collect();
-    let (syncs, bytes) = (store.counted().0 - syncs, store.counted().1 - bytes);
+    let [syncs, bytes] = take();
     let per_commit = syncs as f64 / commits as f64;
     line(what, group, times, per_commit, bytes as f64 / (commits as u64 * group) as f64);
 }
@@ -210,12 +216,8 @@ fn compare(folder: &Path, records: u64, commits: usize) {
     filled.commit();
     filled.join();
     filled.store.close().expect("the disk works");
-    let bytes = std::fs::metadata(&path).expect("it is there").len();
-    println!(
-        "{records} records filled in {:.1?}, {} bytes a record",
-        begin.elapsed(),
-        bytes / records
-    );
+    let bytes = std::fs::metadata(&path).expect("it is there").len() / records;
+    println!("{records} records filled in {:.1?}, {bytes} bytes a record", begin.elapsed());
     let other = folder.join(format!("{records}.plain.db"));
     std::fs::copy(&path, &other).expect("room for a copy");
     let begin = Instant::now();
@@ -247,16 +249,12 @@ fn compare(folder: &Path, records: u64, commits: usize) {
 }
 
 fn main() {
-    let arguments: Vec<String> = std::env::args().collect();
-    let folder = arguments.iter().position(|argument| argument == "--folder");
-    let parent = folder.and_then(|at| arguments.get(at + 1)).map(PathBuf::from);
-    let parent = parent.unwrap_or_else(std::env::temp_dir);
+    let parent = common::option("--folder").unwrap_or_else(std::env::temp_dir);
     let folder = tempfile::tempdir_in(parent).expect("a folder for the files");
-    let sizes: &[(u64, usize)] = match arguments.iter().any(|argument| argument == "--bench") {
-        true => &[(1 << 10, 300), (1 << 17, 300), (1 << 20, 300)],
-        false => &[(1 << 10, 5)],
-    };
-    for &(records, commits) in sizes {
-        compare(folder.path(), records, commits);
+    if !common::has_flag("--bench") {
+        return compare(folder.path(), 1 << 10, 5);
+    }
+    for records in [1 << 10, 1 << 17, 1 << 20] {
+        compare(folder.path(), records, 300);
     }
 }

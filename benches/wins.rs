@@ -18,13 +18,13 @@
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
 
-mod clock;
+mod common;
 #[path = "../tests/memory/counting.rs"]
 mod counting;
 #[path = "../tests/memory/storm.rs"]
 mod storm;
 
-use clock::seconds;
+use common::{cpu_seconds, has_flag, option};
 use std::collections::BTreeMap;
 use std::hint::black_box;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -54,13 +54,14 @@ struct Cost {
 }
 
 fn cost_of(requests: u32, work: impl FnOnce()) -> Cost {
-    let (allocated, begin) = (counting::allocations(), seconds());
-    work();
-    let spent = seconds() - begin;
-    Cost {
-        nanos: spent * 1e9 / f64::from(requests),
-        allocations: (counting::allocations() - allocated) as f64 / f64::from(requests),
-    }
+    let mut allocations = 0;
+    let seconds = cpu_seconds(|| {
+        let before = counting::allocations();
+        work();
+        allocations = counting::allocations() - before;
+    });
+    let requests = f64::from(requests);
+    Cost { nanos: seconds * 1e9 / requests, allocations: allocations as f64 / requests }
 }
 
 /// The WINS state machine without a simulated world. Every store operation is durable immediately.
@@ -82,11 +83,11 @@ impl StandaloneServer {
         let server = WinsServer::new(config, RngFactory::new(1).stream("wins"));
         let now = Now { time: SimTime(1), wall: WallTime(1_000_000) };
         let (request, answers) = (Vec::new(), Vec::new());
-        let mut alone =
+        let mut machine =
             StandaloneServer { server, out: Outbox::default(), now, stored: 0, request, answers };
-        alone.server.handle(WinsInput::Start, now, &mut alone.out);
-        alone.settle();
-        alone
+        machine.server.handle(WinsInput::Start, now, &mut machine.out);
+        machine.settle();
+        machine
     }
 
     /// Consumes the server's outputs, as a world would.
@@ -166,9 +167,9 @@ fn median(mut costs: Vec<Cost>) -> Cost {
     costs[costs.len() / 2]
 }
 
-/// Measures all contenders with `records` records in the table. Prints the results if `say` is set.
-fn measure(records: u32, say: bool) {
-    let turn = REQUESTS_PER_ROUND.min(records);
+/// Measures all contenders with `records` records in the table, and optionally prints the results.
+fn measure(records: u32, prints: bool) {
+    let count = REQUESTS_PER_ROUND.min(records);
     let live = counting::live();
     let mut storm = Storm::new();
     storm.send(StormRequest::Register, 0, records);
@@ -177,31 +178,34 @@ fn measure(records: u32, say: bool) {
     assert_eq!((names, storm.rig.positive), (records as usize, u64::from(records)));
     let bytes = (counting::live() - live) as f64 / f64::from(records);
     let disk = storm.rig.disk_bytes() as f64 / f64::from(records);
-    let mut alone = StandaloneServer::new();
-    alone.ask(StormRequest::Register, 0, records);
+    let mut machine = StandaloneServer::new();
+    machine.ask(StormRequest::Register, 0, records);
     let mut bare = Bare::default();
     bare.register(0, records);
     let mut rows: BTreeMap<&str, Vec<Cost>> = BTreeMap::new();
     let mut note = |row, cost| rows.entry(row).or_default().push(cost);
-    let (from, to) = (records, records + turn);
+    let (from, to) = (records, records + count);
     for _ in 0..ROUNDS {
-        note("bare registration", cost_of(turn, || bare.register(from, to)));
+        note("bare registration", cost_of(count, || bare.register(from, to)));
         bare.delete(from, to);
-        note("machine registration", cost_of(turn, || alone.ask(StormRequest::Register, from, to)));
-        note("machine refresh", cost_of(turn, || alone.ask(StormRequest::Refresh, 0, turn)));
-        note("machine query", cost_of(turn, || alone.ask(StormRequest::Query, 0, turn)));
-        note("machine release", cost_of(turn, || alone.ask(StormRequest::Release, from, to)));
-        alone.delete(from, to);
+        note(
+            "machine registration",
+            cost_of(count, || machine.ask(StormRequest::Register, from, to)),
+        );
+        note("machine refresh", cost_of(count, || machine.ask(StormRequest::Refresh, 0, count)));
+        note("machine query", cost_of(count, || machine.ask(StormRequest::Query, 0, count)));
+        note("machine release", cost_of(count, || machine.ask(StormRequest::Release, from, to)));
+        machine.delete(from, to);
         // A round's first commit occurs half a simulated second later, after all requests have been
         // sent.
-        note("storm registration", cost_of(turn, || storm.send(StormRequest::Register, from, to)));
-        note("storm commit", cost_of(turn, || storm.rest()));
-        note("storm query", cost_of(turn, || storm.send(StormRequest::Query, 0, turn)));
+        note("storm registration", cost_of(count, || storm.send(StormRequest::Register, from, to)));
+        note("storm commit", cost_of(count, || storm.rest()));
+        note("storm query", cost_of(count, || storm.send(StormRequest::Query, 0, count)));
         storm.delete(from, to);
         storm.rest();
     }
     let rows: BTreeMap<&str, Cost> = rows.into_iter().map(|(r, c)| (r, median(c))).collect();
-    if !say {
+    if !prints {
         return;
     }
     let base = rows["bare registration"].nanos;
@@ -209,26 +213,19 @@ fn measure(records: u32, say: bool) {
         "{records} records: {bytes:.0} bytes a record all in, of which {disk:.0} on the simulated \
          disk"
     );
-    for (row, cost) in rows {
-        println!(
-            "  {row:22} {:8.0} ns  {:6.2} x bare  {:6.2} allocations",
-            cost.nanos,
-            cost.nanos / base,
-            cost.allocations
-        );
+    for (row, Cost { nanos, allocations }) in rows {
+        let ratio = nanos / base;
+        println!("  {row:22} {nanos:8.0} ns  {ratio:6.2} x bare  {allocations:6.2} allocations");
     }
 }
 
 fn main() {
-    let args: Vec<String> = std::env::args().collect();
-    if !args.iter().any(|a| a == "--bench") {
+    if !has_flag("--bench") {
         measure(500, false);
         println!("wins: 500 records, every request answered");
         return;
     }
-    let at = args.iter().position(|a| a == "--records");
-    let one = at.and_then(|at| args.get(at + 1)?.parse().ok());
-    for records in one.map_or(vec![1_000, 100_000, 1_000_000], |one| vec![one]) {
+    for records in option("--records").map_or(vec![1_000, 100_000, 1_000_000], |one| vec![one]) {
         measure(records, true);
     }
 }

@@ -8,8 +8,7 @@
 
 use hdrhistogram::Histogram;
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
-use std::io;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::time::{Duration, Instant};
 use winstorm_base::{RngFactory, RngStream};
@@ -104,16 +103,21 @@ pub(crate) struct Outcome {
 
 /// An outstanding request.
 #[derive(Copy, Clone, Debug)]
-struct Slot {
+struct Request {
     name: u64,
-    what: RequestKind,
+    kind: RequestKind,
     sent: Instant,
     /// The time of the next retransmission.
     due: Instant,
     tries: u8,
+}
+
+/// A place for one outstanding request.
+#[derive(Copy, Clone, Default, Debug)]
+struct Slot {
+    request: Option<Request>,
     /// Identifies late responses to an earlier use of the slot.
     generation: u8,
-    busy: bool,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -163,6 +167,7 @@ impl Load {
         assert!((1..=SLOTS_MAX).contains(&plan.outstanding), "1 to {SLOTS_MAX} outstanding");
         assert!(plan.names > plan.outstanding, "more names than requests under way");
         let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
+        // The operating system may refuse buffers of this size; the defaults then apply.
         let _ = socket.set_recv_buffer_size(BUFFER_BYTES);
         let _ = socket.set_send_buffer_size(BUFFER_BYTES);
         socket.bind(&SockAddr::from(SocketAddrV4::new(plan.from, 0)))?;
@@ -171,21 +176,11 @@ impl Load {
         // The timeout is long enough not to affect the measurement, and short enough to retransmit
         // on time.
         socket.set_read_timeout(Some(Duration::from_millis(20)))?;
-        let now = Instant::now();
-        let idle = Slot {
-            name: 0,
-            what: RequestKind::Query,
-            sent: now,
-            due: now,
-            tries: 0,
-            generation: 0,
-            busy: false,
-        };
         Ok(Load {
             plan,
             socket,
             templates: templates(plan.from),
-            slots: vec![idle; plan.outstanding],
+            slots: vec![Slot::default(); plan.outstanding],
             names: vec![Name::default(); plan.names],
             rng: RngFactory::new(1).stream("load"),
             next_fresh: plan.first + plan.names as u64,
@@ -236,22 +231,22 @@ impl Load {
     fn fill(&mut self) -> io::Result<()> {
         let end = Instant::now() + FILL_MAX;
         let mut todo = 0..self.plan.names;
-        let mut under_way = 0;
+        let mut outstanding = 0;
         let mut free: Vec<usize> = (0..self.plan.outstanding).collect();
         loop {
             while let Some(slot) = free.pop() {
                 let Some(index) = todo.next() else { break };
                 self.send_new(slot, self.plan.first + index as u64, RequestKind::Register)?;
-                under_way += 1;
+                outstanding += 1;
             }
-            if under_way == 0 {
+            if outstanding == 0 {
                 return Ok(());
             }
             let mut done: Vec<usize> = self.receive()?.into_iter().collect();
             if done.is_empty() {
                 done = self.retransmit(Instant::now())?;
             }
-            under_way -= done.len();
+            outstanding -= done.len();
             free.extend(done);
             if Instant::now() >= end {
                 todo = 0..0;
@@ -278,7 +273,7 @@ impl Load {
                 break index;
             }
         };
-        let what = match self.plan.mix {
+        let kind = match self.plan.mix {
             Mix::Queries => RequestKind::Query,
             _ if !self.names[index].held => RequestKind::Register,
             _ => match self.rng.below(5) {
@@ -287,32 +282,25 @@ impl Load {
                 _ => RequestKind::Query,
             },
         };
-        self.send_new(slot, self.plan.first + index as u64, what)
+        self.send_new(slot, self.plan.first + index as u64, kind)
     }
 
-    fn send_new(&mut self, slot: usize, name: u64, what: RequestKind) -> io::Result<()> {
+    fn send_new(&mut self, slot: usize, name: u64, kind: RequestKind) -> io::Result<()> {
         if let Some(known) = self.name_mut(name) {
             known.busy = true;
         }
-        let now = Instant::now();
-        let turn = self.slots[slot].generation.wrapping_add(1);
-        self.slots[slot] = Slot {
-            name,
-            what,
-            sent: now,
-            due: now + RETRY,
-            tries: 1,
-            generation: turn,
-            busy: true,
-        };
-        self.send(slot)
+        let sent = Instant::now();
+        let request = Request { name, kind, sent, due: sent + RETRY, tries: 1 };
+        let generation = self.slots[slot].generation.wrapping_add(1);
+        self.slots[slot] = Slot { request: Some(request), generation };
+        self.send(slot, request)
     }
 
-    fn send(&mut self, index: usize) -> io::Result<()> {
-        let slot = self.slots[index];
-        let template = &mut self.templates[slot.what as usize];
-        template[..2].copy_from_slice(&transaction(index, slot.generation).to_be_bytes());
-        write_name(slot.name, &mut template[LETTERS_AT..LETTERS_AT + BASE_LETTERS]);
+    fn send(&mut self, slot: usize, request: Request) -> io::Result<()> {
+        let template = &mut self.templates[request.kind as usize];
+        let id = transaction(slot, self.slots[slot].generation);
+        template[..2].copy_from_slice(&id.to_be_bytes());
+        write_name(request.name, &mut template[LETTERS_AT..LETTERS_AT + BASE_LETTERS]);
         match self.socket.send(template) {
             // Treat a full send buffer as ordinary packet loss.
             Err(error) if error.kind() != ErrorKind::WouldBlock => Err(error),
@@ -348,34 +336,32 @@ impl Load {
     fn answered(&mut self, bytes: &[u8]) -> Option<usize> {
         let (id, flags) = peek(bytes)?;
         let index = usize::from(id) & (SLOTS_MAX - 1);
-        let slot = *self.slots.get(index)?;
-        if !slot.busy || transaction(index, slot.generation) != id || flags.opcode() == Opcode::Wack
-        {
-            return None;
-        }
+        let Slot { request, generation } = *self.slots.get(index)?;
+        let is_answer = transaction(index, generation) == id && flags.opcode() != Opcode::Wack;
+        let request = request.filter(|_| is_answer)?;
         let now = Instant::now();
         let positive = flags.rcode() == Rcode::Ok;
         let ttl_at = bytes.len().checked_sub(12)?;
-        let burst = matches!(slot.what, RequestKind::Register | RequestKind::Refresh)
+        let burst = matches!(request.kind, RequestKind::Register | RequestKind::Refresh)
             && positive
             && u32::from_be_bytes(*bytes[ttl_at..].first_chunk()?) < BURST_TTL_S;
-        let mut right = positive;
-        if let Some(name) = self.name_mut(slot.name) {
-            match slot.what {
-                RequestKind::Query => right = positive == name.held,
+        let mut is_correct = positive;
+        if let Some(name) = self.name_mut(request.name) {
+            match request.kind {
+                RequestKind::Query => is_correct = positive == name.held,
                 RequestKind::Release => name.held = false,
                 RequestKind::Register | RequestKind::Refresh => name.held = positive,
             }
-            right |= name.unsure;
-            name.unsure = burst || (name.unsure && slot.what == RequestKind::Query);
+            is_correct |= name.unsure;
+            name.unsure = burst || (name.unsure && request.kind == RequestKind::Query);
             name.busy = false;
         }
-        self.slots[index].busy = false;
+        self.slots[index].request = None;
         let outcome = &mut self.outcome;
         outcome.operations += 1;
         outcome.bursts += u64::from(burst);
-        outcome.wrong += u64::from(!right);
-        outcome.latency.saturating_record(now.duration_since(slot.sent).as_nanos() as u64);
+        outcome.wrong += u64::from(!is_correct);
+        outcome.latency.saturating_record(now.duration_since(request.sent).as_nanos() as u64);
         Some(index)
     }
 
@@ -384,21 +370,18 @@ impl Load {
     fn retransmit(&mut self, now: Instant) -> io::Result<Vec<usize>> {
         let mut free = Vec::new();
         for index in 0..self.slots.len() {
-            let slot = &mut self.slots[index];
-            if !slot.busy || slot.due > now {
+            let Some(mut request) = self.slots[index].request.take_if(|it| it.due <= now) else {
                 continue;
-            }
-            if slot.tries < TRIES {
-                slot.tries += 1;
-                slot.due = now + RETRY;
+            };
+            if request.tries < TRIES {
+                (request.tries, request.due) = (request.tries + 1, now + RETRY);
+                self.slots[index].request = Some(request);
                 self.outcome.retries += 1;
-                self.send(index)?;
+                self.send(index, request)?;
                 continue;
             }
-            slot.busy = false;
-            let name = slot.name;
             self.outcome.failures += 1;
-            if let Some(name) = self.name_mut(name) {
+            if let Some(name) = self.name_mut(request.name) {
                 (name.busy, name.unsure) = (false, true);
             }
             free.push(index);
@@ -410,15 +393,8 @@ impl Load {
 impl Outcome {
     fn new() -> Outcome {
         let latency = Histogram::new_with_bounds(100, 60_000_000_000, 3).expect("good bounds");
-        Outcome {
-            operations: 0,
-            elapsed: Duration::ZERO,
-            latency,
-            retries: 0,
-            failures: 0,
-            wrong: 0,
-            bursts: 0,
-        }
+        let (operations, elapsed, retries, failures, wrong, bursts) = Default::default();
+        Outcome { operations, elapsed, latency, retries, failures, wrong, bursts }
     }
 
     /// Returns the answered requests per second.
@@ -433,8 +409,8 @@ impl Outcome {
 }
 
 /// Returns the transaction ID for this use of a slot.
-fn transaction(slot: usize, turn: u8) -> u16 {
-    slot as u16 | u16::from(turn) << SLOT_BITS
+fn transaction(slot: usize, generation: u8) -> u16 {
+    slot as u16 | u16::from(generation) << SLOT_BITS
 }
 
 /// Returns a template for each kind of request, in the order of [`RequestKind`].

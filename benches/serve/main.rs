@@ -180,6 +180,7 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
+        // Both calls fail only if the server has already exited.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
