@@ -8,8 +8,9 @@ use winstorm_base::{SimDuration, SimTime};
 /// The capacity of the cache. When it is full, new answers are not stored until some expire.
 const ANSWERS_MAX: usize = 10_000;
 
+/// Answers by name, each with its expiry time.
 #[derive(Default, Debug)]
-pub(super) struct AnswerCache(BTreeMap<DnsName, (SimTime, DnsAnswer)>);
+pub(crate) struct AnswerCache(BTreeMap<DnsName, (SimTime, DnsAnswer)>);
 
 impl AnswerCache {
     /// Returns the cached answer for `name`, with its TTL reduced to the time remaining.
@@ -18,18 +19,18 @@ impl AnswerCache {
         Some(DnsAnswer { ttl: until.since(now).secs() as u32, ..answer.clone() })
     }
 
-    /// Stores `answer` for its TTL, but no longer than `longest`.
+    /// Stores `answer` for its TTL, but no longer than `max`.
     pub(crate) fn put(
         &mut self,
         name: &DnsName,
         answer: &DnsAnswer,
-        longest: SimDuration,
+        max: SimDuration,
         now: SimTime,
     ) {
         if self.0.len() >= ANSWERS_MAX {
             self.0.retain(|_, (until, _)| now < *until);
         }
-        let life = SimDuration::from_secs(answer.ttl.into()).min(longest);
+        let life = SimDuration::from_secs(answer.ttl.into()).min(max);
         if self.0.len() < ANSWERS_MAX && !life.is_zero() {
             self.0.insert(name.clone(), (now + life, answer.clone()));
         }

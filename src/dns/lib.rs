@@ -13,6 +13,9 @@
 //!
 //! This crate is internal to winstorm and promises no stability.
 
+// Some accessors of the state machines are used only by the plugin.
+#![cfg_attr(not(feature = "model"), allow(dead_code))]
+
 mod cache;
 mod client;
 mod message;
@@ -23,7 +26,7 @@ mod server;
 
 pub use client::{
     CallerKind, NameSource, Resolver, ResolverConfig, ResolverInput, ResolverOutput,
-    ResolverProfile, RetrySchedule, SourceOrder,
+    ResolverProfile, RetrySchedule, Servers, SourceOrder,
 };
 pub use message::{DnsAnswer, DnsBody, DnsMessage, DnsStatus};
 pub use name::{BadDnsName, CONTROLLERS, DnsName};

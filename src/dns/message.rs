@@ -83,29 +83,19 @@ impl DnsMessage {
     /// Encodes the message. Set `on_link` for LLMNR and mDNS, where the recursion bits are unused
     /// or have another meaning.
     pub fn encode(&self, on_link: bool) -> Vec<u8> {
-        let (name, zone) = (
-            to_wire_name(&self.name),
-            self.name.parent().as_ref().map_or_else(Name::root, to_wire_name),
-        );
+        let name = to_wire_name(&self.name);
+        let zone = self.name.parent().as_ref().map_or_else(Name::root, to_wire_name);
         let is_service = self.name.as_str().starts_with(CONTROLLERS);
-        let asked =
-            Query::query(name.clone(), if is_service { RecordType::SRV } else { RecordType::A });
-        let (status, opcode, question) = match &self.body {
-            DnsBody::Query => (None, OpCode::Query, asked),
-            DnsBody::Answer(answer) => (Some(answer.status), OpCode::Query, asked),
-            DnsBody::Update(..) => {
-                (None, OpCode::Update, Query::query(zone.clone(), RecordType::SOA))
-            }
-            DnsBody::Updated(status) => {
-                (Some(*status), OpCode::Update, Query::query(name.clone(), RecordType::SOA))
-            }
+        let record_type = if is_service { RecordType::SRV } else { RecordType::A };
+        let (status, opcode, subject, record_type) = match &self.body {
+            DnsBody::Query => (None, OpCode::Query, &name, record_type),
+            DnsBody::Answer(answer) => (Some(answer.status), OpCode::Query, &name, record_type),
+            DnsBody::Update(..) => (None, OpCode::Update, &zone, RecordType::SOA),
+            DnsBody::Updated(status) => (Some(*status), OpCode::Update, &name, RecordType::SOA),
         };
-        let mut message = Message::new(
-            self.id,
-            status.map_or(MessageType::Query, |_| MessageType::Response),
-            opcode,
-        );
-        message.queries.push(question);
+        let direction = if status.is_some() { MessageType::Response } else { MessageType::Query };
+        let mut message = Message::new(self.id, direction, opcode);
+        message.queries.push(Query::query(subject.clone(), record_type));
         message.metadata.recursion_desired = !on_link && opcode == OpCode::Query;
         message.metadata.recursion_available =
             message.metadata.recursion_desired && status.is_some();
@@ -143,11 +133,10 @@ impl DnsMessage {
             ResponseCode::Refused => DnsStatus::Refused,
             _ => DnsStatus::Failed,
         };
-        let (name, body) = match (message.op_code, message.message_type, question.query_type) {
-            (OpCode::Query, MessageType::Query, RecordType::A | RecordType::SRV) => {
-                (&question.name, DnsBody::Query)
-            }
-            (OpCode::Query, MessageType::Response, RecordType::A | RecordType::SRV) => {
+        let is_supported = matches!(question.query_type, RecordType::A | RecordType::SRV);
+        let (name, body) = match (message.op_code, message.message_type) {
+            (OpCode::Query, MessageType::Query) if is_supported => (&question.name, DnsBody::Query),
+            (OpCode::Query, MessageType::Response) if is_supported => {
                 let aliases = message.answers.iter().filter_map(|record| match &record.data {
                     RData::CNAME(CNAME(target)) | RData::SRV(SRV { target, .. }) => {
                         from_wire_name(target)
@@ -155,23 +144,14 @@ impl DnsMessage {
                     _ => None,
                 });
                 let ttl = message.all_sections().map(|record| record.ttl).min().unwrap_or(0);
-                (
-                    &question.name,
-                    DnsBody::Answer(DnsAnswer {
-                        status,
-                        aliases: aliases.collect(),
-                        addresses,
-                        ttl,
-                    }),
-                )
+                let answer = DnsAnswer { status, aliases: aliases.collect(), addresses, ttl };
+                (&question.name, DnsBody::Answer(answer))
             }
-            (OpCode::Update, MessageType::Query, _) => {
+            (OpCode::Update, MessageType::Query) => {
                 let last = message.authorities.last()?;
                 (&last.name, DnsBody::Update(addresses, last.ttl))
             }
-            (OpCode::Update, MessageType::Response, _) => {
-                (&question.name, DnsBody::Updated(status))
-            }
+            (OpCode::Update, MessageType::Response) => (&question.name, DnsBody::Updated(status)),
             _ => return None,
         };
         Some(DnsMessage { id: message.id, name: from_wire_name(name)?, body })
@@ -190,11 +170,8 @@ fn add_answer(
             true => RData::SRV(SRV::new(0, 0, LDAP_PORT, target.clone())),
             false => RData::CNAME(CNAME(target.clone())),
         };
-        message.answers.push(Record::from_rdata(
-            std::mem::replace(&mut name, target),
-            answer.ttl,
-            data,
-        ));
+        let owner = std::mem::replace(&mut name, target);
+        message.answers.push(Record::from_rdata(owner, answer.ttl, data));
     }
     let section = if is_service { &mut message.additionals } else { &mut message.answers };
     section.extend(a_records(&name, &answer.addresses, answer.ttl));
@@ -206,9 +183,7 @@ fn add_answer(
 }
 
 fn a_records(name: &Name, addresses: &[Ipv4Addr], ttl: u32) -> impl Iterator<Item = Record> {
-    addresses
-        .iter()
-        .map(move |&address| Record::from_rdata(name.clone(), ttl, RData::A(A(address))))
+    addresses.iter().map(move |&ip| Record::from_rdata(name.clone(), ttl, RData::A(A(ip))))
 }
 
 fn to_wire_name(name: &DnsName) -> Name {
@@ -224,19 +199,19 @@ fn from_wire_name(name: &Name) -> Option<DnsName> {
 mod tests {
     use super::*;
 
-    fn about(name: &str, body: DnsBody) -> DnsMessage {
+    fn message_for(name: &str, body: DnsBody) -> DnsMessage {
         DnsMessage { id: 0x1234, name: name.parse().unwrap(), body }
     }
 
     #[test]
     fn a_query_has_the_bytes_of_rfc_1035() {
         let bytes = b"\x12\x34\x01\0\0\x01\0\0\0\0\0\0\x03erp\x04corp\0\0\x01\0\x01";
-        assert_eq!(about("ERP.corp", DnsBody::Query).encode(false), bytes);
-        assert_eq!(about("erp", DnsBody::Query).encode(true)[2], 0, "LLMNR's bit T");
+        assert_eq!(message_for("ERP.corp", DnsBody::Query).encode(false), bytes);
+        assert_eq!(message_for("erp", DnsBody::Query).encode(true)[2], 0, "LLMNR's bit T");
     }
 
     #[test]
-    fn what_is_written_is_read_again_and_no_part_of_it() {
+    fn messages_round_trip_and_truncated_ones_are_rejected() {
         let addresses = vec![Ipv4Addr::new(10, 0, 0, 1), Ipv4Addr::new(10, 0, 0, 2)];
         let found = DnsAnswer {
             aliases: vec!["b.other".parse().unwrap()],
@@ -252,7 +227,7 @@ mod tests {
         for body in answers.into_iter().chain(others) {
             for name in ["short", "müller_2.corp", "_ldap._tcp.dc._msdcs.corp", &"x.".repeat(127)]
             {
-                let message = about(name, body.clone());
+                let message = message_for(name, body.clone());
                 let bytes = message.encode(false);
                 assert_eq!(DnsMessage::decode(&bytes), Some(message));
                 assert!((0..bytes.len()).all(|end| DnsMessage::decode(&bytes[..end]).is_none()));

@@ -4,7 +4,7 @@ use super::profile::ResolverProfile;
 use crate::name::DnsName;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{ByteRange, SimTime};
+use winstorm_base::{ByteRange, Outbox, SimTime};
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome, LookupSources};
 use winstorm_wire::{CodePage, NetbiosName};
 
@@ -30,33 +30,30 @@ pub struct ResolverConfig {
 pub enum ResolverInput<'a> {
     /// The host's IP addresses have changed. The value is the new list.
     Addresses(Vec<Ipv4Addr>),
-    /// The host has obtained a DHCP lease. The fields are the DNS servers and the DNS domain from
-    /// the lease.
-    Lease(&'a [Ipv4Addr], Option<DnsName>),
-    /// A program looks up a name. The fields are a request number, the name, and the kind of
-    /// program. The request number is returned in [`ResolverOutput::Resolved`].
-    Resolve(u32, NetbiosName, CallerKind),
-    /// The NetBIOS lookup requested by [`ResolverOutput::AskNetbios`] has finished. The fields are
-    /// the request number, the addresses found, and the outcome of the lookup.
-    Netbios(u32, &'a [Ipv4Addr], LookupOutcome),
-    /// A datagram arrived: its source, the local port and the payload.
-    Datagram(SocketAddrV4, u16, &'a [u8]),
+    /// The host has obtained a DHCP lease with these DNS servers and this DNS domain.
+    Lease { servers: &'a [Ipv4Addr], domain: Option<DnsName> },
+    /// A program looks up a name. [`ResolverOutput::Resolved`] returns the same `request` number.
+    Resolve { request: u32, name: NetbiosName, caller: CallerKind },
+    /// The NetBIOS lookup requested by [`ResolverOutput::AskNetbios`] has finished.
+    Netbios { request: u32, addresses: &'a [Ipv4Addr], outcome: LookupOutcome },
+    /// A datagram arrived at the local `port`.
+    Datagram { from: SocketAddrV4, port: u16, bytes: &'a [u8] },
     /// The user ran `ipconfig /flushdns`, which empties the resolver's cache.
     Flush,
 }
 
+pub(super) type ResolverOutbox = Outbox<ResolverOutput>;
+
 /// An output of a resolver: an action for the host, or a lookup result.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ResolverOutput {
-    /// Send a datagram: the local port, the destination and the payload.
-    Send(u16, SocketAddrV4, ByteRange),
-    /// Multicast a datagram from [`CLIENT_PORT`](crate::CLIENT_PORT) on the local link. The fields
-    /// are the destination port and the payload.
-    Multicast(u16, ByteRange),
-    /// Look up a name through NetBT. The fields are a request number, the name, and the NetBIOS
-    /// methods to use. The host must respond with a [`ResolverInput::Netbios`] that has the same
-    /// request number.
-    AskNetbios(u32, NetbiosName, LookupSources),
+    /// Send a datagram from the local `port`.
+    Send { port: u16, to: SocketAddrV4, bytes: ByteRange },
+    /// Multicast a datagram from [`CLIENT_PORT`](crate::CLIENT_PORT) to `port` on the local link.
+    Multicast { port: u16, bytes: ByteRange },
+    /// Look up a name through NetBT. The host must respond with a [`ResolverInput::Netbios`] that
+    /// has the same `request` number.
+    AskNetbios { request: u32, name: NetbiosName, sources: LookupSources },
     /// A lookup has finished.
     Resolved {
         /// The request number from [`ResolverInput::Resolve`].

@@ -2,6 +2,8 @@
 //! them.
 
 use NameSource::*;
+use RetrySchedule::{Rounds, Tries};
+use Servers::{All, Nth};
 use std::ops::Range;
 use winstorm_base::SimDuration;
 use winstorm_wire::Suffix;
@@ -32,14 +34,21 @@ pub enum NameSource {
 /// another. The sources within a stage are queried concurrently, and the first answer wins.
 pub type SourceOrder = Vec<Vec<NameSource>>;
 
+/// The DNS servers to which one attempt is sent.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Servers {
+    /// The server at this index in the host's list, or the last server if the list is shorter.
+    Nth(usize),
+    /// All servers at once.
+    All,
+}
+
 /// The schedule on which a query is sent to DNS servers until one responds.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum RetrySchedule {
-    /// An explicit list of attempts, each given as the server to ask and a timeout in milliseconds.
-    ///
-    /// The server is an index into the host's list of DNS servers, or `None` to ask all servers at
-    /// once. An index past the end of the list selects the last server.
-    Tries(&'static [(Option<usize>, u64)]),
+    /// An explicit list of attempts, each given as the servers to ask and a timeout in
+    /// milliseconds.
+    Tries(&'static [(Servers, u64)]),
     /// Each server is tried in turn, and this is repeated for several rounds. The fields are the
     /// number of rounds and the timeout per attempt in milliseconds.
     Rounds(usize, u64),
@@ -51,14 +60,17 @@ impl RetrySchedule {
     /// Returns `None` if no attempt is left.
     pub(super) fn next(self, sent: usize, servers: usize) -> Option<(Range<usize>, SimDuration)> {
         let last = servers.checked_sub(1)?;
-        let (place, wait) = match self {
-            RetrySchedule::Tries(tries) => *tries.get(sent)?,
-            RetrySchedule::Rounds(rounds, wait) => {
-                (sent < rounds * servers).then_some((Some(sent % servers), wait))?
+        let (target, wait) = match self {
+            Tries(tries) => *tries.get(sent)?,
+            Rounds(rounds, wait) => {
+                (sent < rounds * servers).then_some((Nth(sent % servers), wait))?
             }
         };
-        let whom = place.map_or(0..servers, |place| place.min(last)..place.min(last) + 1);
-        Some((whom, SimDuration::from_millis(wait)))
+        let indexes = match target {
+            Nth(index) => index.min(last)..index.min(last) + 1,
+            All => 0..servers,
+        };
+        Some((indexes, SimDuration::from_millis(wait)))
     }
 }
 
@@ -105,7 +117,7 @@ pub struct ResolverProfile {
     pub register: bool,
 }
 
-fn in_turn(sources: &[NameSource]) -> SourceOrder {
+fn sequential(sources: &[NameSource]) -> SourceOrder {
     sources.iter().map(|&source| vec![source]).collect()
 }
 
@@ -117,18 +129,13 @@ impl ResolverProfile {
     /// unless `EnableDns` is set.
     pub fn nt40(service_pack: u8) -> ResolverProfile {
         ResolverProfile {
-            order: in_turn(&[HostsFile, Dns, Netbios]),
-            smb_order: in_turn(&[Netbios]),
+            order: sequential(&[HostsFile, Dns, Netbios]),
+            smb_order: sequential(&[Netbios]),
             sockets_suffix: Suffix::WORKSTATION,
             head_start: None,
             retries: match service_pack {
-                4.. => RetrySchedule::Tries(&[
-                    (Some(0), 1000),
-                    (None, 2000),
-                    (None, 4000),
-                    (None, 8000),
-                ]),
-                _ => RetrySchedule::Rounds(9, 5000),
+                4.. => Tries(&[(Nth(0), 1000), (All, 2000), (All, 4000), (All, 8000)]),
+                _ => Rounds(9, 5000),
             },
             devolution: 2,
             asks_bare_name: false,
@@ -152,12 +159,12 @@ impl ResolverProfile {
     pub fn w2k() -> ResolverProfile {
         ResolverProfile {
             smb_order: vec![vec![HostsFile], vec![Dns, Netbios]],
-            retries: RetrySchedule::Tries(&[
-                (Some(0), 1000),
-                (Some(0), 2000),
-                (None, 2000),
-                (None, 4000),
-                (None, 8000),
+            retries: Tries(&[
+                (Nth(0), 1000),
+                (Nth(0), 2000),
+                (All, 2000),
+                (All, 4000),
+                (All, 8000),
             ]),
             devolution: u8::MAX,
             cache_life: SimDuration::from_days(1),
@@ -171,12 +178,12 @@ impl ResolverProfile {
     /// Returns the profile of Windows XP and Server 2003 (KB2834226).
     pub fn xp() -> ResolverProfile {
         ResolverProfile {
-            retries: RetrySchedule::Tries(&[
-                (Some(0), 1000),
-                (Some(1), 1000),
-                (Some(2), 2000),
-                (None, 4000),
-                (None, 2000),
+            retries: Tries(&[
+                (Nth(0), 1000),
+                (Nth(1), 1000),
+                (Nth(2), 2000),
+                (All, 4000),
+                (All, 2000),
             ]),
             negative_cache_life: SimDuration::from_mins(15),
             ..ResolverProfile::w2k()
@@ -186,7 +193,8 @@ impl ResolverProfile {
     /// Returns the profile of Windows Vista, 7 and Server 2008. Packet captures show that these
     /// systems send two LLMNR queries before they try NetBIOS.
     pub fn vista() -> ResolverProfile {
-        let (order, smb_order) = (in_turn(&[HostsFile, Dns, Llmnr, Netbios]), in_turn(&[Sockets]));
+        let (order, smb_order) =
+            (sequential(&[HostsFile, Dns, Llmnr, Netbios]), sequential(&[Sockets]));
         ResolverProfile { order, smb_order, llmnr: true, ..ResolverProfile::xp() }
     }
 
@@ -218,10 +226,9 @@ impl ResolverProfile {
     /// winbind, and smbclient's default `name resolve order`.
     pub(crate) fn glibc() -> ResolverProfile {
         ResolverProfile {
-            order: in_turn(&[HostsFile, Dns, Netbios]),
-            smb_order: in_turn(&[Wins, Sockets, Broadcast]),
+            smb_order: sequential(&[Wins, Sockets, Broadcast]),
             sockets_suffix: Suffix::SERVER,
-            retries: RetrySchedule::Rounds(2, 5000),
+            retries: Rounds(2, 5000),
             devolution: 0,
             asks_bare_name: true,
             locates_by_dns: true,
@@ -233,8 +240,8 @@ impl ResolverProfile {
     /// concurrently.
     pub fn musl() -> ResolverProfile {
         ResolverProfile {
-            order: in_turn(&[HostsFile, Dns]),
-            retries: RetrySchedule::Tries(&[(None, 2500); 2]),
+            order: sequential(&[HostsFile, Dns]),
+            retries: Tries(&[(All, 2500); 2]),
             asks_bare_name: false,
             ..ResolverProfile::glibc()
         }
@@ -247,8 +254,8 @@ impl ResolverProfile {
     /// individual retry intervals.
     pub fn resolved() -> ResolverProfile {
         ResolverProfile {
-            order: in_turn(&[HostsFile, Dns, Llmnr]),
-            retries: RetrySchedule::Tries(&[(None, 9750); 12]),
+            order: sequential(&[HostsFile, Dns, Llmnr]),
+            retries: Tries(&[(All, 9750); 12]),
             llmnr: true,
             multicast_tries: 3,
             multicast_timeout: SimDuration::from_secs(1),
@@ -261,10 +268,10 @@ impl ResolverProfile {
     /// or else for socket programs.
     pub fn stages(&self, is_smb: bool) -> SourceOrder {
         let written = if is_smb { &self.smb_order } else { &self.order };
-        let whole = |stage: &Vec<_>| {
+        let expand = |stage: &Vec<_>| {
             if stage == &[Sockets] { self.order.clone() } else { vec![stage.clone()] }
         };
-        let mut stages: SourceOrder = written.iter().flat_map(whole).collect();
+        let mut stages: SourceOrder = written.iter().flat_map(expand).collect();
         let has_netbios = stages.iter().any(|stage| stage.contains(&Netbios));
         stages.retain_mut(|stage| {
             stage.retain(|source| match source {

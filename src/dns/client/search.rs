@@ -1,21 +1,23 @@
 //! A single name lookup and its progress through the stages of the resolution order.
 
-use super::io::ResolverOutput;
-use super::profile::NameSource;
+use super::io::{ResolverOutbox, ResolverOutput};
+use super::profile::{NameSource, ResolverProfile};
 use super::shared_state::{ResolverState, send_to};
 use crate::name::CONTROLLERS;
 use crate::{DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, PORT};
 use std::collections::{BTreeSet, VecDeque};
+use std::mem::take;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Outbox, SimTime};
+use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;
+use winstorm_wire::name_calls::LookupOutcome::*;
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome, LookupSources};
 
 /// The resolver state, time and outbox that a lookup uses while one input is handled.
 pub(super) struct SearchContext<'a> {
-    pub station: &'a mut ResolverState,
+    pub state: &'a mut ResolverState,
     pub now: SimTime,
-    pub out: &'a mut Outbox<ResolverOutput>,
+    pub out: &'a mut ResolverOutbox,
 }
 
 /// An unanswered DNS, LLMNR or mDNS query.
@@ -41,6 +43,7 @@ pub(super) struct NameSearch {
     stages: VecDeque<Vec<NameSource>>,
     /// The time at which the next stage starts even if the DNS stage has not finished.
     next_stage_at: SimTime,
+    /// The fully qualified names that remain to be queried in DNS.
     candidates: VecDeque<DnsName>,
     open: Vec<OpenQuery>,
     /// The number of outstanding NetBT lookups.
@@ -53,49 +56,38 @@ impl NameSearch {
     pub(super) fn new(
         request: u32,
         asked: NetbiosName,
-        by: CallerKind,
-        turn: &SearchContext<'_>,
+        caller: CallerKind,
+        state: &ResolverState,
+        now: SimTime,
     ) -> NameSearch {
-        let (station, profile, text) = (
-            &*turn.station,
-            &turn.station.config.profile,
-            asked.text_in(turn.station.config.code_page),
-        );
+        use CallerKind::*;
+        let (profile, text) = (&state.config.profile, asked.text_in(state.config.code_page));
         let name: Option<DnsName> = text.parse().ok();
-        let (stages, candidates) = match by {
-            CallerKind::Sockets | CallerKind::Smb => (
-                profile.stages(by == CallerKind::Smb),
-                name.as_ref().map(|name| station.candidates(name)),
-            ),
-            CallerKind::Locator if profile.locates_by_dns => {
-                let listed = station
-                    .domain()
-                    .and_then(|domain| format!("{CONTROLLERS}.{domain}").parse().ok());
-                (
-                    vec![vec![NameSource::Dns], vec![NameSource::Netbios]],
-                    listed.map(|name| vec![name]),
-                )
+        let (stages, candidates) = match caller {
+            Sockets | Smb => {
+                (profile.stages(caller == Smb), name.as_ref().map(|name| state.candidates(name)))
             }
-            CallerKind::Locator | CallerKind::Netbios => (vec![vec![NameSource::Netbios]], None),
-        };
-        let (found, way) = match (by, text.parse::<u32>()) {
-            (CallerKind::Sockets, Ok(number)) => (vec![number.into()], LookupOutcome::Number),
-            (CallerKind::Sockets | CallerKind::Smb, _)
-                if name.is_some() && name == station.name =>
-            {
-                (station.addresses.clone(), LookupOutcome::Own)
+            Locator if profile.locates_by_dns => {
+                let service =
+                    state.domain().and_then(|it| format!("{CONTROLLERS}.{it}").parse().ok());
+                let stages = vec![vec![NameSource::Dns], vec![NameSource::Netbios]];
+                (stages, service.map(|name| vec![name]))
             }
-            _ => (Vec::new(), LookupOutcome::DnsNotAsked),
+            Locator | Netbios => (vec![vec![NameSource::Netbios]], None),
         };
+        let (found, way) = match (caller, text.parse::<u32>()) {
+            (Sockets, Ok(number)) => (vec![number.into()], Number),
+            (Sockets | Smb, _) if name.is_some() && name == state.name => {
+                (state.addresses.clone(), Own)
+            }
+            _ => (Vec::new(), DnsNotAsked),
+        };
+        let suffix = if caller == Sockets { profile.sockets_suffix } else { asked.suffix() };
         NameSearch {
             request,
-            started: turn.now,
-            netbios_name: if by == CallerKind::Sockets {
-                asked.with_suffix(profile.sockets_suffix)
-            } else {
-                asked
-            },
-            name: name.filter(|_| by != CallerKind::Netbios),
+            started: now,
+            netbios_name: asked.with_suffix(suffix),
+            name: name.filter(|_| caller != Netbios),
             stages: stages.into(),
             next_stage_at: SimTime::MAX,
             candidates: candidates.unwrap_or_default().into(),
@@ -113,65 +105,55 @@ impl NameSearch {
     /// Retransmits the queries that are due and starts the next stages.
     ///
     /// Returns `false` once the lookup has finished and its result has been emitted.
-    pub(super) fn advance(&mut self, turn: &mut SearchContext<'_>) -> bool {
+    pub(super) fn advance(&mut self, cx: &mut SearchContext<'_>) -> bool {
         while self.found.is_empty() {
             let is_idle = self.open.is_empty() && self.pending_netbios == 0;
-            if let Some(place) = self.open.iter().position(|query| query.due <= turn.now) {
-                self.send(place, turn);
+            if let Some(index) = self.open.iter().position(|query| query.due <= cx.now) {
+                self.send(index, cx);
             } else if is_idle && self.stages.is_empty() {
                 break;
-            } else if is_idle || self.next_stage_at <= turn.now {
+            } else if is_idle || self.next_stage_at <= cx.now {
                 self.next_stage_at = SimTime::MAX;
+                // The head start of DNS may end although no stage follows.
                 for source in self.stages.pop_front().unwrap_or_default() {
-                    self.begin(source, turn);
+                    self.begin(source, cx);
                 }
             } else {
                 return true;
             }
         }
-        turn.out.push(self.finish());
+        cx.out.push(self.finish());
         false
     }
 
     /// Takes the addresses found so far and returns them as the result of the lookup.
     pub(super) fn finish(&mut self) -> ResolverOutput {
-        let addresses = std::mem::take(&mut self.found);
-        ResolverOutput::Resolved {
-            request: self.request,
-            started: self.started,
-            addresses,
-            way: self.way,
-        }
+        let NameSearch { request, started, way, .. } = *self;
+        ResolverOutput::Resolved { request, started, addresses: take(&mut self.found), way }
     }
 
-    fn begin(&mut self, source: NameSource, turn: &mut SearchContext<'_>) {
-        let config = &turn.station.config;
+    fn begin(&mut self, source: NameSource, cx: &mut SearchContext<'_>) {
+        let config = &cx.state.config;
         let short = self.name.clone().filter(DnsName::is_short);
         match source {
             _ if !self.found.is_empty() => {}
             NameSource::HostsFile => {
                 let line = self.name.as_ref().and_then(|name| config.hosts_file.get(name)).copied();
-                self.accept_addresses(line.as_slice(), LookupOutcome::HostsFile);
+                self.accept_addresses(line.as_slice(), HostsFile);
             }
-            NameSource::Dns if turn.station.servers().is_empty() => {
-                self.way = LookupOutcome::NoDnsServer
-            }
+            NameSource::Dns if cx.state.servers().is_empty() => self.way = NoDnsServer,
             NameSource::Dns => {
-                self.way = if self.name.is_some() {
-                    LookupOutcome::NoDnsSuffix
-                } else {
-                    LookupOutcome::NoDnsName
-                };
+                self.way = if self.name.is_some() { NoDnsSuffix } else { NoDnsName };
                 self.next_stage_at =
-                    config.profile.head_start.map_or(SimTime::MAX, |time| turn.now + time);
-                self.next_candidate(turn);
+                    config.profile.head_start.map_or(SimTime::MAX, |time| cx.now + time);
+                self.next_candidate(cx);
             }
-            NameSource::Llmnr => self.ask(LLMNR_PORT, short, turn),
-            NameSource::Mdns => self.ask(MDNS_PORT, short.as_ref().and_then(mdns_name), turn),
+            NameSource::Llmnr => self.ask(LLMNR_PORT, short, cx),
+            NameSource::Mdns => self.ask(MDNS_PORT, short.as_ref().and_then(mdns_name), cx),
             NameSource::Netbios if self.name != short && !config.profile.netbios_for_dotted => {}
-            NameSource::Netbios => self.ask_netbios(LookupSources::All, turn),
-            NameSource::Wins => self.ask_netbios(LookupSources::Servers, turn),
-            NameSource::Broadcast => self.ask_netbios(LookupSources::Broadcast, turn),
+            NameSource::Netbios => self.ask_netbios(LookupSources::All, cx),
+            NameSource::Wins => self.ask_netbios(LookupSources::Servers, cx),
+            NameSource::Broadcast => self.ask_netbios(LookupSources::Broadcast, cx),
             // The profile has already expanded `Sockets` into its stages.
             NameSource::Sockets => {}
         }
@@ -183,9 +165,10 @@ impl NameSearch {
         }
     }
 
-    fn ask_netbios(&mut self, part: LookupSources, turn: &mut SearchContext<'_>) {
+    fn ask_netbios(&mut self, sources: LookupSources, cx: &mut SearchContext<'_>) {
         self.pending_netbios += 1;
-        turn.out.push(ResolverOutput::AskNetbios(self.request, self.netbios_name, part));
+        let (request, name) = (self.request, self.netbios_name);
+        cx.out.push(ResolverOutput::AskNetbios { request, name, sources });
     }
 
     pub(crate) fn on_netbios_result(&mut self, addresses: &[Ipv4Addr], way: LookupOutcome) {
@@ -193,53 +176,48 @@ impl NameSearch {
         self.accept_addresses(addresses, way);
     }
 
-    fn next_candidate(&mut self, turn: &mut SearchContext<'_>) {
+    fn next_candidate(&mut self, cx: &mut SearchContext<'_>) {
         while let Some(name) = self.candidates.pop_front().filter(|_| self.found.is_empty()) {
-            let Some(kept) = turn.station.cache.get(&name, turn.now) else {
-                return self.ask(PORT, Some(name), turn);
+            let Some(cached) = cx.state.cache.get(&name, cx.now) else {
+                return self.ask(PORT, Some(name), cx);
             };
-            self.way = LookupOutcome::NotInDns;
-            self.accept_addresses(&kept.addresses, LookupOutcome::Cache);
+            self.way = NotInDns;
+            self.accept_addresses(&cached.addresses, Cache);
         }
     }
 
-    fn ask(&mut self, port: u16, name: Option<DnsName>, turn: &mut SearchContext<'_>) {
+    /// Opens a query, which `advance` then sends. `name` is `None` if the name being looked up has
+    /// no form that this protocol accepts.
+    fn ask(&mut self, port: u16, name: Option<DnsName>, cx: &mut SearchContext<'_>) {
         let Some(name) = name else { return };
-        let id = turn.station.new_id();
-        self.open.push(OpenQuery {
-            port,
-            id,
-            name,
-            sent: 0,
-            due: turn.now,
-            failed: BTreeSet::new(),
-        });
+        let (id, due) = (cx.state.new_id(), cx.now);
+        self.open.push(OpenQuery { port, id, name, sent: 0, due, failed: BTreeSet::new() });
     }
 
-    /// Sends the open query at index `place`, or abandons it if no retries are left.
-    fn send(&mut self, place: usize, turn: &mut SearchContext<'_>) {
+    /// Sends the open query at `index`, or abandons it if no retries are left.
+    fn send(&mut self, index: usize, cx: &mut SearchContext<'_>) {
         let (query, profile, servers) =
-            (&mut self.open[place], &turn.station.config.profile, turn.station.servers());
+            (&mut self.open[index], &cx.state.config.profile, cx.state.servers());
         let message = DnsMessage { id: query.id, name: query.name.clone(), body: DnsBody::Query };
         let wait = if query.port == PORT {
             let next = profile.retries.next(query.sent, servers.len());
-            next.inspect(|(whom, _)| send_to(&servers[whom.clone()], &message, turn.out))
+            next.inspect(|(indexes, _)| send_to(&servers[indexes.clone()], &message, cx.out))
                 .map(|(_, wait)| wait)
         } else {
             (query.sent < profile.multicast_tries.into()).then(|| {
-                let bytes = turn.out.write(|buffer| buffer.extend(message.encode(true)));
-                turn.out.push(ResolverOutput::Multicast(query.port, bytes));
+                let bytes = cx.out.write(|buffer| buffer.extend(message.encode(true)));
+                cx.out.push(ResolverOutput::Multicast { port: query.port, bytes });
                 profile.multicast_timeout
             })
         };
         if let Some(wait) = wait {
-            (query.sent, query.due) = (query.sent + 1, turn.now + wait);
-        } else if self.open.remove(place).port == PORT {
+            (query.sent, query.due) = (query.sent + 1, cx.now + wait);
+        } else if self.open.remove(index).port == PORT {
             // No resolver tries further suffixes when the servers do not respond, but glibc still
             // tries the bare name.
-            self.way = LookupOutcome::DnsSilent;
+            self.way = DnsSilent;
             self.candidates.retain(DnsName::is_short);
-            self.next_candidate(turn);
+            self.next_candidate(cx);
         }
     }
 
@@ -247,42 +225,41 @@ impl NameSearch {
     pub(crate) fn on_answer(
         &mut self,
         from: SocketAddrV4,
-        (id, name): (u16, &DnsName),
+        id: u16,
+        name: &DnsName,
         answer: &DnsAnswer,
-        turn: &mut SearchContext<'_>,
+        cx: &mut SearchContext<'_>,
     ) {
-        let is_it =
+        let is_answered =
             |query: &OpenQuery| (query.port, query.id, &query.name) == (from.port(), id, name);
-        let Some(place) = self.open.iter().position(is_it) else { return };
-        let servers = turn.station.servers();
+        let Some(index) = self.open.iter().position(is_answered) else { return };
+        let servers = cx.state.servers();
         match from.port() {
-            LLMNR_PORT => return self.accept_addresses(&answer.addresses, LookupOutcome::Llmnr),
-            MDNS_PORT => return self.accept_addresses(&answer.addresses, LookupOutcome::Mdns),
+            LLMNR_PORT => return self.accept_addresses(&answer.addresses, Llmnr),
+            MDNS_PORT => return self.accept_addresses(&answer.addresses, Mdns),
             _ if !servers.contains(from.ip()) => return,
             _ if answer.is_final() => {
-                let profile = &turn.station.config.profile;
-                let longest = if answer.addresses.is_empty() {
-                    profile.negative_cache_life
-                } else {
-                    profile.cache_life
-                };
-                turn.station.cache.put(name, answer, longest, turn.now);
-                self.way = LookupOutcome::NotInDns;
-                self.accept_addresses(&answer.addresses, LookupOutcome::Dns);
+                let ResolverProfile { cache_life, negative_cache_life, .. } =
+                    cx.state.config.profile;
+                let max =
+                    if answer.addresses.is_empty() { negative_cache_life } else { cache_life };
+                cx.state.cache.put(name, answer, max, cx.now);
+                self.way = NotInDns;
+                self.accept_addresses(&answer.addresses, Dns);
             }
             _ => {
-                let query = &mut self.open[place];
+                let query = &mut self.open[index];
                 if query.failed.insert(*from.ip()) {
-                    query.due = turn.now;
+                    query.due = cx.now;
                 }
                 if query.failed.len() < servers.len() {
                     return;
                 }
-                self.way = LookupOutcome::DnsSilent;
+                self.way = DnsSilent;
             }
         }
-        self.open.remove(place);
-        self.next_candidate(turn);
+        self.open.remove(index);
+        self.next_candidate(cx);
     }
 }
 

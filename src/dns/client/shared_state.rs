@@ -1,15 +1,14 @@
 //! State shared by all lookups of a host: the host name, the static and DHCP-supplied settings, and
 //! the cache.
 
-use super::io::{ResolverConfig, ResolverOutput};
+use super::io::{ResolverConfig, ResolverOutbox, ResolverOutput};
 use crate::cache::AnswerCache;
 use crate::{CLIENT_PORT, DnsMessage, DnsName, PORT};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use winstorm_base::Outbox;
 
 #[derive(Debug)]
-pub(super) struct ResolverState {
+pub(crate) struct ResolverState {
     pub config: Arc<ResolverConfig>,
     /// The host's DNS name, or `None` if the computer name is not a valid DNS name.
     pub name: Option<DnsName>,
@@ -26,11 +25,13 @@ impl ResolverState {
         self.last_id
     }
 
-    pub(super) fn servers(&self) -> &[Ipv4Addr] {
+    /// Returns the configured DNS servers, or else those from the DHCP lease.
+    pub(crate) fn servers(&self) -> &[Ipv4Addr] {
         if self.config.servers.is_empty() { &self.leased_servers } else { &self.config.servers }
     }
 
-    pub(super) fn domain(&self) -> Option<&DnsName> {
+    /// Returns the primary DNS suffix, or else the domain from the DHCP lease.
+    pub(crate) fn domain(&self) -> Option<&DnsName> {
         self.config.domain.as_ref().or(self.leased_domain.as_ref())
     }
 
@@ -38,7 +39,7 @@ impl ResolverState {
     ///
     /// If none is configured, returns the primary suffix, the suffix from the DHCP lease, and the
     /// parents of the primary suffix.
-    pub(super) fn suffixes(&self) -> Vec<DnsName> {
+    pub(crate) fn suffixes(&self) -> Vec<DnsName> {
         let ResolverConfig { search, domain, profile, .. } = &*self.config;
         if !search.is_empty() {
             return search.clone();
@@ -64,13 +65,10 @@ impl ResolverState {
 }
 
 /// Sends a request to DNS servers.
-pub(super) fn send_to(
-    servers: &[Ipv4Addr],
-    message: &DnsMessage,
-    out: &mut Outbox<ResolverOutput>,
-) {
+pub(super) fn send_to(servers: &[Ipv4Addr], message: &DnsMessage, out: &mut ResolverOutbox) {
     let bytes = out.write(|buffer| buffer.extend(message.encode(false)));
     for &server in servers {
-        out.push(ResolverOutput::Send(CLIENT_PORT, SocketAddrV4::new(server, PORT), bytes));
+        let to = SocketAddrV4::new(server, PORT);
+        out.push(ResolverOutput::Send { port: CLIENT_PORT, to, bytes });
     }
 }

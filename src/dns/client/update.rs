@@ -1,10 +1,10 @@
 //! DNS dynamic update: a host registers its addresses at startup, when they change, and once a day
 //! (KB246804).
 
-use super::io::ResolverOutput;
+use super::io::ResolverOutbox;
 use super::shared_state::{ResolverState, send_to};
 use crate::{DnsBody, DnsMessage, DnsStatus};
-use winstorm_base::{Outbox, SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime};
 
 /// The time to live of the registered record, in seconds (DefaultRegistrationTTL).
 const TTL: u32 = 1200;
@@ -26,25 +26,25 @@ impl DynamicUpdate {
 
     pub(super) fn advance(
         &mut self,
-        station: &mut ResolverState,
+        state: &mut ResolverState,
         now: SimTime,
-        out: &mut Outbox<ResolverOutput>,
+        out: &mut ResolverOutbox,
     ) {
-        if self.due.take_if(|due| *due <= now).is_none() || !station.config.profile.register {
+        if self.due.take_if(|due| *due <= now).is_none() || !state.config.profile.register {
             return;
         }
-        let Some(name) = station.name.as_ref().and_then(|name| name.with_suffix(station.domain()?))
-        else {
-            return;
-        };
-        match station.config.profile.retries.next(self.sent, station.servers().len()) {
-            Some((whom, wait)) => {
-                let id = if self.sent == 0 { station.new_id() } else { self.id };
-                let body = DnsBody::Update(station.addresses.clone(), TTL);
-                send_to(&station.servers()[whom], &DnsMessage { id, name, body }, out);
+        // A host without a valid name or without a domain has nothing to register.
+        let name = state.name.as_ref().and_then(|name| name.with_suffix(state.domain()?));
+        let Some(name) = name else { return };
+        match state.config.profile.retries.next(self.sent, state.servers().len()) {
+            Some((indexes, wait)) => {
+                let id = if self.sent == 0 { state.new_id() } else { self.id };
+                let body = DnsBody::Update(state.addresses.clone(), TTL);
+                send_to(&state.servers()[indexes], &DnsMessage { id, name, body }, out);
                 *self = DynamicUpdate { due: Some(now + wait), id, sent: self.sent + 1 };
             }
             None if self.sent > 0 => *self = DynamicUpdate::at(now + RETRY),
+            // The host has no DNS server. A new lease restarts the update.
             None => {}
         }
     }

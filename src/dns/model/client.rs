@@ -26,7 +26,8 @@ pub(crate) struct ResolverService {
     /// it can receive the DNS settings from the host's DHCP lease.
     pub(super) machine: Resolver,
     /// The subnets on which the resolver answers LLMNR and mDNS queries.
-    listens_on: Vec<SubnetId>,
+    subnets: Vec<SubnetId>,
+    /// Whether the host was moved while it was paused, and must rebind when it resumes.
     has_moved: bool,
 }
 
@@ -48,18 +49,8 @@ fn topic_of(name: &DnsName) -> Topic {
 impl ResolverService {
     pub(super) fn new(config: Arc<ResolverConfig>, computer: &str) -> ResolverService {
         let machine = Resolver::new(config.clone(), computer, 0);
-        ResolverService {
-            config,
-            computer: computer.into(),
-            machine,
-            listens_on: Vec::new(),
-            has_moved: false,
-        }
-    }
-
-    /// Returns the primary DNS suffix, or else the suffix from the DHCP lease.
-    pub(super) fn domain(&self) -> Option<&DnsName> {
-        self.machine.domain()
+        let computer = computer.into();
+        ResolverService { config, computer, machine, subnets: Vec::new(), has_moved: false }
     }
 
     pub(super) fn handle_input(&mut self, input: ResolverInput<'_>, cx: &mut HostContext<'_>) {
@@ -75,25 +66,21 @@ impl ResolverService {
         input(&mut self.machine, cx.now(), &mut out);
         for output in &out.items {
             match *output {
-                ResolverOutput::Send(port, to, bytes) => {
+                ResolverOutput::Send { port, to, bytes } => {
                     let (interface, _, own) = cx.adapter_toward(*to.ip());
-                    cx.send(
-                        interface,
-                        &PacketHeader::udp(SocketAddrV4::new(own, port), to),
-                        out.bytes(bytes),
-                    );
+                    let header = PacketHeader::udp(SocketAddrV4::new(own, port), to);
+                    cx.send(interface, &header, out.bytes(bytes));
                 }
                 // Simulated subnets have no multicast groups, so multicast is sent as a broadcast
                 // that routers do not forward.
-                ResolverOutput::Multicast(port, bytes) => {
+                ResolverOutput::Multicast { port, bytes } => {
                     for (interface, on, own) in Vec::from_iter(cx.adapters()) {
-                        let everybody = SocketAddrV4::new(cx.broadcast_of(on), port);
-                        let header =
-                            PacketHeader::udp(SocketAddrV4::new(own, CLIENT_PORT), everybody);
+                        let to = SocketAddrV4::new(cx.broadcast_of(on), port);
+                        let header = PacketHeader::udp(SocketAddrV4::new(own, CLIENT_PORT), to);
                         cx.send(interface, &PacketHeader { ttl: 1, ..header }, out.bytes(bytes));
                     }
                 }
-                ResolverOutput::AskNetbios(request, name, part) => {
+                ResolverOutput::AskNetbios { request, name, sources: part } => {
                     cx.notify(NameCall::LookUp { request, name, part });
                 }
                 ResolverOutput::Resolved { request, started, ref addresses, way } => {
@@ -106,14 +93,11 @@ impl ResolverService {
 
     /// Makes the resolver answer LLMNR and mDNS queries on exactly these subnets.
     fn listen(&mut self, subnets: Vec<SubnetId>, cx: &mut HostContext<'_>) {
-        let before = std::mem::replace(&mut self.listens_on, subnets);
+        let before = std::mem::replace(&mut self.subnets, subnets);
         for (port, name) in self.machine.names_on_link() {
-            before
-                .iter()
-                .for_each(|&on| cx.listen(on, port, topic_of(&name), Subscription::Unsubscribed));
-            self.listens_on
-                .iter()
-                .for_each(|&on| cx.listen(on, port, topic_of(&name), Subscription::Exclusive));
+            let topic = topic_of(&name);
+            before.iter().for_each(|&on| cx.listen(on, port, topic, Subscription::Unsubscribed));
+            self.subnets.iter().for_each(|&on| cx.listen(on, port, topic, Subscription::Exclusive));
         }
     }
 }
@@ -129,10 +113,8 @@ impl Service for ResolverService {
         cx: &mut HostContext<'_>,
     ) -> Option<CpuWork> {
         if !received.broadcast || cx.reaches_host(received) {
-            self.handle_input(
-                ResolverInput::Datagram(received.from, received.to.port(), received.bytes),
-                cx,
-            );
+            let Received { from, to, bytes, .. } = *received;
+            self.handle_input(ResolverInput::Datagram { from, port: to.port(), bytes }, cx);
         }
         None
     }
@@ -166,17 +148,17 @@ impl Service for ResolverService {
     }
 
     fn resumed(&mut self, cx: &mut HostContext<'_>) {
-        if std::mem::take(&mut self.has_moved) && !self.listens_on.is_empty() {
+        if std::mem::take(&mut self.has_moved) && !self.subnets.is_empty() {
             self.boot(cx);
         }
     }
 
     fn notice(&mut self, notice: &dyn Any, cx: &mut HostContext<'_>) {
-        if let Some(NameReply::LookedUp { request, addresses, way }) = notice.downcast_ref() {
-            self.handle_input(ResolverInput::Netbios(*request, addresses, *way), cx);
+        if let Some(&NameReply::LookedUp { request, ref addresses, way }) = notice.downcast_ref() {
+            self.handle_input(ResolverInput::Netbios { request, addresses, outcome: way }, cx);
         } else if let Some(NetworkSettings { domain_servers, domain, .. }) = notice.downcast_ref() {
             let domain = str::from_utf8(domain).ok().and_then(|text| text.parse().ok());
-            self.handle_input(ResolverInput::Lease(domain_servers, domain), cx);
+            self.handle_input(ResolverInput::Lease { servers: domain_servers, domain }, cx);
         }
     }
 }
@@ -188,11 +170,12 @@ pub(super) const HOOK: ResolverHook = ResolverHook {
             if !use_cache {
                 resolver.handle_input(ResolverInput::Flush, cx);
             }
-            resolver.handle_input(ResolverInput::Resolve(request, name, program), cx);
+            resolver.handle_input(ResolverInput::Resolve { request, name, caller: program }, cx);
         });
     },
     is_in_domain: |host, name, world| {
-        let domain = world.host(host).service().and_then(ResolverService::domain);
+        let resolver = world.host(host).service::<ResolverService>();
+        let domain = resolver.and_then(|resolver| resolver.machine.state.domain());
         domain.is_some_and(|domain| domain.first_label().as_str().eq_ignore_ascii_case(name))
     },
 };

@@ -1,6 +1,7 @@
 //! Describes DNS, LLMNR and mDNS messages as text.
 
-use crate::{DnsBody, DnsMessage, DnsName, DnsStatus, LLMNR_PORT, MDNS_PORT, PORT};
+use crate::DnsStatus::{Done, NoSuchName};
+use crate::{DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, PORT};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::hash_bytes;
 use winstorm_scenario::Plan;
@@ -9,42 +10,35 @@ use winstorm_sim::net::PacketHeader;
 
 pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     let ports = [(PORT, "DNS"), (LLMNR_PORT, "LLMNR"), (MDNS_PORT, "mDNS")];
-    let (_, by) = ports.into_iter().find(|(port, _)| header.has_port(*port))?;
+    let (_, protocol) = ports.into_iter().find(|(port, _)| header.has_port(*port))?;
     let DnsMessage { id, name, body } = DnsMessage::decode(payload)?;
+    let list = |addresses: &[std::net::Ipv4Addr]| abbreviate_list(addresses.iter());
     let (label, description) = match &body {
         DnsBody::Query => ("query", format!("a query for {name}")),
-        DnsBody::Answer(answer) => match answer.status {
-            DnsStatus::Done => (
-                "answer",
-                format!(
-                    "the answer that {name} is at {}",
-                    abbreviate_list(answer.addresses.iter())
-                ),
-            ),
-            DnsStatus::NoSuchName => {
-                ("negative answer", format!("the answer that there is no {name}"))
-            }
-            DnsStatus::Refused | DnsStatus::Failed => {
-                ("failure", format!("a failure to find {name}"))
-            }
-        },
-        DnsBody::Update(addresses, _) => {
-            ("update", format!("an update of {name} to {}", abbreviate_list(addresses.iter())))
+        DnsBody::Answer(DnsAnswer { status: Done, addresses, .. }) => {
+            ("answer", format!("the answer that {name} is at {}", list(addresses)))
         }
-        DnsBody::Updated(DnsStatus::Done) => {
+        DnsBody::Answer(DnsAnswer { status: NoSuchName, .. }) => {
+            ("negative answer", format!("the answer that there is no {name}"))
+        }
+        DnsBody::Answer(_) => ("failure", format!("a failure to find {name}")),
+        DnsBody::Update(addresses, _) => {
+            ("update", format!("an update of {name} to {}", list(addresses)))
+        }
+        DnsBody::Updated(Done) => {
             ("confirmation", format!("a confirmation of an update in {name}"))
         }
         DnsBody::Updated(_) => ("refusal", format!("a refusal of an update in {name}")),
     };
-    let asker = if matches!(body, DnsBody::Query | DnsBody::Update(..)) {
-        header.source
-    } else {
-        header.destination
-    };
+    let is_request = matches!(body, DnsBody::Query | DnsBody::Update(..));
+    let client = if is_request { header.source } else { header.destination };
     Some(PacketDescription {
         about: about(&name),
-        transaction: Some(hash_bytes(format!("{asker} {id}").as_bytes())),
-        ..PacketDescription::new(format!("{by} {label}"), format!("{description} ({by})"))
+        transaction: Some(hash_bytes(format!("{client} {id}").as_bytes())),
+        ..PacketDescription::new(
+            format!("{protocol} {label}"),
+            format!("{description} ({protocol})"),
+        )
     })
 }
 

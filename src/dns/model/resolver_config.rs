@@ -9,6 +9,11 @@ use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::parameters::Setting;
 use winstorm_scenario::{HostProfile, HostRef, PlanBuilder};
 
+/// Keys that have an effect only if the host has a DNS server.
+const SERVER_KEYS: [&str; 6] =
+    ["domain", "search", "head_start", "cache_life", "negative_cache_life", "asks_bare_name"];
+
+/// Parses a DNS name, or reports an error at `span`.
 pub(super) fn dns_name(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Option<DnsName> {
     text.parse::<DnsName>().map_err(|why| builder.report_error(span, why.to_string())).ok()
 }
@@ -41,17 +46,14 @@ pub(super) fn read_resolver(
         table.get("order").map_or(profile.order, |node| read_order(builder, node, false));
     profile.smb_order =
         table.get("smb_order").map_or(profile.smb_order, |node| read_order(builder, node, true));
-    for (key, source, is_on) in [
-        ("llmnr", NameSource::Llmnr, &mut profile.llmnr),
-        ("mdns", NameSource::Mdns, &mut profile.mdns),
-    ] {
-        let written = ["order", "smb_order"]
-            .into_iter()
-            .flat_map(|key| table.items(key))
-            .flat_map(Item::items);
-        *is_on |=
-            table.get(key).is_none() && written.filter_map(NameSource::read).any(|it| it == source);
-    }
+    // Naming a multicast source in a lookup order enables it, unless its own key is set.
+    let enables = |key, source| {
+        let stages = table.items("order").iter().chain(table.items("smb_order"));
+        let mut named = stages.flat_map(Item::items).filter_map(NameSource::read);
+        table.get(key).is_none() && named.any(|it| it == source)
+    };
+    profile.llmnr |= enables("llmnr", NameSource::Llmnr);
+    profile.mdns |= enables("mdns", NameSource::Mdns);
     let mut name = |node: &Item| dns_name(builder, node.text()?, node.span);
     let config = ResolverConfig {
         domain: table.get("domain").and_then(&mut name),
@@ -66,36 +68,32 @@ pub(super) fn read_resolver(
 }
 
 fn read_order(builder: &mut PlanBuilder<'_>, node: &Item, is_smb: bool) -> SourceOrder {
-    let context = |node: &Item| {
+    let read_stage = |node: &Item| {
         let sources = Vec::from_iter(node.items().iter().filter_map(NameSource::read));
         if sources.contains(&NameSource::Sockets) && (!is_smb || sources.len() > 1) {
-            builder.report_error(
-                node.span,
-                "`sockets` stands for all of `order`: it can only be a stage of `smb_order`",
-            );
+            let message =
+                "`sockets` stands for all of `order`: it can only be a stage of `smb_order`";
+            builder.report_error(node.span, message);
         }
         sources
     };
-    node.items().iter().map(context).collect()
+    node.items().iter().map(read_stage).collect()
 }
 
 fn hosts_file(builder: &mut PlanBuilder<'_>, lines: &[Item]) -> BTreeMap<DnsName, Ipv4Addr> {
     let mut names = BTreeMap::new();
     for line in lines {
         let text = line.text().and_then(|text| text.split('#').next()).unwrap_or_default();
-        let words = Vec::from_iter(text.split_whitespace());
-        match words.split_first().map(|(first, rest)| (first.parse(), rest)) {
-            None => {}
-            Some((Ok(address), rest @ [_, ..])) => {
-                for name in rest.iter().filter_map(|word| dns_name(builder, word, line.span)) {
-                    names.entry(name).or_insert(address);
-                }
+        let mut words = text.split_whitespace().peekable();
+        // Skip blank lines and comments.
+        let Some(first) = words.next() else { continue };
+        if let (Ok(address), Some(_)) = (first.parse(), words.peek()) {
+            for name in words.filter_map(|word| dns_name(builder, word, line.span)) {
+                names.entry(name).or_insert(address);
             }
-            Some(_) => builder.out.refuse(
-                line.span,
-                "this is no line of a hosts file",
-                "write \"10.0.0.9 files\"",
-            ),
+        } else {
+            let hint = "write \"10.0.0.9 files\"";
+            builder.out.refuse(line.span, "this is no line of a hosts file", hint);
         }
     }
     names
@@ -107,32 +105,24 @@ fn warn_unused_resolver_keys(
     config: &ResolverConfig,
     table: &Table,
 ) {
-    let (profile, has_lease) =
-        (&config.profile, builder.plan.hosts[host.index()].address.is_unspecified());
-    let of_servers =
-        ["domain", "search", "head_start", "cache_life", "negative_cache_life", "asks_bare_name"];
-    let has_suffix = config.domain.is_some() || !config.search.is_empty() || profile.asks_bare_name;
-    let needs: [(bool, &[&str], &str); 5] = [
-        (has_lease || !config.servers.is_empty(), &of_servers, "it has no DNS server"),
-        (
-            has_lease || has_suffix,
-            &["servers"],
-            "without `domain` or `search` no short name is asked there",
-        ),
-        (
-            has_lease || config.domain.is_some() || !profile.register,
-            &["register"],
-            "it has no `domain`",
-        ),
-        (config.search.is_empty(), &["devolution"], "`search` takes its place"),
-        (
-            profile.llmnr || profile.mdns,
-            &["multicast_tries", "multicast_timeout"],
-            "it has neither LLMNR nor mDNS",
-        ),
-    ];
-    for (_, keys, why) in needs.into_iter().filter(|(has, ..)| !has) {
-        keys.iter().for_each(|key| builder.warn_no_effect(table, key, why));
+    let ResolverConfig { profile, servers, domain, search, .. } = config;
+    let has_lease = builder.plan.hosts[host.index()].address.is_unspecified();
+    let mut warn =
+        |keys: &[&str], why| keys.iter().for_each(|key| builder.warn_no_effect(table, key, why));
+    if !has_lease && servers.is_empty() {
+        warn(&SERVER_KEYS, "it has no DNS server");
+    }
+    if !has_lease && domain.is_none() && search.is_empty() && !profile.asks_bare_name {
+        warn(&["servers"], "without `domain` or `search` no short name is asked there");
+    }
+    if !has_lease && domain.is_none() && profile.register {
+        warn(&["register"], "it has no `domain`");
+    }
+    if !search.is_empty() {
+        warn(&["devolution"], "`search` takes its place");
+    }
+    if !profile.llmnr && !profile.mdns {
+        warn(&["multicast_tries", "multicast_timeout"], "it has neither LLMNR nor mDNS");
     }
 }
 

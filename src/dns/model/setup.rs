@@ -5,7 +5,7 @@ use super::keywords::KEYS;
 use super::plan::DnsPlanExt;
 use super::resolver_config::read_resolver;
 use super::server::DnsService;
-use super::zones::{dns_server, names_defined_by, note_aliases, short_names};
+use super::zones::{declare_aliases, dns_server, names_defined_by, short_names};
 use crate::{DnsName, DnsServerConfig, NameSource, ResolverConfig, Zone};
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
@@ -13,7 +13,6 @@ use winstorm_base::keyword_of;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::possible_holders::Assignee;
 use winstorm_scenario::grammar::ContributedKeys;
-
 use winstorm_scenario::{
     Describer, ExplainSections, HostRef, Plan, PlanBuilder, ReadPass, Setup, WorldBuilder,
     WorldPlan,
@@ -36,9 +35,9 @@ impl Setup for DnsSetup {
                 let config = Arc::new(read_resolver(builder, host, table.inner("dns")));
                 builder.plan.set_part_of_group(host, config);
                 builder.plan.set_part_of_group(host, super::client::HOOK);
-                let (group, is_mute) =
-                    (builder.plan.hosts[host.index()].group, builder.plan.nbt_of(host).is_none());
-                builder.plan.groups[group.index()].are_clients |= is_mute;
+                // A host with NetBT already counts as a client.
+                let group = builder.plan.hosts[host.index()].group.index();
+                builder.plan.groups[group].are_clients |= builder.plan.nbt_of(host).is_none();
             }
             if let Some(node) = table.get("dns_server") {
                 let config = dns_server(builder, host, node);
@@ -57,38 +56,32 @@ impl Setup for DnsSetup {
         let (describer, mut servers, mut resolvers) = (Describer { plan }, Vec::new(), Vec::new());
         for (host, hosts) in plan.by_group() {
             let who = if let [one] = hosts { &one.name } else { &plan.group_of(host).template };
-            servers.extend(
-                plan.dns_server_of(host)
-                    .map(|it| vec![who.clone(), describe_server(&describer, it)]),
-            );
-            resolvers.extend(
-                plan.resolver_of(host)
-                    .map(|it| vec![who.clone(), describe_resolver(&describer, it)]),
-            );
+            let row = |description| vec![who.clone(), description];
+            servers.extend(plan.dns_server_of(host).map(|it| row(describe_server(&describer, it))));
+            resolvers
+                .extend(plan.resolver_of(host).map(|it| row(describe_resolver(&describer, it))));
         }
         text.after_hosts.extend([("DNS servers", servers), ("resolvers", resolvers)]);
     }
 
-    fn install(&self, raw: &mut WorldBuilder<'_>) -> Result<(), NameError> {
-        for (host, own) in raw.plan.host_refs().zip(&raw.plan.hosts) {
-            if let Some(config) = raw.plan.dns_server_of(host) {
-                raw.world.add_service(
-                    host.id(),
-                    Box::new(DnsService::new(with_replicas(raw.plan, host, config))),
-                );
+    fn install(&self, builder: &mut WorldBuilder<'_>) -> Result<(), NameError> {
+        for (host, own) in builder.plan.host_refs().zip(&builder.plan.hosts) {
+            if let Some(config) = builder.plan.dns_server_of(host) {
+                let server = DnsService::new(with_replicas(builder.plan, host, config));
+                builder.world.add_service(host.id(), Box::new(server));
             }
-            if let Some(config) = raw.plan.resolver_of(host) {
-                open_ports(raw.world);
-                raw.world.add_service(
-                    host.id(),
-                    Box::new(ResolverService::new(config.clone(), &own.computer)),
-                );
+            if let Some(config) = builder.plan.resolver_of(host) {
+                open_ports(builder.world);
+                let resolver = ResolverService::new(config.clone(), &own.computer);
+                builder.world.add_service(host.id(), Box::new(resolver));
             }
         }
         Ok(())
     }
 }
 
+/// Returns `config` with the replicas of each zone filled in: the other servers that accept
+/// updates for a zone of the same name.
 fn with_replicas(plan: &WorldPlan, host: HostRef, config: &DnsServerConfig) -> DnsServerConfig {
     let mut config = config.clone();
     for zone in &mut config.zones {
@@ -106,32 +99,29 @@ fn with_replicas(plan: &WorldPlan, host: HostRef, config: &DnsServerConfig) -> D
 /// records, hosts files, and hosts without NetBIOS. The oracles use these names to judge whether a
 /// lookup returned the right address.
 fn declare_dns_names(plan: &mut WorldPlan) {
-    let mut given = Vec::new();
+    let mut names = Vec::new();
     for (first, hosts) in plan.by_group() {
         if let Some(config) = plan.dns_server_of(first) {
             let all = config.zones.iter().map(|zone| &zone.records).chain([&config.global_names]);
-            given.extend(all.flat_map(|records| names_defined_by(plan, records)));
+            names.extend(all.flat_map(|records| names_defined_by(plan, records)));
         }
         let Some(config) = plan.resolver_of(first) else { continue };
-        given.extend(
-            config
-                .hosts_file
-                .iter()
-                .flat_map(|(name, &at)| short_names(plan, name.as_str(), Assignee::Address(at))),
-        );
+        for (name, &address) in &config.hosts_file {
+            names.extend(short_names(plan, name.as_str(), Assignee::Address(address)));
+        }
         if plan.nbt_of(first).is_none() {
-            given.extend((first.0..).zip(hosts).flat_map(|(host, own)| {
+            names.extend((first.0..).zip(hosts).flat_map(|(host, own)| {
                 short_names(plan, &own.computer, Assignee::Host(HostRef(host)))
             }));
         }
     }
-    note_aliases(plan, &given);
-    plan.parts.of_mut().append(&mut given);
+    declare_aliases(plan, &names);
+    plan.parts.of_mut().append(&mut names);
 }
 
 fn describe_server(describer: &Describer<'_>, config: &DnsServerConfig) -> String {
-    let asks = |what: &str, whom: &[_]| {
-        (!whom.is_empty()).then(|| format!("asks {what}{}", describer.addresses(whom)))
+    let asks = |what: &str, servers: &[_]| {
+        (!servers.is_empty()).then(|| format!("asks {what}{}", describer.addresses(servers)))
     };
     let zone = |zone: &Zone| {
         let own = [
@@ -144,29 +134,20 @@ fn describe_server(describer: &Describer<'_>, config: &DnsServerConfig) -> Strin
     };
     let global = Some(config.global_names.len() as u64).filter(|&count| count > 0);
     let global = global.map(|count| format!("GlobalNames: {}", pluralize(count, "record")));
-    Vec::from_iter(
-        config
-            .zones
-            .iter()
-            .map(zone)
-            .chain(global)
-            .chain(asks("for other names ", &config.forwarders)),
-    )
-    .join("\n")
+    let forwarders = asks("for other names ", &config.forwarders);
+    Vec::from_iter(config.zones.iter().map(zone).chain(global).chain(forwarders)).join("\n")
 }
 
 fn describe_resolver(describer: &Describer<'_>, config: &ResolverConfig) -> String {
-    let context =
-        |context: Vec<NameSource>| Vec::from_iter(context.into_iter().map(keyword_of)).join(" + ");
+    let stage =
+        |stage: Vec<NameSource>| Vec::from_iter(stage.into_iter().map(keyword_of)).join(" + ");
     let order =
-        |is_smb| Vec::from_iter(config.profile.stages(is_smb).into_iter().map(context)).join(", ");
+        |is_smb| Vec::from_iter(config.profile.stages(is_smb).into_iter().map(stage)).join(", ");
     let list = |names: &[DnsName]| Vec::from_iter(names.iter().map(DnsName::as_str)).join(", ");
+    let domain_label = if config.profile.register { "registers in" } else { "domain" };
     let lines = [
         ("servers", describer.addresses(&config.servers)),
-        (
-            if config.profile.register { "registers in" } else { "domain" },
-            list(config.domain.as_slice()),
-        ),
+        (domain_label, list(config.domain.as_slice())),
         ("searches", list(&config.search)),
         ("hosts file:", list(&Vec::from_iter(config.hosts_file.keys().cloned()))),
         ("socket programs:", order(false)),

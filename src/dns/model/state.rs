@@ -5,6 +5,7 @@ use super::client::ResolverService;
 use super::plan::DnsPlanExt;
 use super::server::DnsService;
 use super::zones::describe_record;
+use crate::DnsServerConfig;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::HostView;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
@@ -15,30 +16,24 @@ const SETTINGS: StateTableHeader = ("resolver", &["DNS servers", "suffixes"]);
 const CACHED: StateTableHeader = ("DNS cache", &["name", "addresses", "expires"]);
 
 pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
-    let host = Some(view.host()).filter(|host| host.is_up());
-    if let Some(config) = host.and_then(|host| Some(&host.service::<DnsService>()?.machine.config))
-    {
-        for (name, data) in
-            config.zones.iter().flat_map(|zone| &zone.records).chain(&config.global_names)
-        {
+    let host = view.host();
+    if !host.is_up() {
+        return;
+    }
+    if let Some(server) = host.service::<DnsService>() {
+        let DnsServerConfig { zones, global_names, .. } = &server.machine.config;
+        for (name, data) in zones.iter().flat_map(|zone| &zone.records).chain(global_names) {
             out.row(RECORDS, &[name, &describe_record(data)]);
         }
     }
-    if let Some(resolver) = host.and_then(|host| Some(&host.service::<ResolverService>()?.machine))
-    {
-        let (servers, suffixes) = resolver.settings();
-        out.row(
-            SETTINGS,
-            &[
-                &abbreviate_list(servers.iter().map(|&it| view.describe_address(it))),
-                &abbreviate_list(suffixes.iter()),
-            ],
-        );
-        for (name, (until, answer)) in resolver.cached(view.at) {
-            let found = if answer.addresses.is_empty() {
-                "no such name".into()
-            } else {
-                abbreviate_list(answer.addresses.iter())
+    if let Some(resolver) = host.service::<ResolverService>() {
+        let state = &resolver.machine.state;
+        let servers = abbreviate_list(state.servers().iter().map(|&it| view.describe_address(it)));
+        out.row(SETTINGS, &[&servers, &abbreviate_list(state.suffixes().iter())]);
+        for (name, (until, answer)) in state.cache.iter(view.at) {
+            let found = match &answer.addresses[..] {
+                [] => "no such name".into(),
+                addresses => abbreviate_list(addresses.iter()),
             };
             out.row(CACHED, &[name, &found, &view.describe_time(*until)]);
         }

@@ -41,10 +41,9 @@ pub(super) fn dns_server(
     {
         builder.report_error(node.span, "a DNS server needs an address of its own");
     }
-    table
-        .key_span("global_names")
-        .into_iter()
-        .for_each(|span| needs_global_names(builder, host, span));
+    if let Some(span) = table.key_span("global_names") {
+        needs_global_names(builder, host, span);
+    }
     let mut zones: Vec<Zone> = Vec::new();
     for node in table.items("zones") {
         match read_zone(builder, host, node.keys()) {
@@ -56,20 +55,14 @@ pub(super) fn dns_server(
         }
     }
     if table.items("zones").is_empty() {
-        builder.warn_no_effect(
-            table,
-            "global_names",
-            "it is asked only for names in the server's own zones",
-        );
+        let why = "it is asked only for names in the server's own zones";
+        builder.warn_no_effect(table, "global_names", why);
     }
     DnsServerConfig {
         code_page: builder.plan.code_page,
         zones,
         forwarders: dns_addresses(builder, table.items("forwarders")),
-        global_names: merged(
-            ZoneRecords::new(),
-            read_records(builder, table.inner("global_names"), None),
-        ),
+        global_names: without_deleted(read_records(builder, table.inner("global_names"), None)),
         global_names_first: table.switch("global_names_first").unwrap_or(true),
         block_updates: table.switch("block_updates").unwrap_or(true),
     }
@@ -78,30 +71,23 @@ pub(super) fn dns_server(
 fn needs_global_names(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) {
     let version = builder.plan.group_of(host).profile;
     if !matches!(version, HostProfile::Later(_)) {
-        builder.out.refuse(
-            span,
-            format!("{version} has no GlobalNames zone"),
-            "it came with Server 2008 (cc731744)",
-        );
+        let message = format!("{version} has no GlobalNames zone");
+        builder.out.refuse(span, message, "it came with Server 2008 (cc731744)");
     }
 }
 
 fn read_zone(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) -> Option<Zone> {
     let mut zone = Zone::new(dns_name(builder, table.text("name")?, table.span("name"))?);
     if is_global(&zone.name) {
-        builder.out.refuse(
-            table.span("name"),
-            "GlobalNames is no zone like others",
-            "write `global_names` beside `zones`",
-        );
+        let hint = "write `global_names` beside `zones`";
+        builder.out.refuse(table.span("name"), "GlobalNames is no zone like others", hint);
     }
     let takes_updates = builder.plan.group_of(host).profile >= HostProfile::W2k;
     if table.is_on("dynamic_update") && !takes_updates {
         builder.report_error(table.span("dynamic_update"), "dynamic update came with Windows 2000");
     }
     zone.dynamic_update = table.switch("dynamic_update").unwrap_or(takes_updates);
-    zone.records =
-        merged(ZoneRecords::new(), read_records(builder, table.inner("records"), Some(&zone.name)));
+    zone.records = without_deleted(read_records(builder, table.inner("records"), Some(&zone.name)));
     zone.ttl = table.value("ttl").unwrap_or(zone.ttl);
     zone.forwarders = dns_addresses(builder, table.items("forwarders"));
     zone.wins.servers = builder.addresses_of(table.items("wins"));
@@ -110,11 +96,10 @@ fn read_zone(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) -> Opt
     for key in ["wins_timeout", "wins_cache"].into_iter().filter(|_| table.get("wins").is_none()) {
         builder.warn_no_effect(table, key, "the zone has no `wins`");
     }
-    for key in ["records", "wins", "ttl", "dynamic_update"]
-        .into_iter()
-        .filter(|_| !zone.forwarders.is_empty())
-    {
-        builder.warn_no_effect(table, key, "the zone is at its `forwarders`");
+    if !zone.forwarders.is_empty() {
+        for key in ["records", "wins", "ttl", "dynamic_update"] {
+            builder.warn_no_effect(table, key, "the zone is at its `forwarders`");
+        }
     }
     Some(zone)
 }
@@ -126,10 +111,9 @@ fn read_records(
     table: &Table,
     zone: Option<&DnsName>,
 ) -> ZoneRecords {
-    let whole = |name: DnsName| {
-        zone.filter(|zone| !name.is_in(zone))
-            .and_then(|zone| name.with_suffix(zone))
-            .unwrap_or(name)
+    let qualify = |name: DnsName| {
+        let suffix = zone.filter(|zone| !name.is_in(zone));
+        suffix.and_then(|suffix| name.with_suffix(suffix)).unwrap_or(name)
     };
     let mut records = ZoneRecords::new();
     for entry in &table.entries {
@@ -145,15 +129,13 @@ fn read_records(
             Some(text) => {
                 let Some(to) = dns_name(builder, text, node.span) else { continue };
                 if !text.contains(char::is_alphabetic) || zone.is_none() && to.is_short() {
-                    builder.report_error(
-                        node.span,
-                        format!("`{text}` is neither an address nor a whole name"),
-                    );
+                    let message = format!("`{text}` is neither an address nor a whole name");
+                    builder.report_error(node.span, message);
                 }
-                ZoneData::Alias(if to.is_short() { whole(to) } else { to })
+                ZoneData::Alias(if to.is_short() { qualify(to) } else { to })
             }
         };
-        if records.insert(whole(name), data).is_some() {
+        if records.insert(qualify(name), data).is_some() {
             builder.report_error(entry.key_span, "this name has a record already");
         }
     }
@@ -164,9 +146,8 @@ fn is_global(zone: &DnsName) -> bool {
     zone.as_str() == "globalnames"
 }
 
-/// Returns `records` with `changes` applied. A record with no addresses is deleted.
-fn merged(mut records: ZoneRecords, changes: ZoneRecords) -> ZoneRecords {
-    records.extend(changes);
+/// Removes the records that have no addresses, which is how a scenario deletes a record.
+fn without_deleted(mut records: ZoneRecords) -> ZoneRecords {
     records.retain(|_, data| *data != ZoneData::Addresses(Vec::new()));
     records
 }
@@ -191,9 +172,8 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     }
     let records = read_records(builder, table.inner("records"), zone.as_ref());
     let wins = table.get("wins").map(|node| builder.addresses_of(node.items()));
-    let mut changes = Vec::from_iter(
-        records.iter().map(|(name, data)| format!("{name} {}", describe_record(data))),
-    );
+    let describe = |(name, data)| format!("{name} {}", describe_record(data));
+    let mut changes = Vec::from_iter(records.iter().map(describe));
     match &wins {
         Some(_) if zone.is_none() => {
             builder.report_error(table.span("wins"), "GlobalNames has no WINS record")
@@ -202,18 +182,17 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         Some(all) => {
             changes.push(format!("a WINS record for {}", builder.describer().addresses(all)))
         }
-        None if table.get("records").is_none() => builder.out.refuse(
-            table.span("zone"),
-            "this changes nothing",
-            "add `records` or `wins`",
-        ),
+        None if table.get("records").is_none() => {
+            let hint = "add `records` or `wins`";
+            builder.out.refuse(table.span("zone"), "this changes nothing", hint);
+        }
         None => {}
     }
     let changes = abbreviate_list(changes.iter());
     let description =
         format!("{}: zone {}: {changes}", builder.describer().hosts(&servers), table.text("zone")?);
-    let given = names_defined_by(&builder.plan, &records);
-    note_aliases(&mut builder.plan, &given);
+    let names = names_defined_by(&builder.plan, &records);
+    declare_aliases(&mut builder.plan, &names);
     let step = Step::at_each(&servers, description, unavailable_reason, move |host, context| {
         let change = |config: &mut DnsServerConfig| {
             let own = match config.zones.iter_mut().find(|own| Some(&own.name) == zone.as_ref()) {
@@ -223,7 +202,8 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
                 }
                 None => &mut config.global_names,
             };
-            *own = merged(std::mem::take(own), records.clone());
+            own.extend(records.clone());
+            *own = without_deleted(std::mem::take(own));
         };
         if unavailable_reason(host, context.world).is_none() {
             context.world.with(host.id(), context.sched, |it: &mut DnsService, _| {
@@ -231,7 +211,7 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
             });
         }
     });
-    Some(given.into_iter().fold(step, Step::with_fact))
+    Some(names.into_iter().fold(step, Step::with_fact))
 }
 
 /// Describes a DNS record with a phrase that can follow the record's name, such as `is at 10.1.0.5`
@@ -256,7 +236,7 @@ pub(super) fn names_defined_by(plan: &WorldPlan, records: &ZoneRecords) -> Vec<N
     let find = |name: &DnsName| {
         records.get(name).or_else(|| zones.iter().find_map(|zone| zone.records.get(name)))
     };
-    let mut given = Vec::new();
+    let mut names = Vec::new();
     for (name, data) in records {
         let chain = std::iter::successors(Some(data), |data| {
             if let ZoneData::Alias(to) = data { find(to) } else { None }
@@ -267,27 +247,22 @@ pub(super) fn names_defined_by(plan: &WorldPlan, records: &ZoneRecords) -> Vec<N
             }
             ZoneData::Alias(to) => {
                 let computer = to.first_label().as_str().to_uppercase();
-                Vec::from_iter(
-                    plan.host_refs()
-                        .filter(|it| plan.hosts[it.index()].computer == computer)
-                        .map(Assignee::Host),
-                )
+                let is_target = |it: &HostRef| plan.hosts[it.index()].computer == computer;
+                Vec::from_iter(plan.host_refs().filter(is_target).map(Assignee::Host))
             }
         };
-        given.extend(
-            holders
-                .into_iter()
-                .flat_map(|holder| short_names(plan, name.first_label().as_str(), holder)),
-        );
+        for holder in holders {
+            names.extend(short_names(plan, name.first_label().as_str(), holder));
+        }
     }
-    given
+    names
 }
 
-/// Records in the plan each name in `given` that DNS assigns to a host, as an alias of that host.
+/// Records in the plan each name in `names` that DNS assigns to a host, as an alias of that host.
 /// The plan needs these entries because such names do not appear in any host's NetBT name table.
-pub(super) fn note_aliases(plan: &mut WorldPlan, given: &[NameAssignment]) {
-    plan.parts.of_mut().extend(given.iter().filter_map(|given| match given.holder {
-        Assignee::Host(host) => Some(NetbiosAlias(given.name, host)),
+pub(super) fn declare_aliases(plan: &mut WorldPlan, names: &[NameAssignment]) {
+    plan.parts.of_mut().extend(names.iter().filter_map(|names| match names.holder {
+        Assignee::Host(host) => Some(NetbiosAlias(names.name, host)),
         Assignee::Address(_) => None,
     }));
 }

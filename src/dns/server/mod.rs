@@ -8,14 +8,15 @@ pub use zone::{DnsServerConfig, WinsLookup, Zone, ZoneData};
 
 use super::cache::AnswerCache;
 use super::{DnsAnswer, DnsBody, DnsMessage, DnsName, DnsStatus, PORT};
-use pending::{PendingUpstreamRequest, UpstreamKind, WaitingRequest};
+use pending::{ClientRequest, Upstream, UpstreamKind};
 use replicas::ReplicaBacklog;
-use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, Machine, Now, Outbox, SimDuration, SimTime};
 use winstorm_wire::name_service::{NamePacket, Opcode, Rcode};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix, name_service};
-use zone::{AnswerLocation, ttl_seconds};
+use zone::{Authority, Source, ttl_seconds};
 
 /// How long to wait for a forwarder's response (ForwardingTimeout).
 const FORWARDER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
@@ -61,7 +62,7 @@ pub struct DnsServer {
     /// The current zones and settings. An administrator may change them while the server runs.
     pub config: DnsServerConfig,
     cache: AnswerCache,
-    pending: BTreeMap<u16, PendingUpstreamRequest>,
+    pending: BTreeMap<u16, Upstream>,
     backlogs: BTreeMap<Ipv4Addr, ReplicaBacklog>,
     last_id: u16,
 }
@@ -69,13 +70,8 @@ pub struct DnsServer {
 impl DnsServer {
     /// Creates a server with the given zones and settings.
     pub fn new(config: DnsServerConfig) -> DnsServer {
-        DnsServer {
-            config,
-            cache: AnswerCache::default(),
-            pending: BTreeMap::new(),
-            backlogs: BTreeMap::new(),
-            last_id: 0,
-        }
+        let (cache, pending, backlogs) = Default::default();
+        DnsServer { config, cache, pending, backlogs, last_id: 0 }
     }
 
     /// Clears the cache and the pending requests, as a restart does. Zones and updates queued for
@@ -84,104 +80,77 @@ impl DnsServer {
         (self.cache, self.pending) = Default::default();
     }
 
-    fn query(&mut self, mut asker: WaitingRequest, now: SimTime, out: &mut DnsOut) {
-        let name = asker.aliases.last().unwrap_or(&asker.name).clone();
-        let (kind, servers, timeout) = match self.config.find(&name, !asker.aliases.is_empty()) {
-            AnswerLocation::Local(answer) => return reply(asker, DnsBody::Answer(answer), out),
-            AnswerLocation::Alias(to) if asker.aliases.len() < ALIASES_MAX => {
-                asker.aliases.push(to.clone());
-                return self.query(asker, now, out);
+    fn query(&mut self, mut client: ClientRequest, now: SimTime, out: &mut DnsOut) {
+        let name = client.aliases.last().unwrap_or(&client.name).clone();
+        let no_such_name = |ttl| DnsAnswer::of(Vec::new(), ttl);
+        let (kind, servers, timeout) = match self.config.find(&name, !client.aliases.is_empty()) {
+            Source::Local(found) => return answer(client, found, out),
+            Source::Alias(to) if client.aliases.len() < ALIASES_MAX => {
+                client.aliases.push(to.clone());
+                return self.query(client, now, out);
             }
-            AnswerLocation::Alias(_) => {
-                return reply(asker, DnsBody::Answer(DnsAnswer::failed()), out);
-            }
-            AnswerLocation::Wins(Zone { wins, ttl, .. }) => {
+            Source::Alias(_) => return answer(client, DnsAnswer::failed(), out),
+            Source::Wins(Zone { wins, ttl, .. }) => {
+                let (ttl, negative_ttl) = (ttl_seconds(wins.cache), ttl_seconds(*ttl));
+                let (label, page) = (name.first_label(), self.config.code_page);
                 // WINS is queried for the workstation name, not the server name (Q173161).
-                let Ok(name) = NetbiosName::new_in(
-                    name.first_label().as_str(),
-                    Suffix::WORKSTATION,
-                    self.config.code_page,
-                ) else {
-                    return reply(
-                        asker,
-                        DnsBody::Answer(DnsAnswer::of(Vec::new(), ttl_seconds(*ttl))),
-                        out,
-                    );
+                let Ok(name) = NetbiosName::new_in(label.as_str(), Suffix::WORKSTATION, page)
+                else {
+                    return answer(client, no_such_name(negative_ttl), out);
                 };
-                let kind = UpstreamKind::Wins {
-                    name,
-                    ttl: ttl_seconds(wins.cache),
-                    negative_ttl: ttl_seconds(*ttl),
-                };
-                (kind, wins.servers.clone(), wins.timeout)
+                let kind = UpstreamKind::Wins { name, ttl, negative_ttl };
+                (kind, wins.servers.clone().into(), wins.timeout)
             }
-            AnswerLocation::Forwarders(all) => (
-                UpstreamKind::Forward(DnsBody::Query),
-                eligible_forwarders(all, &asker),
-                FORWARDER_TIMEOUT,
-            ),
+            Source::Forwarders(all) => {
+                let servers = eligible_forwarders(all, &client);
+                (UpstreamKind::Forward(DnsBody::Query), servers, FORWARDER_TIMEOUT)
+            }
         };
-        let nobody = servers.is_empty().then(|| DnsAnswer::of(Vec::new(), 0));
-        match self.cache.get(&name, now).or(nobody) {
-            Some(answer) => reply(asker, DnsBody::Answer(answer), out),
-            None => self.start_upstream_request(
-                PendingUpstreamRequest {
-                    name,
-                    kind,
-                    servers: servers.into(),
-                    timeout,
-                    due: now,
-                    waiting: vec![asker],
-                },
-                now,
-                out,
-            ),
+        match self.cache.get(&name, now) {
+            Some(cached) => answer(client, cached, out),
+            None if servers.is_empty() => answer(client, no_such_name(0), out),
+            None => {
+                let waiting = vec![client];
+                self.start(Upstream { name, kind, servers, timeout, due: now, waiting }, now, out);
+            }
         }
     }
 
     fn update(
         &mut self,
-        asker: WaitingRequest,
+        client: ClientRequest,
         addresses: Vec<Ipv4Addr>,
         ttl: u32,
         now: SimTime,
         out: &mut DnsOut,
     ) {
-        let (name, update) = (asker.name.clone(), DnsBody::Update(addresses.clone(), ttl));
-        let place = match self.config.zone_of(&name).map_err(|all| eligible_forwarders(all, &asker))
-        {
-            Ok(place) => place,
-            Err(servers) if servers.is_empty() => return refuse(asker, "it has no such zone", out),
+        let (name, update) = (client.name.clone(), DnsBody::Update(addresses.clone(), ttl));
+        let index = match self.config.authority(&name) {
+            Authority::Zone(index) => index,
             // A real client finds the zone's server from the SOA record and contacts it directly.
-            Err(servers) => {
-                let (kind, servers, timeout) =
-                    (UpstreamKind::Forward(update), servers.into(), FORWARDER_TIMEOUT);
-                return self.start_upstream_request(
-                    PendingUpstreamRequest {
-                        name,
-                        kind,
-                        servers,
-                        timeout,
-                        due: now,
-                        waiting: vec![asker],
-                    },
-                    now,
-                    out,
-                );
+            Authority::Forwarders(all) => {
+                let servers = eligible_forwarders(all, &client);
+                if servers.is_empty() {
+                    return refuse(client, "it has no such zone", out);
+                }
+                let (kind, timeout) = (UpstreamKind::Forward(update), FORWARDER_TIMEOUT);
+                let request =
+                    Upstream { name, kind, servers, timeout, due: now, waiting: vec![client] };
+                return self.start(request, now, out);
             }
         };
         let is_blocked =
             self.config.block_updates && self.config.global_names.contains_key(&name.first_label());
-        let zone = &mut self.config.zones[place];
-        let is_replica = asker.from.port() == PORT && zone.replicas.contains(asker.from.ip());
+        let zone = &mut self.config.zones[index];
+        let is_replica = client.from.port() == PORT && zone.replicas.contains(client.from.ip());
         match zone.records.get(&name) {
-            _ if !zone.dynamic_update => return refuse(asker, "the zone takes no updates", out),
+            _ if !zone.dynamic_update => return refuse(client, "the zone takes no updates", out),
             _ if is_blocked && !is_replica => {
-                return refuse(asker, "GlobalNames has that name", out);
+                return refuse(client, "GlobalNames has that name", out);
             }
-            Some(ZoneData::Alias(_)) => return refuse(asker, "it is an alias", out),
+            Some(ZoneData::Alias(_)) => return refuse(client, "it is an alias", out),
             None if zone.records.len() >= RECORDS_MAX => {
-                return refuse(asker, "the zone is full", out);
+                return refuse(client, "the zone is full", out);
             }
             _ => zone.records.insert(name.clone(), ZoneData::Registered(addresses, ttl)),
         };
@@ -191,142 +160,99 @@ impl DnsServer {
                 .for_each(|&replica| self.backlogs.entry(replica).or_default().add(&name, &update));
             out.push(DnsServerOutput::Observe(name, DnsServerEvent::Updated));
         }
-        reply(asker, DnsBody::Updated(DnsStatus::Done), out);
+        reply(client, DnsBody::Updated(DnsStatus::Done), out);
     }
 
     /// Sends a request to a forwarder or WINS server. If an identical request is already pending,
     /// the waiting clients are added to that request instead.
-    fn start_upstream_request(
-        &mut self,
-        mut errand: PendingUpstreamRequest,
-        now: SimTime,
-        out: &mut DnsOut,
-    ) {
-        if let Some(same) =
-            self.pending.values_mut().find(|it| it.name == errand.name && it.kind == errand.kind)
-        {
-            errand
-                .waiting
-                .retain(|asker| same.waiting.len() < WAITING_MAX && !same.waiting.contains(asker));
-            same.waiting.append(&mut errand.waiting);
+    fn start(&mut self, mut request: Upstream, now: SimTime, out: &mut DnsOut) {
+        let is_same = |it: &&mut Upstream| it.name == request.name && it.kind == request.kind;
+        if let Some(Upstream { waiting, .. }) = self.pending.values_mut().find(is_same) {
+            request.waiting.retain(|it| waiting.len() < WAITING_MAX && !waiting.contains(it));
+            waiting.append(&mut request.waiting);
         } else if self.pending.len() < WAITING_MAX {
             self.last_id = self.last_id.wrapping_add(1);
-            self.send_upstream_request(self.last_id, errand, now, out);
+            self.try_next(self.last_id, request, now, out);
         }
     }
 
     /// Sends a request to the next forwarder or WINS server in its list. If no server is left,
     /// sends a failure or a negative answer to the waiting clients.
-    fn send_upstream_request(
-        &mut self,
-        id: u16,
-        errand: PendingUpstreamRequest,
-        now: SimTime,
-        out: &mut DnsOut,
-    ) {
-        if let Some((to, bytes)) = errand.request(id) {
-            self.pending.insert(id, PendingUpstreamRequest { due: now + errand.timeout, ..errand });
+    fn try_next(&mut self, id: u16, request: Upstream, now: SimTime, out: &mut DnsOut) {
+        if let Some((to, bytes)) = request.encode(id) {
+            self.pending.insert(id, Upstream { due: now + request.timeout, ..request });
             return send(to, &bytes, out);
         }
-        let body = match errand.kind {
+        let body = match request.kind {
             UpstreamKind::Forward(DnsBody::Query) => DnsBody::Answer(DnsAnswer::failed()),
             UpstreamKind::Forward(_) => DnsBody::Updated(DnsStatus::Failed),
             UpstreamKind::Wins { negative_ttl, .. } => {
-                out.push(DnsServerOutput::Observe(errand.name.clone(), DnsServerEvent::WinsSilent));
+                out.push(DnsServerOutput::Observe(
+                    request.name.clone(),
+                    DnsServerEvent::WinsSilent,
+                ));
                 DnsBody::Answer(DnsAnswer::of(Vec::new(), negative_ttl))
             }
         };
-        self.finish_upstream_request(errand, &body, now, out);
+        self.finish(request, &body, now, out);
     }
 
-    fn finish_upstream_request(
-        &mut self,
-        errand: PendingUpstreamRequest,
-        body: &DnsBody,
-        now: SimTime,
-        out: &mut DnsOut,
-    ) {
+    fn finish(&mut self, request: Upstream, body: &DnsBody, now: SimTime, out: &mut DnsOut) {
         if let DnsBody::Answer(answer @ DnsAnswer { status: DnsStatus::Done, .. }) = body {
-            self.cache.put(&errand.name, answer, SimDuration::MAX, now);
+            self.cache.put(&request.name, answer, SimDuration::MAX, now);
         }
-        errand.waiting.into_iter().for_each(|asker| reply(asker, body.clone(), out));
+        request.waiting.into_iter().for_each(|client| reply(client, body.clone(), out));
     }
 
-    /// Handles a response from WINS.
-    ///
-    /// Returns `None` if the packet does not answer a pending query. The name must match as well as
+    /// Handles a response from WINS, if it answers a pending query. The name must match as well as
     /// the ID (Q197294).
-    fn on_wins_response(
-        &mut self,
-        from: Ipv4Addr,
-        bytes: &[u8],
-        now: SimTime,
-        out: &mut DnsOut,
-    ) -> Option<()> {
-        let packet = NamePacket::decode(bytes)
-            .ok()
-            .filter(|it| it.flags.is_response() && it.opcode() == Opcode::Query)?;
-        let errand =
-            self.pending.get(&packet.id).filter(|errand| errand.servers.front() == Some(&from))?;
-        let UpstreamKind::Wins { name, ttl, negative_ttl } = errand.kind else { return None };
-        let errand =
-            packet.is_about(&name, &ScopeId::none()).then(|| self.pending.remove(&packet.id))??;
-        let entries = packet
-            .answer
-            .iter()
-            .filter(|_| packet.flags.rcode() == Rcode::Ok)
-            .flat_map(|it| it.entries());
-        let addresses =
-            Vec::from_iter(entries.filter(|it| !it.flags.is_group()).map(|it| it.address));
-        out.push(DnsServerOutput::Observe(
-            errand.name.clone(),
-            DnsServerEvent::WinsAnswered(addresses.first().copied()),
-        ));
-        let ttl = if addresses.is_empty() { negative_ttl } else { ttl };
-        self.finish_upstream_request(
-            errand,
-            &DnsBody::Answer(DnsAnswer::of(addresses, ttl)),
-            now,
-            out,
-        );
-        Some(())
+    fn on_wins_response(&mut self, from: Ipv4Addr, bytes: &[u8], now: SimTime, out: &mut DnsOut) {
+        if let Ok(packet) = NamePacket::decode(bytes)
+            && packet.flags.is_response()
+            && packet.opcode() == Opcode::Query
+            && let Entry::Occupied(entry) = self.pending.entry(packet.id)
+            && entry.get().servers.front() == Some(&from)
+            && let UpstreamKind::Wins { name, ttl, negative_ttl } = entry.get().kind
+            && packet.is_about(&name, &ScopeId::none())
+        {
+            let request = entry.remove();
+            let record = packet.answer.iter().filter(|_| packet.flags.rcode() == Rcode::Ok);
+            let unique = record.flat_map(|it| it.entries()).filter(|it| !it.flags.is_group());
+            let addresses = Vec::from_iter(unique.map(|it| it.address));
+            let event = DnsServerEvent::WinsAnswered(addresses.first().copied());
+            out.push(DnsServerOutput::Observe(request.name.clone(), event));
+            let ttl = if addresses.is_empty() { negative_ttl } else { ttl };
+            self.finish(request, &DnsBody::Answer(DnsAnswer::of(addresses, ttl)), now, out);
+        }
     }
 
-    /// Handles a response from another DNS server. Returns `None` if the message does not answer a
-    /// forwarded request.
-    fn on_dns_response(
-        &mut self,
-        from: Ipv4Addr,
-        message: &DnsMessage,
-        now: SimTime,
-        out: &mut DnsOut,
-    ) -> Option<()> {
-        if let (Some(backlog), DnsBody::Updated(_)) = (self.backlogs.get_mut(&from), &message.body)
-        {
-            backlog.acknowledge(message.id);
+    /// Handles a response from another DNS server. Late and unsolicited responses are ignored.
+    fn on_response(&mut self, from: Ipv4Addr, message: DnsMessage, now: SimTime, out: &mut DnsOut) {
+        let DnsMessage { id, name, body } = message;
+        if let (Some(backlog), DnsBody::Updated(_)) = (self.backlogs.get_mut(&from), &body) {
+            backlog.acknowledge(id);
         }
-        let errand = self
-            .pending
-            .get_mut(&message.id)
-            .filter(|errand| errand.servers.front() == Some(&from))?;
-        let is_final = match (&errand.kind, &message.body) {
+        let Entry::Occupied(mut entry) = self.pending.entry(id) else { return };
+        let request = entry.get_mut();
+        let is_final = match (&request.kind, &body) {
+            _ if request.servers.front() != Some(&from) => return,
             (UpstreamKind::Forward(DnsBody::Query), DnsBody::Answer(answer))
-                if errand.name == message.name =>
+                if request.name == name =>
             {
                 answer.is_final()
             }
             (UpstreamKind::Forward(DnsBody::Update(..)), DnsBody::Updated(status)) => {
                 *status != DnsStatus::Failed
             }
-            _ => return None,
+            _ => return,
         };
         if is_final {
-            let errand = self.pending.remove(&message.id)?;
-            self.finish_upstream_request(errand, &message.body, now, out);
+            let request = entry.remove();
+            self.finish(request, &body, now, out);
         } else {
-            errand.due = now;
+            // Move on to the next server at once.
+            request.due = now;
         }
-        Some(())
     }
 }
 
@@ -338,19 +264,15 @@ impl Machine for DnsServer {
         if from.port() == name_service::PORT {
             self.on_wins_response(*from.ip(), bytes, now.time, out);
         } else if let Some(message) = DnsMessage::decode(bytes) {
-            let asker = WaitingRequest {
-                from,
-                id: message.id,
-                name: message.name.clone(),
-                aliases: Vec::new(),
-            };
+            let (id, name) = (message.id, message.name.clone());
+            let client = ClientRequest { from, id, name, aliases: Vec::new() };
             match message.body {
-                DnsBody::Query => self.query(asker, now.time, out),
+                DnsBody::Query => self.query(client, now.time, out),
                 DnsBody::Update(addresses, ttl) => {
-                    self.update(asker, addresses, ttl, now.time, out)
+                    self.update(client, addresses, ttl, now.time, out)
                 }
                 DnsBody::Answer(_) | DnsBody::Updated(_) => {
-                    _ = self.on_dns_response(*from.ip(), &message, now.time, out)
+                    self.on_response(*from.ip(), message, now.time, out)
                 }
             }
         }
@@ -358,11 +280,10 @@ impl Machine for DnsServer {
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut DnsOut) {
-        for (id, mut errand) in
-            Vec::from_iter(self.pending.extract_if(.., |_, errand| errand.due <= now.time))
-        {
-            errand.servers.pop_front();
-            self.send_upstream_request(id, errand, now.time, out);
+        let due = Vec::from_iter(self.pending.extract_if(.., |_, it| it.due <= now.time));
+        for (id, mut request) in due {
+            request.servers.pop_front();
+            self.try_next(id, request, now.time, out);
         }
         for (&replica, backlog) in &mut self.backlogs {
             if let Some(message) = backlog.next(&mut self.last_id, now.time) {
@@ -372,29 +293,30 @@ impl Machine for DnsServer {
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        let pending = self.pending.values().map(|errand| errand.due);
+        let pending = self.pending.values().map(|request| request.due);
         pending.chain(self.backlogs.values().filter_map(ReplicaBacklog::due)).min()
     }
 }
 
-/// Returns `forwarders` without the server that sent the request `asker`. This prevents a loop
+/// Returns `forwarders` without the server that sent the request `client`. This prevents a loop
 /// between two servers that forward to each other.
-fn eligible_forwarders(forwarders: &[Ipv4Addr], asker: &WaitingRequest) -> Vec<Ipv4Addr> {
+fn eligible_forwarders(forwarders: &[Ipv4Addr], client: &ClientRequest) -> VecDeque<Ipv4Addr> {
     let has_asked =
-        |server| asker.aliases.is_empty() && asker.from == SocketAddrV4::new(server, PORT);
+        |server| client.aliases.is_empty() && client.from == SocketAddrV4::new(server, PORT);
     forwarders.iter().copied().filter(|&server| !has_asked(server)).collect()
 }
 
-fn refuse(asker: WaitingRequest, why: &'static str, out: &mut DnsOut) {
-    out.push(DnsServerOutput::Observe(asker.name.clone(), DnsServerEvent::UpdateRefused(why)));
-    reply(asker, DnsBody::Updated(DnsStatus::Refused), out);
+fn refuse(client: ClientRequest, why: &'static str, out: &mut DnsOut) {
+    out.push(DnsServerOutput::Observe(client.name.clone(), DnsServerEvent::UpdateRefused(why)));
+    reply(client, DnsBody::Updated(DnsStatus::Refused), out);
 }
 
-fn reply(
-    WaitingRequest { from, id, mut name, aliases }: WaitingRequest,
-    mut body: DnsBody,
-    out: &mut DnsOut,
-) {
+fn answer(client: ClientRequest, answer: DnsAnswer, out: &mut DnsOut) {
+    reply(client, DnsBody::Answer(answer), out);
+}
+
+fn reply(client: ClientRequest, mut body: DnsBody, out: &mut DnsOut) {
+    let ClientRequest { from, id, mut name, aliases } = client;
     if let DnsBody::Answer(answer) = &mut body {
         answer.aliases.splice(..0, aliases);
         out.push(DnsServerOutput::Observe(name.clone(), DnsServerEvent::Answered(answer.status)));

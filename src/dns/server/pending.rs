@@ -10,7 +10,7 @@ use winstorm_wire::{NetbiosName, ScopeId, name_service};
 
 /// A client request that has not been answered yet.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct WaitingRequest {
+pub(super) struct ClientRequest {
     pub from: SocketAddrV4,
     pub id: u16,
     pub name: DnsName,
@@ -28,21 +28,23 @@ pub(super) enum UpstreamKind {
     Wins { name: NetbiosName, ttl: u32, negative_ttl: u32 },
 }
 
+/// A request to forwarders or WINS servers, with the clients that wait for its answer.
 #[derive(Debug)]
-pub(super) struct PendingUpstreamRequest {
+pub(super) struct Upstream {
     pub name: DnsName,
     pub kind: UpstreamKind,
     /// The servers still to try. The first is the one being queried.
     pub servers: VecDeque<Ipv4Addr>,
     pub timeout: SimDuration,
+    /// The time at which the current server is given up.
     pub due: SimTime,
-    pub waiting: Vec<WaitingRequest>,
+    pub waiting: Vec<ClientRequest>,
 }
 
-impl PendingUpstreamRequest {
+impl Upstream {
     /// Returns the destination and encoded bytes of the next request, or `None` if no server is
     /// left.
-    pub(super) fn request(&self, id: u16) -> Option<(SocketAddrV4, Vec<u8>)> {
+    pub(super) fn encode(&self, id: u16) -> Option<(SocketAddrV4, Vec<u8>)> {
         let (port, bytes) = match &self.kind {
             UpstreamKind::Forward(body) => {
                 (PORT, DnsMessage { id, name: self.name.clone(), body: body.clone() }.encode(false))

@@ -89,26 +89,29 @@ pub struct DnsServerConfig {
 }
 
 /// The source of the answer for a name.
-pub(super) enum AnswerLocation<'a> {
+pub(super) enum Source<'a> {
     Local(DnsAnswer),
     Alias(&'a DnsName),
     Wins(&'a Zone),
     Forwarders(&'a [Ipv4Addr]),
 }
 
+/// The server that holds the records for a name.
+pub(super) enum Authority<'a> {
+    /// This server, in the zone with this index.
+    Zone(usize),
+    /// Another server, which is reached through these forwarders.
+    Forwarders(&'a [Ipv4Addr]),
+}
+
 impl DnsServerConfig {
-    /// Returns the index of the most specific zone that contains `name`.
-    ///
-    /// # Errors
-    ///
-    /// If this server does not hold the records for `name`, returns the forwarders to query
-    /// instead.
-    pub(super) fn zone_of(&self, name: &DnsName) -> Result<usize, &[Ipv4Addr]> {
-        let around = self.zones.iter().enumerate().filter(|(_, zone)| name.is_in(&zone.name));
-        match around.max_by_key(|(_, zone)| zone.name.as_str().len()) {
-            Some((place, zone)) if zone.forwarders.is_empty() => Ok(place),
-            Some((_, zone)) => Err(&zone.forwarders),
-            None => Err(&self.forwarders),
+    /// Returns the authority for `name`, as given by the most specific zone that contains it.
+    pub(super) fn authority(&self, name: &DnsName) -> Authority<'_> {
+        let enclosing = self.zones.iter().enumerate().filter(|(_, zone)| name.is_in(&zone.name));
+        match enclosing.max_by_key(|(_, zone)| zone.name.as_str().len()) {
+            Some((index, zone)) if zone.forwarders.is_empty() => Authority::Zone(index),
+            Some((_, zone)) => Authority::Forwarders(&zone.forwarders),
+            None => Authority::Forwarders(&self.forwarders),
         }
     }
 
@@ -118,29 +121,23 @@ impl DnsServerConfig {
     /// `is_target` is `true` if `name` is the target of an alias. The GlobalNames zone is then
     /// skipped. Otherwise, a GlobalNames alias from `erp` to `erp.plant` would match its own target
     /// again.
-    pub(super) fn find(&self, name: &DnsName, is_target: bool) -> AnswerLocation<'_> {
-        let zone = match self.zone_of(name) {
-            Ok(place) => &self.zones[place],
-            Err(forwarders) => return AnswerLocation::Forwarders(forwarders),
+    pub(super) fn find(&self, name: &DnsName, is_target: bool) -> Source<'_> {
+        let zone = match self.authority(name) {
+            Authority::Zone(index) => &self.zones[index],
+            Authority::Forwarders(forwarders) => return Source::Forwarders(forwarders),
         };
         let is_at_top = name.parent().as_ref() == Some(&zone.name);
-        let leads_on = |data: &&ZoneData| !matches!(data, ZoneData::Alias(to) if to == name);
-        let global = self
-            .global_names
-            .get(&name.first_label())
-            .filter(|_| is_at_top && !is_target)
-            .filter(leads_on);
+        let applies = |data: &&ZoneData| {
+            is_at_top && !is_target && !matches!(data, ZoneData::Alias(to) if to == name)
+        };
+        let global = self.global_names.get(&name.first_label()).filter(applies);
         let (local, ttl) = (zone.records.get(name), ttl_seconds(zone.ttl));
         match if self.global_names_first { global.or(local) } else { local.or(global) } {
-            Some(ZoneData::Addresses(all)) => {
-                AnswerLocation::Local(DnsAnswer::of(all.clone(), ttl))
-            }
-            Some(ZoneData::Registered(all, ttl)) => {
-                AnswerLocation::Local(DnsAnswer::of(all.clone(), *ttl))
-            }
-            Some(ZoneData::Alias(to)) => AnswerLocation::Alias(to),
-            None if is_at_top && !zone.wins.servers.is_empty() => AnswerLocation::Wins(zone),
-            None => AnswerLocation::Local(DnsAnswer::of(Vec::new(), ttl)),
+            Some(ZoneData::Addresses(all)) => Source::Local(DnsAnswer::of(all.clone(), ttl)),
+            Some(ZoneData::Registered(all, ttl)) => Source::Local(DnsAnswer::of(all.clone(), *ttl)),
+            Some(ZoneData::Alias(to)) => Source::Alias(to),
+            None if is_at_top && !zone.wins.servers.is_empty() => Source::Wins(zone),
+            None => Source::Local(DnsAnswer::of(Vec::new(), ttl)),
         }
     }
 }

@@ -38,28 +38,28 @@ fn step(at: &str, what: &str) -> String {
     format!("\n[[step]]\nat = '{at}'\n{what}\n")
 }
 
-fn asks(at: &str, name: &str) -> String {
+fn lookup_step(at: &str, name: &str) -> String {
     step(at, &format!("lookup = {{ host = 'desk', name = '{name}' }}"))
 }
 
-fn with_context(profile: &str, more: &str) -> String {
+fn with_client(profile: &str, more: &str) -> String {
     format!("{NETWORK}[host.desk]\non = 'office'\nprofile = '{profile}'\n{more}")
 }
 
 /// Returns the last byte of the address that each lookup found, or `-` for a failed lookup.
 fn found(result: &RunResult) -> String {
-    let said = result.notable.iter().filter_map(|it| match it.what.split_once("desk finds ") {
+    let results = result.notable.iter().filter_map(|it| match it.what.split_once("desk finds ") {
         Some((_, address)) => address.split([' ', ',', ';']).next()?.rsplit('.').next(),
         None => it.what.contains("does not find it").then_some("-"),
     });
-    Vec::from_iter(said).join(" ")
+    Vec::from_iter(results).join(" ")
 }
 
 /// Runs a scenario that looks up `name` 15 minutes after the start. Returns the result of the
 /// lookup and its duration in seconds.
 fn look_up(profile: &str, more: &str, name: &str) -> (String, f64) {
     let result =
-        run(&(with_context(profile, more) + &asks("15min", name)).replace("'2h'", "'20min'"));
+        run(&(with_client(profile, more) + &lookup_step("15min", name)).replace("'2h'", "'20min'"));
     (found(&result), figure(&result, "lookup.time"))
 }
 
@@ -96,43 +96,30 @@ fn a_samba_host_takes_the_times_that_were_measured() {
         ("NOBODY", "", ["- 0", "- 0.3", "- 0.3", "- 0.6"]),
     ];
     for (name, dead, row) in measured {
-        let dies = if dead.is_empty() {
-            String::new()
-        } else {
-            step("10min", &format!("shut_down = [{dead}]"))
-        };
+        let dies = (!dead.is_empty()).then(|| step("10min", &format!("shut_down = [{dead}]")));
+        let dies = dies.unwrap_or_default();
         for ((order, suffix), wanted) in programs.into_iter().zip(row) {
-            assert_lookup(
-                wanted,
-                "samba",
-                &format!("{WINS}{DNS}{order}{dies}"),
-                &format!("{name}#{suffix}"),
-            );
+            let more = format!("{WINS}{DNS}{order}{dies}");
+            assert_lookup(wanted, "samba", &more, &format!("{name}#{suffix}"));
         }
     }
     let silent = step("10min", "shut_down = 'dns'");
-    assert_lookup("- 5", "samba", &format!("{WINS}{DNS}dns.library = 'musl'{silent}"), "WONLY#00");
-    assert_lookup("- 3.1", "samba", &format!("{WINS}{DNS}dns.library = 'resolved'"), "WONLY#00");
-    assert_lookup(
-        "- 120",
-        "samba",
-        &format!("{WINS}{DNS}dns.library = 'resolved'{silent}"),
-        "WONLY#00",
-    );
+    let library = |name: &str| format!("{WINS}{DNS}dns.library = '{name}'");
+    assert_lookup("- 5", "samba", &(library("musl") + &silent), "WONLY#00");
+    assert_lookup("- 3.1", "samba", &library("resolved"), "WONLY#00");
+    assert_lookup("- 120", "samba", &(library("resolved") + &silent), "WONLY#00");
 }
 
 #[test]
 fn two_seconds_without_wins_cost_samba_ten_minutes() {
     let outage = step("299s", "stop_wins = 'wins'") + &step("312s", "start_wins = 'wins'");
-    let lookups = ["5min", "14min", "16min"].map(|at| asks(at, "WONLY#20")).concat();
-    assert_eq!(
-        found(&run(&with_context("samba", &format!("{WINS}{DNS}{outage}{lookups}")))),
-        "- - 1"
-    );
+    let lookups = ["5min", "14min", "16min"].map(|at| lookup_step(at, "WONLY#20")).concat();
+    let result = run(&with_client("samba", &format!("{WINS}{DNS}{outage}{lookups}")));
+    assert_eq!(found(&result), "- - 1");
 }
 
 #[test]
-fn each_version_gives_a_silent_dns_server_its_time() {
+fn each_version_has_its_own_timeout_for_a_silent_dns_server() {
     let silent = format!("{WINS}dns = {{ servers = ['10.1.0.201'], domain = 'corp.example' }}");
     let times = [
         ("45", "nt40-sp3"),
@@ -154,7 +141,7 @@ fn each_version_gives_a_silent_dns_server_its_time() {
 }
 
 #[test]
-fn further_dns_servers_have_their_turn() {
+fn later_dns_servers_are_tried_on_schedule() {
     for (wanted, profile, silent) in [
         ("2 1", "w7", 1),
         ("2 2", "w7", 2),
@@ -171,12 +158,8 @@ fn further_dns_servers_have_their_turn() {
 fn sources_are_asked_in_their_order() {
     let both = &format!("{WINS}{DNS}");
     let with = |more: &str| format!("{both}{more}");
-    assert_lookup(
-        "7 0",
-        "w11",
-        &with("address = '10.2.0.7'\ndns.hosts_file = ['10.9.0.4 desk']"),
-        "desk",
-    );
+    let own_name = with("address = '10.2.0.7'\ndns.hosts_file = ['10.9.0.4 desk']");
+    assert_lookup("7 0", "w11", &own_name, "desk");
     assert_lookup("4 0", "w11", &with("dns.hosts_file = ['10.9.0.4 x both # old']"), "BOTH#20");
     assert_lookup("2 0", "w11", both, "BOTH#20");
     assert_lookup("1 0", "w11", both, "BOTH#03");
@@ -191,7 +174,7 @@ fn sources_are_asked_in_their_order() {
 }
 
 #[test]
-fn a_domain_is_shortened_unless_there_is_a_search_list() {
+fn devolution_applies_unless_there_is_a_search_list() {
     let deep = &DNS.replace("corp.", "x.y.z.corp.");
     assert_lookup("2 0", "xp", deep, "DONLY#00");
     assert_lookup("- 2.25", "nt40", deep, "DONLY#00");
@@ -210,28 +193,22 @@ fn neighbours_answer_without_netbios_but_not_beyond_a_router() {
             "on = '{}'\naddress = '10.{}.0.9'\nprofile = 'w11'\nnbt = false\ndns = {{ {keys} }}",
             on.0, on.1
         );
-        assert_lookup(
-            wanted,
-            "w11",
-            &format!("nbt = false\ndns = true\n[host.peer]\n{peer}"),
-            "peer",
-        );
+        let more = format!("nbt = false\ndns = true\n[host.peer]\n{peer}");
+        assert_lookup(wanted, "w11", &more, "peer");
     }
 }
 
 #[test]
-fn a_yes_is_kept_for_its_time_and_a_no_for_a_quarter_of_an_hour() {
+fn answers_are_cached_for_their_ttl_and_negative_ones_for_15_minutes() {
     let set = |at, to| {
-        step(
-            at,
-            &format!("set_zone = {{ server = 'dns', zone = 'corp.example', records.new = {to} }}"),
-        )
+        let change = format!("server = 'dns', zone = 'corp.example', records.new = {to}");
+        step(at, &format!("set_zone = {{ {change} }}"))
     };
     let lookups =
-        ["5min", "19min", "21min", "80min", "82min"].map(|at| asks(at, "NEW#00")).concat();
-    let story = [DNS, &set("6min", "'10.9.0.6'"), &set("22min", "[]"), &lookups].concat();
-    assert_eq!(found(&run(&with_context("w11", &story))), "- - 6 6 -");
-    assert_eq!(found(&run(&with_context("samba", &story))), "- 6 6 - -");
+        ["5min", "19min", "21min", "80min", "82min"].map(|at| lookup_step(at, "NEW#00")).concat();
+    let scenario = [DNS, &set("6min", "'10.9.0.6'"), &set("22min", "[]"), &lookups].concat();
+    assert_eq!(found(&run(&with_client("w11", &scenario))), "- - 6 6 -");
+    assert_eq!(found(&run(&with_client("samba", &scenario))), "- 6 6 - -");
 }
 
 #[test]
@@ -241,7 +218,7 @@ fn a_lease_switches_netbios_off_and_on_but_not_at_nt() {
         lease = '10min'\nwins = ['wins']\nnetbios = false";
     let set =
         |at, on| step(at, &format!("set_dhcp_options = {{ server = 'dhcp', netbios = {on} }}"));
-    let lookups = ["5min", "20min", "40min"].map(|at| asks(at, "WONLY#20")).concat();
+    let lookups = ["5min", "20min", "40min"].map(|at| lookup_step(at, "WONLY#20")).concat();
     let role = |kind, from, until| {
         format!(
             "[[expect]]\n{kind} = '{from}'\nfrom = '{from}'\nuntil = '{until}'\nbrowser_role = {{ \
@@ -251,46 +228,37 @@ fn a_lease_switches_netbios_off_and_on_but_not_at_nt() {
     let roles = role("never", "0s", "10min")
         + &role("always", "20min", "30min")
         + &role("never", "40min", "2h");
-    let story = [server, &set("10min", true), &set("30min", false), &lookups, &roles].concat();
-    let result = run(&with_context("xp", &story));
+    let scenario = [server, &set("10min", true), &set("30min", false), &lookups, &roles].concat();
+    let result = run(&with_client("xp", &scenario));
     assert_eq!((&*found(&result), result.first_failure()), ("- 1 -", None));
-    assert_eq!(found(&run(&with_context("nt40", &story))), "1 1 1");
+    assert_eq!(found(&run(&with_client("nt40", &scenario))), "1 1 1");
 }
 
 #[test]
 fn an_option_changes_in_one_scope_only() {
-    let story = |subnet| {
+    let scenario = |subnet| {
         let server = "dhcp = true\n[host.dhcp]\non = 'office'\nalso_on = \
                       'servers'\n[host.dhcp.dhcp_server]
             lease = '10min'\nwins = ['wins']
             scopes = [{ subnet = 'office', range = '10.2.0.50' }, { subnet = 'servers', range = \
                       '10.1.0.50' }]";
-        server.to_string()
-            + &step(
-                "2min",
-                &format!(
-                    "set_dhcp_options = {{ server = 'dhcp', subnet = '{subnet}', wins = [] }}"
-                ),
-            )
+        let change = format!("server = 'dhcp', subnet = '{subnet}', wins = []");
+        server.to_string() + &step("2min", &format!("set_dhcp_options = {{ {change} }}"))
     };
-    assert_lookup("1 0", "xp", &story("servers"), "WONLY#20");
-    assert_lookup("- 2.25", "xp", &story("office"), "WONLY#20");
+    assert_lookup("1 0", "xp", &scenario("servers"), "WONLY#20");
+    assert_lookup("- 2.25", "xp", &scenario("office"), "WONLY#20");
 }
 
 #[test]
-fn servers_that_are_typed_in_count_at_once_and_after_a_restart() {
+fn manually_set_servers_apply_at_once_and_after_a_restart() {
     let typed = step("2min", "set_wins_servers = { hosts = 'desk', servers = ['wins'] }");
     assert_lookup("1 0", "xp", &typed, "WONLY#20");
-    assert_lookup(
-        "1 0",
-        "xp",
-        &(typed + "[[fault]]\nat = '5min'\nlasts = '1min'\ncrash = 'desk'"),
-        "WONLY#20",
-    );
+    let restarted = typed + "[[fault]]\nat = '5min'\nlasts = '1min'\ncrash = 'desk'";
+    assert_lookup("1 0", "xp", &restarted, "WONLY#20");
 }
 
 #[test]
-fn an_update_reaches_a_server_of_the_zone_that_was_away() {
+fn an_update_reaches_a_replica_that_was_down() {
     let others = format!(
         "[host.files]\non = 'servers'\naddress = '10.1.0.77'\nprofile = 'w2022'\n{DNS}
          [host.second]\non = 'servers'\nprofile = 'w2019'\nboot = '10min'\ndns_server.zones = [{{ \
@@ -298,12 +266,8 @@ fn an_update_reaches_a_server_of_the_zone_that_was_away() {
     );
     let desk = DNS.replace("'dns'", "'second'");
     assert_lookup("77 0", "w11", &(desk.clone() + &others), "files");
-    assert_lookup(
-        "- 2.25",
-        "w11",
-        &(desk + &others.replace("example' }", "example', dynamic_update = false }")),
-        "files",
-    );
+    let no_updates = others.replace("example' }", "example', dynamic_update = false }");
+    assert_lookup("- 2.25", "w11", &(desk + &no_updates), "files");
 }
 
 #[test]
@@ -316,30 +280,32 @@ fn an_alias_follows_its_host_and_dns_locates_only_the_own_domain() {
          nbt = {{ domain = 'other', role = 'pdc', servers = ['wins'] }}"
     );
     let text =
-        with_context("w11", &more).replace("a = 'b'", "a = 'dc', '_ldap._tcp.dc._msdcs' = 'dc'");
+        with_client("w11", &more).replace("a = 'b'", "a = 'dc', '_ldap._tcp.dc._msdcs' = 'dc'");
     let moves = step("2min", "roam = { host = 'dc', to = 'servers', address = '10.1.0.77' }");
-    let locates =
-        (asks("6min", "CORP#1C") + &asks("7min", "OTHER#1C")).replace(" }", ", by = 'locator' }");
-    let result = run(&[text, moves, asks("5min", "A#20"), locates].concat());
+    let locates = (lookup_step("6min", "CORP#1C") + &lookup_step("7min", "OTHER#1C"))
+        .replace(" }", ", by = 'locator' }");
+    let result = run(&[text, moves, lookup_step("5min", "A#20"), locates].concat());
     assert_eq!((&*found(&result), figure(&result, "lookup.success")), ("77 77 88", 100.0));
 }
 
 #[test]
 fn global_names_go_first_unless_told_otherwise_and_a_loop_of_aliases_ends() {
     assert_lookup("3 0", "w11", DNS, "CLASH#20");
-    let text = with_context("w11", DNS)
+    let text = with_client("w11", DNS)
         .replace("dns_server.global", "dns_server.global_names_first = false\ndns_server.global");
-    assert_eq!(found(&run(&(text + &asks("5min", "CLASH#20")))), "2");
+    assert_eq!(found(&run(&(text + &lookup_step("5min", "CLASH#20")))), "2");
     assert_lookup("- 2.25", "w11", DNS, "A#20");
 }
 
 #[test]
 fn a_zone_asks_its_wins_servers_in_turn_for_the_workstations_name() {
-    let text = with_context("samba", &format!("nbt = false\n{DNS}"));
+    let text = with_client("samba", &format!("nbt = false\n{DNS}"));
     let text = text.replace("records =", "wins = ['10.1.0.201', 'wins']\nrecords =");
-    let lookups =
-        asks("5min", "WONLY#20") + &asks("6min", "BOTH#20") + &step("7min", "stop_wins = 'wins'");
-    let text = text + &lookups + &asks("19min", "WONLY#20") + &asks("21min", "WONLY#20");
+    let lookups = lookup_step("5min", "WONLY#20")
+        + &lookup_step("6min", "BOTH#20")
+        + &step("7min", "stop_wins = 'wins'");
+    let text =
+        text + &lookups + &lookup_step("19min", "WONLY#20") + &lookup_step("21min", "WONLY#20");
     let result = run(&text);
     assert_eq!((&*found(&result), figure(&result, "lookup.time").round()), ("1 2 1 -", 4.0));
     assert_eq!(found(&run(&text.replace("'WONLY',", "'WONLY#20',"))), "- 2 - -");
