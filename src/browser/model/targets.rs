@@ -19,9 +19,9 @@ use winstorm_wire::NetbiosName;
 /// selector's keyword, its description in reports, and a function that tests whether a browser has
 /// the role.
 pub(super) const ROLES: [(&str, &str, fn(&BrowserStatus) -> bool); 3] = [
-    ("master-browser", "target is master browser", BrowserStatus::is_master),
-    ("backup-browsers", "target is backup browser", |post| post.role == BrowserRole::Backup),
-    ("domain-master", "target is domain master browser", |post| post.is_domain_master),
+    ("master-browser", "whoever is master browser", BrowserStatus::is_master),
+    ("backup-browsers", "whoever is backup browser", |status| status.role == BrowserRole::Backup),
+    ("domain-master", "whoever is domain master browser", |status| status.is_domain_master),
 ];
 
 const INSTALL: &str = "add `browser = true`";
@@ -34,17 +34,18 @@ pub(super) fn by_role(
 ) -> KeywordMatch<HostTarget> {
     let (word, of) = text.trim().split_once(" of ").unwrap_or((text.trim(), ""));
     let is_host = builder.hosts_by_name.contains_key(text);
-    let (_, who, is_it) = ROLES.into_iter().find(|role| role.0 == word && !is_host)?;
-    let Some(place) = parse_filter(builder, of, span) else { return Some(Err(Reported)) };
+    let (_, who, has_role) = ROLES.into_iter().find(|role| role.0 == word && !is_host)?;
+    let Some(filter) = parse_filter(builder, of, span) else { return Some(Err(Reported)) };
     let hosts = Vec::from_iter(builder.plan.browsers());
-    let is_meant = move |host: HostRef, world: &World| {
-        browser_statuses(host, world).any(|post| is_it(post) && place.matches(&post.electorate))
+    let matches = move |host: HostRef, world: &World| {
+        browser_statuses(host, world)
+            .any(|status| has_role(status) && filter.matches(&status.electorate))
     };
     let all = hosts.clone();
     let target = DynamicTarget {
-        description: format!("{who}{}", place.describe(&builder.plan)),
-        matches: Box::new(is_meant),
-        is_settled: Box::new(move |world| all.iter().any(|&host| is_meant(host, world))),
+        description: format!("{who}{}", filter.describe(&builder.plan)),
+        matches: Box::new(matches),
+        is_settled: Box::new(move |world| all.iter().any(|&host| matches(host, world))),
     };
     Some(Ok(HostTarget { hosts, selection: Selection::Dynamic(Arc::new(target)) }))
 }
