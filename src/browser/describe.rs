@@ -34,6 +34,7 @@ enum_names! { FrameKind {
     "lan-manager-announcement" => LanManAnnouncement,
 } }
 
+/// Returns the reason for an election as a clause whose subject is the calling host.
 pub fn describe_election_cause(cause: ElectionCause) -> &'static str {
     match cause {
         ElectionCause::PreferredStarts => "it has started, and is meant to keep the list",
@@ -47,7 +48,8 @@ pub fn describe_election_cause(cause: ElectionCause) -> &'static str {
     }
 }
 
-pub fn describe_election_step(turn: ElectionStep, domain: &str) -> String {
+/// Describes a step in the election of `domain` as a phrase whose subject is the browser.
+pub fn describe_election_step(step: ElectionStep, domain: &str) -> String {
     let by = |ground| match ground {
         ElectionGround::Criteria(own, other) => {
             format!("criteria {own:#010x} against {other:#010x}")
@@ -58,7 +60,7 @@ pub fn describe_election_step(turn: ElectionStep, domain: &str) -> String {
         }
         ElectionGround::Name => "equal criteria and uptime".into(),
     };
-    match turn {
+    match step {
         ElectionStep::Outranks(rival, ground) => {
             format!("stands against {} in the election of {domain}: {}", rival.text(), by(ground))
         }

@@ -3,8 +3,8 @@
 //!
 //! The same type serves the simulator and real sockets.
 
-use super::datagram::{DatagramProfile, DatagramRoute, DatagramService};
-use super::endpoint::{BrowserContext, BrowserTimer, Computer, Endpoint, PendingRequest};
+use super::datagram::DatagramRoute;
+use super::endpoint::{BrowserContext, Computer, Endpoint, Pending, Timer};
 use super::fetch::{
     INTERNAL_ERROR, INVALID_FUNCTION, ListQuestion, ListSessions, ListSource, NO_BROWSERS,
     NOT_ACCEPTED, ServerEntry, SessionOutput,
@@ -18,10 +18,9 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Machine, Now, Outbox, RngFactory, SimTime, SuspendedRngStream};
 use winstorm_wire::name_calls::{NameCall, NameReply};
-use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-type BrowserOutbox = Outbox<BrowserOutput>;
+type Out = Outbox<BrowserOutput>;
 
 /// The browser service of a host, for one run from startup to shutdown.
 #[derive(Debug)]
@@ -44,10 +43,9 @@ impl BrowserHost {
         let [name, domain] =
             [computer, config.domain].map(|name| name.with_suffix(Suffix::WORKSTATION));
         let endpoint = |(adapter, &address)| {
-            Endpoint::new(
-                adapter,
-                DatagramService::new(DatagramProfile::default(), address, ScopeId::none(), 1),
-            )
+            let mut endpoint = Endpoint { adapter, ..Endpoint::default() };
+            endpoint.datagrams.set_address(address);
+            endpoint
         };
         BrowserHost {
             endpoints: (0..=u8::MAX).zip(addresses).map(endpoint).collect(),
@@ -63,7 +61,7 @@ impl BrowserHost {
                 booted: SimTime::ZERO,
                 rng,
                 requests: 0,
-                orders: Vec::new(),
+                queued_fetches: Vec::new(),
             },
         }
     }
@@ -96,10 +94,8 @@ impl BrowserHost {
 
     /// Returns the topics that the browser [listens](BrowserOutput::Listen) for on `adapter`.
     pub fn topics(&self, adapter: u8) -> impl Iterator<Item = NetbiosName> {
-        self.endpoints
-            .get(usize::from(adapter))
-            .into_iter()
-            .flat_map(|own| own.topics(&self.computer))
+        let endpoint = self.endpoints.get(usize::from(adapter));
+        endpoint.into_iter().flat_map(|own| own.topics(&self.computer))
     }
 
     /// Runs `act` on the browser of `adapter`, then reports changes to its subscriptions.
@@ -107,29 +103,24 @@ impl BrowserHost {
         &mut self,
         adapter: u8,
         now: Now,
-        out: &mut BrowserOutbox,
+        out: &mut Out,
         act: impl FnOnce(&mut BrowserContext<'_>),
     ) {
+        // A host may have no adapter at all.
         let Some(own) = self.endpoints.get_mut(usize::from(adapter)) else { return };
         let config = Arc::clone(&self.computer.config);
         let clock = own.nmbd.as_mut().map_or(now.time, |nmbd| nmbd.catch_up(now.time));
-        let mut turn = BrowserContext {
-            own,
-            host: &mut self.computer,
-            profile: &config.profile,
-            now,
-            clock,
-            out,
-        };
-        act(&mut turn);
-        turn.update_subscriptions();
-        turn.nmbd_update_sniffing();
+        let (host, profile) = (&mut self.computer, &config.profile);
+        let mut cx = BrowserContext { own, host, profile, now, clock, out };
+        act(&mut cx);
+        cx.update_subscriptions();
+        cx.nmbd_update_sniffing();
     }
 
-    fn with_each_endpoint(
+    fn with_endpoints(
         &mut self,
         now: Now,
-        out: &mut BrowserOutbox,
+        out: &mut Out,
         mut act: impl FnMut(&mut BrowserContext<'_>),
     ) {
         for adapter in 0..self.endpoints.len() {
@@ -140,31 +131,21 @@ impl BrowserHost {
     /// Runs an administrator's action on the browser of each adapter that has started. If the
     /// browser models Samba's nmbd, its main loop then runs once, as it would after receiving a
     /// packet.
-    fn administer(
-        &mut self,
-        now: Now,
-        out: &mut BrowserOutbox,
-        act: impl Fn(&mut BrowserContext<'_>),
-    ) {
-        self.with_each_endpoint(now, out, |turn| {
-            if turn.own.is_started {
-                act(turn);
-                turn.nmbd_iterate();
+    fn administer(&mut self, now: Now, out: &mut Out, act: impl Fn(&mut BrowserContext<'_>)) {
+        self.with_endpoints(now, out, |cx| {
+            if cx.own.is_started {
+                act(cx);
+                cx.nmbd_iterate();
             }
         });
     }
 
     /// Processes the outputs of the sessions and starts the fetches that the browsers have queued,
     /// until neither is left.
-    fn drain_sessions(
-        &mut self,
-        mut done: Outbox<SessionOutput>,
-        now: Now,
-        out: &mut BrowserOutbox,
-    ) {
-        while !done.items.is_empty() || !self.computer.orders.is_empty() {
-            for order in std::mem::take(&mut self.computer.orders) {
-                self.sessions.fetch(order, now.time, &mut done);
+    fn drain_sessions(&mut self, mut done: Outbox<SessionOutput>, now: Now, out: &mut Out) {
+        while !done.items.is_empty() || !self.computer.queued_fetches.is_empty() {
+            for fetch in std::mem::take(&mut self.computer.queued_fetches) {
+                self.sessions.fetch(fetch, now.time, &mut done);
             }
             for item in std::mem::take(&mut done.items) {
                 match item {
@@ -180,12 +161,11 @@ impl BrowserHost {
                     }
                     SessionOutput::Fetched { request, lists } => {
                         let mut lists = Some(lists);
-                        self.with_each_endpoint(now, out, |turn| {
-                            if let Some(PendingRequest::Lists(why, server)) =
-                                turn.take_request(request)
+                        self.with_endpoints(now, out, |cx| {
+                            if let Some(Pending::Lists(fetch)) = cx.take_request(request)
                                 && let Some(lists) = lists.take()
                             {
-                                turn.on_fetch_done(why, server, lists);
+                                cx.on_fetch_done(fetch, lists);
                             }
                         });
                     }
@@ -193,49 +173,29 @@ impl BrowserHost {
             }
         }
     }
-
-    fn learn_settings(
-        &mut self,
-        scope: &ScopeId,
-        node_type: NodeType,
-        now: Now,
-        out: &mut BrowserOutbox,
-    ) {
-        let is_elsewhere = std::mem::replace(&mut self.sessions.scope, scope.clone()) != *scope;
-        self.with_each_endpoint(now, out, |turn| {
-            let flags =
-                turn.profile.datagram_flags.unwrap_or(DatagramFlags::for_node_type(node_type));
-            turn.own.datagrams.set_sender(flags, scope.clone());
-            if is_elsewhere {
-                turn.restart();
-            }
-        });
-    }
 }
 
 impl Machine for BrowserHost {
     type Input<'a> = BrowserInput<'a>;
     type Output = BrowserOutput;
 
-    fn handle(&mut self, input: BrowserInput<'_>, now: Now, out: &mut BrowserOutbox) {
+    fn handle(&mut self, input: BrowserInput<'_>, now: Now, out: &mut Out) {
         let mut done = Outbox::default();
         match input {
             BrowserInput::Boot => {
                 self.computer.booted = now.time;
                 out.push(BrowserOutput::Call(NameCall::Settings));
-                self.with_each_endpoint(now, out, |turn| {
-                    turn.set(BrowserTimer::Start, turn.profile.start_delay)
-                });
+                self.with_endpoints(now, out, |cx| cx.set(Timer::Start, cx.profile.start_delay));
             }
             BrowserInput::ShutDown => {
-                self.with_each_endpoint(now, out, |turn| turn.shut_down());
+                self.with_endpoints(now, out, |cx| cx.shut_down());
                 self.sessions.close_all(&mut done);
             }
             BrowserInput::Datagram { adapter, broadcast, bytes } => {
-                self.with_endpoint(adapter, now, out, |turn| turn.datagram(broadcast, bytes))
+                self.with_endpoint(adapter, now, out, |cx| cx.on_datagram(broadcast, bytes))
             }
             BrowserInput::Woken(adapter) => {
-                self.with_endpoint(adapter, now, out, |turn| turn.nmbd_woken())
+                self.with_endpoint(adapter, now, out, |cx| cx.nmbd_woken())
             }
             BrowserInput::Stream(stream, event) => {
                 let lists = OwnLists(&self.computer, &self.endpoints);
@@ -243,65 +203,67 @@ impl Machine for BrowserHost {
             }
             BrowserInput::Name(NameReply::Settings { scope, node_type, has_server }) => {
                 self.computer.has_wins = *has_server;
-                self.learn_settings(scope, *node_type, now, out)
+                let is_new_scope =
+                    std::mem::replace(&mut self.sessions.scope, scope.clone()) != *scope;
+                let flags = DatagramFlags::for_node_type(*node_type);
+                self.with_endpoints(now, out, |cx| {
+                    let flags = cx.profile.datagram_flags.unwrap_or(flags);
+                    cx.own.datagrams.set_sender(flags, scope.clone());
+                    if is_new_scope {
+                        cx.restart();
+                    }
+                });
             }
             BrowserInput::Name(reply) => {
-                self.with_each_endpoint(now, out, |turn| turn.name_reply(reply))
+                self.with_endpoints(now, out, |cx| cx.on_name_reply(reply))
             }
             BrowserInput::Moved(address) => {
-                self.with_endpoint(0, now, out, |turn| {
-                    turn.own.datagrams.set_address(address);
-                    turn.restart();
+                self.with_endpoint(0, now, out, |cx| {
+                    cx.own.datagrams.set_address(address);
+                    cx.restart();
                 });
                 self.sessions.close_all(&mut done);
             }
             BrowserInput::Runs(runs) => {
                 self.computer.runs = runs;
                 if runs == (self.role(0) == BrowserRole::NonBrowser) {
-                    self.administer(now, out, |turn| turn.switch_browser());
+                    self.administer(now, out, |cx| cx.switch_browser());
                 }
             }
             BrowserInput::PrimaryController(is_primary) => {
                 self.computer.was_promoted = is_primary;
-                self.computer.role = if is_primary {
-                    DomainRole::PrimaryController
-                } else {
-                    DomainRole::BackupController
-                };
-                self.administer(now, out, |turn| turn.controller_changed());
+                self.computer.role = DomainRole::controller(is_primary);
+                self.administer(now, out, |cx| cx.controller_changed());
             }
             BrowserInput::Configure(config) => self.computer.config = config,
-            BrowserInput::ForceElection => self.administer(now, out, |turn| {
-                turn.force_election(turn.host.domain, ElectionCause::Forced)
+            BrowserInput::ForceElection => self.administer(now, out, |cx| {
+                cx.force_election(cx.host.domain, ElectionCause::Forced)
             }),
-            BrowserInput::Reset(to, options) => self.administer(now, out, |turn| {
+            BrowserInput::Reset(to, options) => self.administer(now, out, |cx| {
                 let frame = BrowseFrame::ResetState { options };
                 match to {
-                    Some(to) if to.base() == turn.host.name.base() => turn.reset(options),
-                    Some(to) => turn.send(to, DatagramRoute::Resolve, frame),
-                    None => turn.broadcast(turn.group(Suffix::BROWSER_ELECTIONS), frame),
+                    Some(to) if to.base() == cx.host.name.base() => cx.reset(options),
+                    Some(to) => cx.send(to, DatagramRoute::Resolve, frame),
+                    None => cx.tell_browsers(frame),
                 }
             }),
-            BrowserInput::Browse { request, domain } => self.with_endpoint(0, now, out, |turn| {
-                turn.browse(request, domain.with_suffix(Suffix::WORKSTATION))
+            BrowserInput::Browse { request, domain } => self.with_endpoint(0, now, out, |cx| {
+                cx.browse(request, domain.with_suffix(Suffix::WORKSTATION))
             }),
         }
         self.drain_sessions(done, now, out);
     }
 
-    fn on_deadline(&mut self, now: Now, out: &mut BrowserOutbox) {
+    fn on_deadline(&mut self, now: Now, out: &mut Out) {
         let mut done = Outbox::default();
         self.sessions.on_deadline(now.time, &mut done);
-        self.with_each_endpoint(now, out, |turn| turn.on_deadline());
+        self.with_endpoints(now, out, |cx| cx.on_deadline());
         self.drain_sessions(done, now, out);
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        self.endpoints
-            .iter()
-            .filter_map(Endpoint::next_deadline)
-            .chain(self.sessions.next_deadline())
-            .min()
+        let browsers = self.endpoints.iter().filter_map(Endpoint::next_deadline);
+        browsers.chain(self.sessions.next_deadline()).min()
     }
 }
 
@@ -335,9 +297,9 @@ impl ListSource for OwnLists<'_> {
         };
         let all = own.served_list(kind).beginning_at(first).iter();
         let entries = all.clone().filter(fits);
-        if let Some(most) = self.0.config.profile.listed_name_max
+        if let Some(limit) = self.0.config.profile.listed_name_max
             && kind == ListKind::Servers
-            && entries.clone().any(|entry| entry.name.base().len() > most.into())
+            && entries.clone().any(|entry| entry.name.base().len() > limit.into())
         {
             return Err(INTERNAL_ERROR);
         }

@@ -3,7 +3,7 @@
 
 /// An injected browser bug. No profile has one by default.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) enum BrowserInjectedBug {
+pub(crate) enum InjectedBug {
     /// Election frames carry the uptime in seconds, but the browser compares milliseconds.
     UptimeInSeconds,
     /// A master ignores the announcements of other masters.

@@ -62,7 +62,7 @@ pub enum BrowserInput<'a> {
 
 /// An action or event that the browser service passes to its host.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "fields are told of at their variant")]
+#[allow(missing_docs, reason = "the fields are documented at their variant")]
 pub enum BrowserOutput {
     /// Sends a datagram from UDP port 138 of `adapter`. If `to` is `None`, it is broadcast on the
     /// subnet.
@@ -94,8 +94,8 @@ pub enum BrowserObservation {
     Role(BrowserRole),
     /// The browser called an election.
     Election(ElectionCause),
-    /// The browser called an election in another domain, whose master did not answer a user's
-    /// request.
+    /// The browser called an election in the named domain, which is not its own, because that
+    /// domain's master did not answer a user's request.
     ForeignElection(NetbiosName),
     /// The browser reached a new step in an election, such as outranking a rival or winning.
     Contest(ElectionStep),

@@ -37,7 +37,7 @@ pub mod wire;
 
 pub use describe::{describe_election_cause, describe_election_step};
 pub use host::BrowserHost;
-pub(crate) use injected_bugs::BrowserInjectedBug;
+pub(crate) use injected_bugs::InjectedBug;
 pub use io::{
     BrowseFailure, BrowserEvent, BrowserInput, BrowserObservation, BrowserOutput, BrowserRole,
     ElectionCause, ElectionGround, ElectionStep, ListKind,

@@ -16,7 +16,7 @@ pub enum EntrySource {
     Subnet,
     /// A list fetched from a higher-ranking browser. A backup browser fetches from the local
     /// master, and a local master fetches from the domain master.
-    Above,
+    Upstream,
     /// The list of the local master at this address. Used only on the domain master.
     LocalMaster(Ipv4Addr),
     /// The `<1B>` names registered in WINS.
@@ -42,14 +42,14 @@ pub struct BrowseEntry {
 
 impl BrowseEntry {
     #[inline]
-    pub(super) fn new(text: ServerEntry<'_>, from: EntrySource, expires: SimTime) -> BrowseEntry {
+    pub(super) fn new(entry: ServerEntry<'_>, from: EntrySource, expires: SimTime) -> BrowseEntry {
         BrowseEntry {
-            name: to_netbios_name(text.name, Suffix::WORKSTATION),
-            server_type: text.server_type.without(ServerType::LOCAL_LIST_ONLY),
+            name: to_netbios_name(entry.name, Suffix::WORKSTATION),
+            server_type: entry.server_type.without(ServerType::LOCAL_LIST_ONLY),
             from,
             expires,
-            os_version: text.os_version,
-            comment: (!text.comment.is_empty()).then(|| Box::new(text.comment.into())),
+            os_version: entry.os_version,
+            comment: (!entry.comment.is_empty()).then(|| Box::new(entry.comment.into())),
         }
     }
 
@@ -62,6 +62,10 @@ impl BrowseEntry {
             server_type: self.server_type,
             comment: self.comment.as_deref().map_or(&[], |comment| comment),
         }
+    }
+
+    pub(crate) fn is_potential_browser(&self) -> bool {
+        self.server_type.contains(ServerType::POTENTIAL_BROWSER)
     }
 
     /// Returns `true` if the entry came from an announcement on this subnet.
@@ -77,6 +81,7 @@ impl BrowseEntry {
 #[derive(Clone, Debug, Default)]
 pub struct BrowseList {
     entries: Vec<BrowseEntry>,
+    /// The number of entries that were announced on this subnet.
     local: u32,
     /// The time at which the list is next checked for expired entries. No entry expires earlier.
     /// Refreshing an entry leaves this time unchanged; it is recomputed by the check.
@@ -91,7 +96,7 @@ impl BrowseList {
 
     /// Returns the entry for `name`, ignoring the suffix.
     pub fn get(&self, name: NetbiosName) -> Option<&BrowseEntry> {
-        self.search(name).ok().map(|place| &self.entries[place])
+        self.search(name).ok().map(|index| &self.entries[index])
     }
 
     fn search(&self, name: NetbiosName) -> Result<usize, usize> {
@@ -101,8 +106,8 @@ impl BrowseList {
 
     /// Returns the entries from the name `first` onwards, or all entries if `first` is empty.
     pub(super) fn beginning_at(&self, first: &[u8]) -> &[BrowseEntry] {
-        let (Ok(place) | Err(place)) = self.search(to_netbios_name(first, Suffix::WORKSTATION));
-        &self.entries[if first.is_empty() { 0 } else { place }..]
+        let (Ok(index) | Err(index)) = self.search(to_netbios_name(first, Suffix::WORKSTATION));
+        &self.entries[if first.is_empty() { 0 } else { index }..]
     }
 
     /// Returns the number of entries that were announced on this subnet.
@@ -114,29 +119,29 @@ impl BrowseList {
         self.sweep_at
     }
 
-    /// Inserts or replaces `entry`. A new name is dropped if the list already has `most` entries.
-    pub(super) fn put(&mut self, entry: BrowseEntry, most: u32) -> ListChanges {
-        let (name, place) = (entry.name, self.search(entry.name));
-        if place.is_err() && self.entries.len() >= most as usize {
+    /// Inserts or replaces `entry`. A new name is dropped if the list already has `limit` entries.
+    pub(super) fn put(&mut self, entry: BrowseEntry, limit: u32) -> ListChanges {
+        let (name, index) = (entry.name, self.search(entry.name));
+        if index.is_err() && self.entries.len() >= limit as usize {
             return Vec::new();
         }
         self.count(entry.is_local(), entry.expires);
-        match place {
-            Ok(place) => {
+        match index {
+            Ok(index) => {
                 self.local -=
-                    u32::from(std::mem::replace(&mut self.entries[place], entry).is_local());
+                    u32::from(std::mem::replace(&mut self.entries[index], entry).is_local());
                 Vec::new()
             }
-            Err(place) => {
-                self.entries.insert(place, entry);
+            Err(index) => {
+                self.entries.insert(index, entry);
                 vec![(name, true)]
             }
         }
     }
 
     pub(super) fn remove(&mut self, name: NetbiosName) -> ListChanges {
-        let Ok(place) = self.search(name) else { return Vec::new() };
-        self.local -= u32::from(self.entries.remove(place).is_local());
+        let Ok(index) = self.search(name) else { return Vec::new() };
+        self.local -= u32::from(self.entries.remove(index).is_local());
         vec![(name, false)]
     }
 
@@ -159,7 +164,7 @@ impl BrowseList {
         &mut self,
         mut fetched: Vec<BrowseEntry>,
         replaces: Option<EntrySource>,
-        most: u32,
+        limit: u32,
     ) -> ListChanges {
         if !fetched.is_sorted_by(|a, b| a.name < b.name) {
             fetched.sort_by_key(|entry| entry.name);
@@ -176,7 +181,7 @@ impl BrowseList {
             true
         });
         new.extend(fetched);
-        new.truncate((most as usize).saturating_sub(self.entries.len()));
+        new.truncate((limit as usize).saturating_sub(self.entries.len()));
         if !new.is_empty() {
             changes.extend(new.iter().map(|entry| (entry.name, true)));
             self.entries.reserve_exact(new.len());
@@ -188,18 +193,14 @@ impl BrowseList {
         changes
     }
 
-    /// Replaces the contents with a copy of `of` and returns the changes.
-    pub(super) fn copy_from(&mut self, of: &BrowseList) -> ListChanges {
+    /// Replaces the contents with a copy of `other` and returns the changes.
+    pub(super) fn copy_from(&mut self, other: &BrowseList) -> ListChanges {
         let only_in = |a: &BrowseList, b: &BrowseList, is_new| {
-            Vec::from_iter(
-                a.entries
-                    .iter()
-                    .filter(|entry| b.get(entry.name).is_none())
-                    .map(|entry| (entry.name, is_new)),
-            )
+            let missing = a.entries.iter().filter(|entry| b.get(entry.name).is_none());
+            Vec::from_iter(missing.map(|entry| (entry.name, is_new)))
         };
-        let changes = [only_in(self, of, false), only_in(of, self, true)].concat();
-        self.clone_from(of);
+        let changes = [only_in(self, other, false), only_in(other, self, true)].concat();
+        self.clone_from(other);
         changes
     }
 
@@ -212,8 +213,8 @@ impl BrowseList {
 
     fn recount(&mut self) {
         (self.local, self.sweep_at) = (0, None);
-        for place in 0..self.entries.len() {
-            self.count(self.entries[place].is_local(), self.entries[place].expires);
+        for index in 0..self.entries.len() {
+            self.count(self.entries[index].is_local(), self.entries[index].expires);
         }
     }
 }

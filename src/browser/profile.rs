@@ -1,8 +1,8 @@
-//! The differences between browser implementations, expressed as values. Numbers without a source
-//! are marked "chosen".
+//! The differences between browser implementations, expressed as values. Values without a source
+//! are marked as chosen or assumed.
 
 use super::fetch::SessionProfile;
-use super::injected_bugs::BrowserInjectedBug;
+use super::injected_bugs::InjectedBug;
 use crate::wire::browse::{BROWSER_VERSION_95, BROWSER_VERSION_NT, ServerType};
 use crate::wire::datagram::DatagramFlags;
 use winstorm_base::{DurationRange, SimDuration, profile};
@@ -36,6 +36,13 @@ pub enum DomainRole {
     /// The primary domain controller, or Samba with `domain master = yes`. This host is the domain
     /// master browser.
     PrimaryController,
+}
+
+impl DomainRole {
+    /// Returns the role of a primary or a backup domain controller.
+    pub(crate) fn controller(is_primary: bool) -> DomainRole {
+        if is_primary { DomainRole::PrimaryController } else { DomainRole::BackupController }
+    }
 }
 
 /// The MaintainServerList registry setting (Q102878).
@@ -279,14 +286,14 @@ profile! {
     /// The interval at which nmbd checks that a master exists (measured).
     master_check: SimDuration = mins(5);
     /// The bugs that the scenario has injected.
-    planted: Vec<BrowserInjectedBug> = Vec::new();
+    planted: Vec<InjectedBug> = Vec::new();
 }
 
 /// SessTimeout: how long a session may go without a response (Q102981).
 const SESSION_TIMEOUT: SimDuration = secs(45);
 
 impl BrowserProfile {
-    pub(super) fn has_injected_bug(&self, bug: BrowserInjectedBug) -> bool {
+    pub(super) fn has_injected_bug(&self, bug: InjectedBug) -> bool {
         self.planted.contains(&bug)
     }
 

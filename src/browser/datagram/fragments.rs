@@ -46,8 +46,8 @@ impl Reassembly {
             self.0.len() - 1
         });
         let section = &mut self.0[at].section;
-        for (place, byte) in section.iter_mut().skip(usize::from(offset)).zip(part) {
-            place.get_or_insert(*byte);
+        for (slot, byte) in section.iter_mut().skip(usize::from(offset)).zip(part) {
+            slot.get_or_insert(*byte);
         }
         let whole: Option<Vec<u8>> = section.iter().copied().collect();
         if whole.is_some() {
@@ -61,8 +61,8 @@ impl Reassembly {
 
     /// Discards the datagrams that have timed out and returns their number.
     pub(super) fn expire(&mut self, now: SimTime) -> usize {
-        let over = self.0.partition_point(|partial| partial.until <= now);
-        self.0.drain(..over).count()
+        let expired = self.0.partition_point(|partial| partial.until <= now);
+        self.0.drain(..expired).count()
     }
 
     pub(super) fn next_deadline(&self) -> Option<SimTime> {

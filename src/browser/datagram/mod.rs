@@ -28,38 +28,47 @@ pub use io::{
 
 use crate::wire::datagram::DatagramFlags;
 use fragments::Reassembly;
-use sending::DatagramSender;
 use std::net::Ipv4Addr;
 use winstorm_base::{Machine, Now, Outbox, SimTime};
-use winstorm_wire::ScopeId;
+use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The state machine for UDP port 138 of one adapter.
 #[derive(Clone, Debug)]
 pub struct DatagramService {
-    sender: DatagramSender,
+    profile: DatagramProfile,
+    address: Ipv4Addr,
+    scope: ScopeId,
+    next_id: u16,
+    /// The data section of the datagram being sent. The allocation is reused for the next one.
+    section: Vec<u8>,
+    /// Destination names that are being resolved, each with the data section of a datagram that
+    /// waits for the result, oldest first.
+    waiting: Vec<(NetbiosName, Vec<u8>)>,
     fragments: Reassembly,
 }
 
+impl Default for DatagramService {
+    /// Creates a service that has no address or scope yet.
+    fn default() -> DatagramService {
+        DatagramService::new(DatagramProfile::default(), Ipv4Addr::UNSPECIFIED, ScopeId::none(), 1)
+    }
+}
+
 impl DatagramService {
-    /// Creates a service whose datagram IDs count up from `first_id`.
-    pub fn new(
-        profile: DatagramProfile,
-        address: Ipv4Addr,
-        scope: ScopeId,
-        first_id: u16,
-    ) -> DatagramService {
-        let sender = DatagramSender::new(profile, address, scope, first_id);
-        DatagramService { sender, fragments: Reassembly::default() }
+    /// Creates a service whose datagram IDs count up from `next_id`.
+    pub fn new(profile: DatagramProfile, address: Ipv4Addr, scope: ScopeId, next_id: u16) -> Self {
+        let (section, waiting, fragments) = Default::default();
+        DatagramService { profile, address, scope, next_id, section, waiting, fragments }
     }
 
     /// Sets the header flags and the scope of future datagrams.
     pub(crate) fn set_sender(&mut self, flags: DatagramFlags, scope: ScopeId) {
-        (self.sender.profile.flags, self.sender.scope) = (flags, scope);
+        (self.profile.flags, self.scope) = (flags, scope);
     }
 
     /// Sets the adapter's address. Queued datagrams are sent from the new address.
     pub fn set_address(&mut self, address: Ipv4Addr) {
-        self.sender.address = address;
+        self.address = address;
     }
 }
 
@@ -70,11 +79,11 @@ impl Machine for DatagramService {
     fn handle(&mut self, input: DatagramInput<'_>, now: Now, out: &mut Outbox<DatagramOutput>) {
         match input {
             DatagramInput::Send { from, to, route, write } => {
-                if let Err(why) = self.sender.send(from, to, route, &write, out) {
+                if let Err(why) = self.send(from, to, route, &write, out) {
                     out.push(DatagramOutput::NotSent { to, why });
                 }
             }
-            DatagramInput::Resolved { name, holders } => self.sender.resolved(name, holders, out),
+            DatagramInput::Resolved { name, holders } => self.resolved(name, holders, out),
             DatagramInput::Packet { bytes, holds } => {
                 if let Err(why) = self.receive(bytes, holds, now.time, out) {
                     out.push(DatagramOutput::Discarded(why));

@@ -19,17 +19,17 @@ impl DatagramService {
         out: &mut Outbox<DatagramOutput>,
     ) -> Result<(), DatagramDiscarded> {
         let DatagramPacket { id, source, body, .. } = DatagramPacket::decode(bytes)?;
-        let put_together;
+        let reassembled;
         let DataSection { from: (from, _), to: (to, scope), data } = match body {
             DatagramBody::Whole { section, .. } => section,
             DatagramBody::Fragment { length, offset, part, .. } => {
-                put_together = self.fragments.add((source, id), length, offset, part, now)?;
-                let Some(section) = &put_together else { return Ok(()) };
+                reassembled = self.fragments.add((source, id), length, offset, part, now)?;
+                let Some(section) = &reassembled else { return Ok(()) };
                 DataSection::decode(section)?
             }
             DatagramBody::Error(_) | DatagramBody::Query { .. } => return Ok(()),
         };
-        if scope != self.sender.scope || (to != NetbiosName::ANY && !holds(to)) {
+        if scope != self.scope || (to != NetbiosName::ANY && !holds(to)) {
             return Ok(());
         }
         let write = MailslotWrite::decode(data)?;

@@ -1,57 +1,30 @@
 //! The send path: resolves destination names and splits messages into packets (RFC 1002 sections
 //! 5.3.1 and 5.3.2).
 
-use super::io::{DatagramNotSent, DatagramOutput, DatagramProfile, DatagramRoute, NameHolders};
+use super::DatagramService;
+use super::io::{DatagramNotSent, DatagramOutput, DatagramRoute, NameHolders};
 use crate::wire::datagram::{
     DataSection, DatagramBody, DatagramKind, DatagramPacket, HEADER_LEN, PORT, USER_DATA_MAX,
 };
 use crate::wire::mailslot::MailslotWrite;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::Outbox;
-use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// The maximum number of data section bytes per packet: MAX_DATAGRAM_LENGTH from RFC 1002 section
 /// 6, less the IP, UDP and datagram headers.
 const PART_MAX: usize = 576 - 20 - 8 - HEADER_LEN;
 
-/// The sending half of the datagram service.
-#[derive(Clone, Debug)]
-pub(super) struct DatagramSender {
-    pub(super) profile: DatagramProfile,
-    pub(super) address: Ipv4Addr,
-    pub(super) scope: ScopeId,
-    next_id: u16,
-    /// The data section of the current datagram. The allocation is reused for the next one.
-    section: Vec<u8>,
-    /// The datagram payloads that are waiting for their destination name to be resolved, oldest
-    /// first. Each is paired with that name.
-    waiting: Vec<(NetbiosName, Vec<u8>)>,
-}
+type Out = Outbox<DatagramOutput>;
 
-impl DatagramSender {
-    pub(super) fn new(
-        profile: DatagramProfile,
-        address: Ipv4Addr,
-        scope: ScopeId,
-        next_id: u16,
-    ) -> DatagramSender {
-        DatagramSender {
-            profile,
-            address,
-            scope,
-            next_id,
-            section: Vec::new(),
-            waiting: Vec::new(),
-        }
-    }
-
+impl DatagramService {
     pub(super) fn send(
         &mut self,
         from: NetbiosName,
         to: NetbiosName,
         route: DatagramRoute,
         write: &MailslotWrite<'_>,
-        out: &mut Outbox<DatagramOutput>,
+        out: &mut Out,
     ) -> Result<(), DatagramNotSent> {
         if write.encoded_len() > USER_DATA_MAX {
             return Err(DatagramNotSent::TooLong(write.encoded_len()));
@@ -71,12 +44,7 @@ impl DatagramSender {
         Ok(())
     }
 
-    pub(super) fn resolved(
-        &mut self,
-        name: NetbiosName,
-        holders: NameHolders<'_>,
-        out: &mut Outbox<DatagramOutput>,
-    ) {
+    pub(super) fn resolved(&mut self, name: NetbiosName, holders: NameHolders<'_>, out: &mut Out) {
         let mut waiting = std::mem::take(&mut self.waiting);
         for (_, section) in waiting.extract_if(.., |(to, _)| *to == name) {
             self.section = section;
@@ -85,11 +53,7 @@ impl DatagramSender {
         self.waiting = waiting;
     }
 
-    fn wait_for(
-        &mut self,
-        name: NetbiosName,
-        out: &mut Outbox<DatagramOutput>,
-    ) -> Result<(), DatagramNotSent> {
+    fn wait_for(&mut self, name: NetbiosName, out: &mut Out) -> Result<(), DatagramNotSent> {
         let buffered: usize = self.waiting.iter().map(|(_, section)| section.len()).sum();
         if buffered + self.section.len() > self.profile.buffering_max as usize {
             return Err(DatagramNotSent::BuffersFull);
@@ -102,12 +66,7 @@ impl DatagramSender {
     }
 
     /// Sends the datagram in `self.section` to the hosts that a lookup of the name `to` returned.
-    fn distribute(
-        &mut self,
-        to: NetbiosName,
-        holders: NameHolders<'_>,
-        out: &mut Outbox<DatagramOutput>,
-    ) {
+    fn distribute(&mut self, to: NetbiosName, holders: NameHolders<'_>, out: &mut Out) {
         if holders.addresses.is_empty() {
             return out.push(DatagramOutput::NotSent { to, why: DatagramNotSent::NameNotFound });
         }
@@ -132,12 +91,7 @@ impl DatagramSender {
     ///
     /// Each copy has its own ID, so that a member that receives two copies does not mix their
     /// fragments.
-    fn transmit(
-        &mut self,
-        kind: DatagramKind,
-        to: Option<SocketAddrV4>,
-        out: &mut Outbox<DatagramOutput>,
-    ) {
+    fn transmit(&mut self, kind: DatagramKind, to: Option<SocketAddrV4>, out: &mut Out) {
         let (id, length) = (self.next_id, self.section.len() as u16);
         self.next_id = id.wrapping_add(1);
         // A first fragment with no successor is encoded exactly like an unfragmented datagram.

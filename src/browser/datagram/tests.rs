@@ -39,7 +39,7 @@ impl Bench {
             self.1.push(out.bytes(bytes).to_vec());
             format!("{:02x} to {to}", out.bytes(bytes)[0])
         };
-        let words = |output: &DatagramOutput| match *output {
+        let describe = |output: &DatagramOutput| match *output {
             DatagramOutput::Send { to, bytes } => sent(bytes, to.to_string()),
             DatagramOutput::Broadcast { bytes } => sent(bytes, "all".into()),
             DatagramOutput::Resolve { name } => format!("who is {name}"),
@@ -49,17 +49,13 @@ impl Bench {
             DatagramOutput::NotSent { why, .. } => format!("{why:?}"),
             DatagramOutput::Discarded(why) => format!("{why:?}"),
         };
-        out.items.iter().map(words).collect()
+        out.items.iter().map(describe).collect()
     }
 
     fn send(&mut self, to: NetbiosName, data: &[u8]) -> Vec<String> {
         let write = MailslotWrite::new(MailslotStyle::Plain, BROWSE, data);
-        self.step(DatagramInput::Send {
-            from: name("A#00"),
-            to,
-            route: DatagramRoute::Resolve,
-            write,
-        })
+        let (from, route) = (name("A#00"), DatagramRoute::Resolve);
+        self.step(DatagramInput::Send { from, to, route, write })
     }
 
     fn found(&mut self, to: &str, holders: NameHolders<'_>) -> Vec<String> {
@@ -86,11 +82,8 @@ fn a_unique_name_is_reached_at_its_first_address() {
 #[test]
 fn a_normal_group_is_reached_by_broadcast_regardless_of_responder() {
     let of_wins = NameHolders { addresses: &[Ipv4Addr::BROADCAST], ..GROUP };
-    for holders in [
-        NameHolders { by_broadcast: true, ..GROUP },
-        of_wins,
-        NameHolders { is_group: false, ..of_wins },
-    ] {
+    let of_broadcast = NameHolders { by_broadcast: true, ..GROUP };
+    for holders in [of_broadcast, of_wins, NameHolders { is_group: false, ..of_wins }] {
         assert_eq!(bench().reach("CORP#00", holders), ["11 to all"]);
     }
     let faulty = DatagramProfile { sends_to_one_member: true, ..DatagramProfile::default() };
@@ -180,7 +173,7 @@ fn a_fragment_of_another_or_an_impossible_length_is_discarded() {
 
 proptest! {
     #[test]
-    fn a_message_arrives_when_each_fragment_has_come_once_at_least(
+    fn a_message_is_delivered_once_every_fragment_has_arrived(
         data in proptest::collection::vec(any::<u8>(), 350..=426),
         labels in 0..=4usize,
         order in proptest::collection::vec(0..6usize, 0..10),
@@ -188,12 +181,12 @@ proptest! {
         let scope = vec!["s".repeat(63); labels].join(".");
         let [mut sender, mut host] = [(); 2].map(|()| bench_with(Default::default(), &scope));
         let count = sender.send(NetbiosName::ANY, &data).len();
-        let mut come = std::collections::BTreeSet::new();
+        let mut arrived = std::collections::BTreeSet::new();
         for n in order {
-            come.insert(n % count);
+            arrived.insert(n % count);
             let mut expected = Vec::new();
-            if come.len() == count {
-                come.clear();
+            if arrived.len() == count {
+                arrived.clear();
                 expected.push(format!("A<00> at 10.1.0.7:138: {}", data.escape_ascii()));
             }
             prop_assert_eq!(host.receive(&sender.1[n % count]), expected);

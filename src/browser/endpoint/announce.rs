@@ -2,10 +2,10 @@
 //!
 //! Each frame states the time until the next, so receivers' timeouts grow with the back-off. A role
 //! change is announced immediately and advances the back-off. Only a restart resets the back-off
-//! (seen).
+//! (seen in captures).
 
 use super::context::BrowserContext;
-use super::state::BrowserTimer;
+use super::state::Timer;
 use crate::io::{BrowserRole, ListKind};
 use crate::profile::{DomainRole, MaintainServerList};
 use crate::wire::browse::{BrowseFrame, PaddedName, SIGNATURE, ServerAnnouncement, ServerType};
@@ -25,7 +25,7 @@ const STORM_GAP: SimDuration = SimDuration::from_millis(100);
 ///
 /// The counter determines the interval between announcements. An interval of 240 s was measured
 /// after such a request.
-const NMBD_FALLS_BACK_TO: u8 = 3;
+const NMBD_COUNT_AFTER_REQUEST: u8 = 3;
 
 /// Returns the interval between announcement number `count` (counted from 1) and the next
 /// announcement.
@@ -46,14 +46,14 @@ impl BrowserContext<'_> {
     fn server_type(&self) -> ServerType {
         let (role, nmbd) = (self.own.role, self.profile.nmbd);
         let is_controller = self.host.role >= DomainRole::BackupController && !nmbd;
-        let can_be_drafted = match nmbd {
+        let is_potential = match nmbd {
             true => role == BrowserRole::Potential,
             false => {
                 self.is_browser() && self.profile.maintain_server_list == MaintainServerList::Auto
             }
         };
         let bits = [
-            (can_be_drafted, ServerType::POTENTIAL_BROWSER),
+            (is_potential, ServerType::POTENTIAL_BROWSER),
             (role == BrowserRole::Backup, ServerType::BACKUP_BROWSER),
             (self.claims_to_be_master(), ServerType::MASTER_BROWSER),
             (self.is_primary() && nmbd, ServerType::DOMAIN_MASTER),
@@ -78,17 +78,17 @@ impl BrowserContext<'_> {
     }
 
     fn own_period(&self) -> SimDuration {
-        period(&self.profile.first_periods, self.own.announced[0], self.profile.announce)
+        period(&self.profile.first_periods, self.own.announcements, self.profile.announce)
     }
 
     /// Sends the next scheduled announcement and moves on to the next announcement interval. The
     /// intervals grow after startup until they reach a steady value.
     pub(crate) fn announce(&mut self) {
-        self.own.announced[0] = self.own.announced[0].saturating_add(1);
+        self.own.announcements = self.own.announcements.saturating_add(1);
         let period = self.own_period();
         let high = self.profile.announce_delta.min(period / 2);
         let early = self.random_duration(DurationRange { low: SimDuration::ZERO, high });
-        self.set(BrowserTimer::Announce, period - early);
+        self.set(Timer::Announce, period - early);
         self.announce_again();
         if self.profile.nmbd && self.is_master() {
             self.announce_domain_again();
@@ -98,19 +98,16 @@ impl BrowserContext<'_> {
 
     /// Sends an announcement without changing the announcement interval or schedule.
     pub(crate) fn announce_again(&mut self) {
-        let text = self.announcement(self.own_period(), self.profile.comment.as_bytes());
+        let body = self.announcement(self.own_period(), self.profile.comment.as_bytes());
         if self.claims_to_be_master() {
-            self.broadcast(
-                self.group(Suffix::BROWSER_ELECTIONS),
-                BrowseFrame::LocalMasterAnnouncement(text),
-            );
+            self.tell_browsers(BrowseFrame::LocalMasterAnnouncement(body));
         } else if !self.profile.hidden {
-            self.broadcast(self.group(Suffix::LOCAL_MASTER), BrowseFrame::HostAnnouncement(text));
+            self.broadcast(self.group(Suffix::LOCAL_MASTER), BrowseFrame::HostAnnouncement(body));
         }
         if self.profile.lm_announce && !self.profile.hidden {
-            let ServerAnnouncement { server_type, os_version, comment, .. } = text;
-            let (period_s, name) =
-                (u16::try_from(text.period_ms / 1000).unwrap_or(u16::MAX), text.name.text());
+            let ServerAnnouncement { server_type, os_version, comment, .. } = body;
+            let period_s = u16::try_from(body.period_ms / 1000).unwrap_or(u16::MAX);
+            let name = body.name.text();
             let frame = BrowseFrame::LanManAnnouncement {
                 server_type,
                 os_version,
@@ -123,70 +120,60 @@ impl BrowserContext<'_> {
         self.list_itself();
     }
 
+    /// Adds this host to its own server list, if it keeps one from announcements.
     pub(crate) fn list_itself(&mut self) {
         if (self.is_master() || self.profile.nmbd) && !self.profile.hidden {
-            let text = self.announcement(self.own_period(), self.profile.comment.as_bytes());
-            self.record_announcement(ListKind::Servers, &text);
+            let body = self.announcement(self.own_period(), self.profile.comment.as_bytes());
+            self.record_announcement(ListKind::Servers, &body);
         }
     }
 
     /// Announces server type 0, which means that the server is leaving (MS-BRWS 3.2.7; measured).
     pub(crate) fn announce_shutdown(&mut self) {
-        let text = self.announcement(SimDuration::ZERO, self.profile.comment.as_bytes());
-        let text = ServerAnnouncement { server_type: ServerType::NONE, ..text };
+        let body = self.announcement(SimDuration::ZERO, self.profile.comment.as_bytes());
+        let body = ServerAnnouncement { server_type: ServerType::NONE, ..body };
         if self.is_master() && self.profile.nmbd {
-            self.broadcast(
-                self.group(Suffix::BROWSER_ELECTIONS),
-                BrowseFrame::LocalMasterAnnouncement(text),
-            );
+            self.tell_browsers(BrowseFrame::LocalMasterAnnouncement(body));
         }
         if !self.profile.hidden {
-            self.broadcast(self.group(Suffix::LOCAL_MASTER), BrowseFrame::HostAnnouncement(text));
+            self.broadcast(self.group(Suffix::LOCAL_MASTER), BrowseFrame::HostAnnouncement(body));
         }
     }
 
     fn domain_period(&self) -> SimDuration {
-        match self.profile.nmbd {
-            true => self.own_period(),
-            false => {
-                period(&self.profile.first_domain_periods, self.own.announced[1], DOMAIN_PERIOD)
-            }
+        if self.profile.nmbd {
+            return self.own_period();
         }
+        period(&self.profile.first_domain_periods, self.own.domain_announcements, DOMAIN_PERIOD)
     }
 
     pub(crate) fn announce_domain(&mut self) {
-        self.own.announced[1] = self.own.announced[1].saturating_add(1);
-        self.set(BrowserTimer::AnnounceDomain, self.domain_period());
+        self.own.domain_announcements = self.own.domain_announcements.saturating_add(1);
+        self.set(Timer::AnnounceDomain, self.domain_period());
         self.announce_domain_again();
     }
 
     fn announce_domain_again(&mut self) {
-        let (master, make) =
+        let (master, os_bits) =
             (self.host.name, ServerType::NT | ServerType::WFW | ServerType::WINDOWS_95);
-        let mut text = self.announcement(self.domain_period(), master.base());
-        text.name = PaddedName::new(self.host.domain.base());
-        text.server_type =
-            ServerType(self.profile.server_type.0 & make.0) | ServerType::DOMAIN_ENUM;
+        let mut body = self.announcement(self.domain_period(), master.base());
+        body.name = PaddedName::new(self.host.domain.base());
+        body.server_type =
+            ServerType(self.profile.server_type.0 & os_bits.0) | ServerType::DOMAIN_ENUM;
         if self.profile.nt_family {
-            text.os_version = DOMAIN_VERSION;
+            body.os_version = DOMAIN_VERSION;
         }
         if !self.profile.nmbd {
-            (text.browser_version, text.signature) = ([0; 2], 0);
+            (body.browser_version, body.signature) = ([0; 2], 0);
         }
-        self.broadcast(NetbiosName::MSBROWSE, BrowseFrame::DomainAnnouncement(text));
-        self.record_announcement(ListKind::Domains, &text);
+        self.broadcast(NetbiosName::MSBROWSE, BrowseFrame::DomainAnnouncement(body));
+        self.record_announcement(ListKind::Domains, &body);
     }
 
     pub(crate) fn ask_for_announcements(&mut self, of: NetbiosName) {
-        let (name, nmbd) = (self.host.name, self.profile.nmbd);
-        self.broadcast(
-            of,
-            BrowseFrame::AnnouncementRequest {
-                unused: nmbd.into(),
-                name: name.base(),
-                nul_first: nmbd,
-            },
-        );
+        let (own, nul_first) = (self.host.name, self.profile.nmbd);
+        let (unused, name) = (nul_first.into(), own.base());
+        self.broadcast(of, BrowseFrame::AnnouncementRequest { unused, name, nul_first });
     }
 
     /// Handles an announcement request addressed to the name `to`.
@@ -196,13 +183,13 @@ impl BrowserContext<'_> {
                 self.announce_domain_again();
             }
         } else if self.profile.nmbd {
-            self.own.announced[0] = self.own.announced[0].min(NMBD_FALLS_BACK_TO);
-            self.set(BrowserTimer::Announce, SimDuration::ZERO);
+            self.own.announcements = self.own.announcements.min(NMBD_COUNT_AFTER_REQUEST);
+            self.set(Timer::Announce, SimDuration::ZERO);
         } else if self.is_master() {
             self.announce_again();
-        } else if !self.is_set(BrowserTimer::RollCall) {
+        } else if !self.is_set(Timer::AnnounceOnRequest) {
             let delay = self.random_duration(self.profile.roll_call_delay);
-            self.set(BrowserTimer::RollCall, delay);
+            self.set(Timer::AnnounceOnRequest, delay);
         }
     }
 
@@ -213,9 +200,9 @@ impl BrowserContext<'_> {
         let since_wrap = SimDuration(uptime.0 % UPTIME_WRAP.0);
         if uptime >= UPTIME_WRAP && since_wrap < self.profile.wrap_storm {
             self.announce_again();
-            self.set(BrowserTimer::Storm, STORM_GAP);
+            self.set(Timer::Storm, STORM_GAP);
         } else if !self.profile.wrap_storm.is_zero() {
-            self.set(BrowserTimer::Storm, UPTIME_WRAP - since_wrap);
+            self.set(Timer::Storm, UPTIME_WRAP - since_wrap);
         }
     }
 }

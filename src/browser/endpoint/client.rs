@@ -5,12 +5,12 @@
 //! client only looks up the `<1D>` name (measured).
 
 use super::context::BrowserContext;
-use super::state::{FetchPurpose, OpenBrowse, PendingRequest};
+use super::state::{Fetch, FetchPurpose, OpenBrowse, Pending};
 use crate::datagram::DatagramRoute;
-use crate::fetch::{FetchFailure, FetchedList, ListQuestion};
+use crate::fetch::{FetchFailure, FetchResult, FetchedList};
 use crate::io::{BrowseFailure, BrowserOutput, BrowserRole, ElectionCause, ListKind};
 use crate::list::BrowseEntry;
-use crate::wire::browse::{BackupNames, BrowseFrame, ServerType, to_netbios_name};
+use crate::wire::browse::{BackupNames, BrowseFrame, to_netbios_name};
 use winstorm_wire::{NetbiosName, Suffix};
 
 const TRIES: u8 = 3;
@@ -20,22 +20,17 @@ const BROWSERS_KEPT: usize = 3;
 /// name). The response echoes the token, so the client can tell whether the domain master or the
 /// local master answered.
 const TO_DOMAIN_MASTER: u32 = 1 << 31;
-/// The maximum number of pending browse requests (chosen).
+/// The maximum number of pending browse requests. The value is this model's choice.
 const BROWSES_MAX: usize = 64;
 /// The destination name to use in a NetBIOS session request when the server's real name is unknown
 /// (Q161431).
 const ANY_SERVER: NetbiosName = NetbiosName::from_bytes(*b"*SMBSERVER     \0");
 
-fn servers_of(domain: NetbiosName) -> Vec<ListQuestion> {
-    vec![ListQuestion { types: ServerType::ALL, domain: Some(domain) }]
-}
-
 impl BrowserContext<'_> {
     pub(crate) fn browse(&mut self, request: u32, domain: NetbiosName) {
         if !self.own.is_started || self.own.browses.len() >= BROWSES_MAX {
-            return self
-                .out
-                .push(BrowserOutput::Browsed { request, servers: Err(BrowseFailure::NotReady) });
+            let servers = Err(BrowseFailure::NotReady);
+            return self.out.push(BrowserOutput::Browsed { request, servers });
         }
         self.advance_browse(OpenBrowse {
             request,
@@ -48,11 +43,8 @@ impl BrowserContext<'_> {
         });
     }
 
-    fn report_browse_result(
-        &mut self,
-        browse: &OpenBrowse,
-        servers: Result<FetchedList, BrowseFailure>,
-    ) {
+    /// Answers the user, unless the request has already been answered.
+    fn finish_browse(&mut self, browse: &OpenBrowse, servers: Result<FetchedList, BrowseFailure>) {
         if !browse.is_served {
             self.out.push(BrowserOutput::Browsed { request: browse.request, servers });
         }
@@ -60,34 +52,23 @@ impl BrowserContext<'_> {
 
     /// Tries the next available way to obtain the list, or reports failure if none is left.
     fn advance_browse(&mut self, mut browse: OpenBrowse) {
-        let (why, domain) = (FetchPurpose::User(browse.request), browse.domain);
-        if domain == self.host.domain
-            && self.own.role >= BrowserRole::Backup
-            && !self.own.served_list(ListKind::Servers).entries().is_empty()
-        {
-            let own = self
-                .own
-                .served_list(ListKind::Servers)
-                .entries()
-                .iter()
-                .map(BrowseEntry::as_server_entry)
-                .collect();
-            return self.report_browse_result(&browse, Ok(own));
+        let OpenBrowse { request, domain, .. } = browse;
+        let purpose = FetchPurpose::User { request, domain };
+        let own = self.own.served_list(ListKind::Servers).entries();
+        if domain == self.host.domain && self.own.role >= BrowserRole::Backup && !own.is_empty() {
+            let list = own.iter().map(BrowseEntry::as_server_entry).collect();
+            return self.finish_browse(&browse, Ok(list));
         }
-        let known = Vec::from_iter(
-            self.own.browsers.iter().filter(|known| known.0 == domain).map(|known| known.1),
-        );
+        let known = Vec::from_iter(self.own.browsers.iter().copied().filter(|it| it.0 == domain));
         if !known.is_empty() {
-            let drawn = self.draw(|rng| rng.below(known.len() as u64));
-            self.fetch_by_name(why, known[drawn as usize], servers_of(domain));
+            let (_, server) = known[self.draw(|rng| rng.below(known.len() as u64)) as usize];
+            self.fetch_by_name(Fetch { purpose, server });
         } else if browse.tries > 0 {
-            return self.report_browse_result(&browse, Err(browse.failure));
+            return self.finish_browse(&browse, Err(browse.failure));
         } else if self.profile.nmbd {
             browse.tries = 1;
-            self.resolve(
-                domain.with_suffix(Suffix::LOCAL_MASTER),
-                PendingRequest::Address(why, ANY_SERVER, servers_of(domain)),
-            );
+            let pending = Pending::Address(Fetch { purpose, server: ANY_SERVER });
+            self.resolve(domain.with_suffix(Suffix::LOCAL_MASTER), pending);
         } else {
             return self.ask_for_backups(browse);
         }
@@ -111,43 +92,39 @@ impl BrowserContext<'_> {
         {
             let token = browse.token | TO_DOMAIN_MASTER;
             let frame = BrowseFrame::GetBackupListRequest { count: BROWSERS_ASKED_FOR, token };
-            self.send(
-                browse.domain.with_suffix(Suffix::DOMAIN_MASTER),
-                DatagramRoute::Resolve,
-                frame,
-            );
+            let to = browse.domain.with_suffix(Suffix::DOMAIN_MASTER);
+            self.send(to, DatagramRoute::Resolve, frame);
         }
         let until = Some(self.now.time + self.profile.backup_list_wait);
         self.own.browses.push(OpenBrowse { until, tries: browse.tries + 1, ..browse });
     }
 
-    fn take_browse(&mut self, is_it: impl Fn(&OpenBrowse) -> bool) -> Option<OpenBrowse> {
-        let place = self.own.browses.iter().position(is_it)?;
-        Some(self.own.browses.remove(place))
+    fn take_browse(&mut self, matches: impl Fn(&OpenBrowse) -> bool) -> Option<OpenBrowse> {
+        let index = self.own.browses.iter().position(matches)?;
+        Some(self.own.browses.remove(index))
     }
 
     pub(crate) fn browses_due(&mut self) {
         let now = self.now.time;
-        while let Some(browse) =
-            self.take_browse(|open| open.until.is_some_and(|until| until <= now))
-        {
+        while let Some(browse) = self.take_browse(|it| it.until.is_some_and(|at| at <= now)) {
             if browse.tries < TRIES {
                 self.ask_for_backups(browse);
             } else {
                 self.own.browsers.retain(|known| known.0 != browse.domain);
                 self.force_election(browse.domain, ElectionCause::ClientUnanswered);
-                self.report_browse_result(&browse, Err(BrowseFailure::NoMaster));
+                self.finish_browse(&browse, Err(BrowseFailure::NoMaster));
             }
         }
     }
 
     pub(crate) fn on_backup_list(&mut self, token: u32, names: BackupNames<'_>) {
-        let (is_far, token) = (token & TO_DOMAIN_MASTER != 0, token & !TO_DOMAIN_MASTER);
-        let waits = |open: &OpenBrowse| {
-            open.until.is_some() && open.token == token && !(is_far && open.is_served)
+        let (is_domain_master, token) = (token & TO_DOMAIN_MASTER != 0, token & !TO_DOMAIN_MASTER);
+        let is_waiting = |open: &OpenBrowse| {
+            open.until.is_some() && open.token == token && !(is_domain_master && open.is_served)
         };
-        let Some(browse) = self.take_browse(waits) else { return };
-        if is_far && browse.domain == self.host.domain {
+        // The response may be late, repeated or unsolicited.
+        let Some(browse) = self.take_browse(is_waiting) else { return };
+        if is_domain_master && browse.domain == self.host.domain {
             self.own.browses.push(OpenBrowse { is_served: true, ..browse });
         }
         let mut names =
@@ -155,9 +132,8 @@ impl BrowserContext<'_> {
         names.retain(|&name| name != self.host.name);
         self.draw(|rng| rng.shuffle(&mut names));
         self.own.browsers.retain(|known| known.0 != browse.domain);
-        self.own
-            .browsers
-            .extend(names.iter().take(BROWSERS_KEPT).map(|&name| (browse.domain, name)));
+        names.truncate(BROWSERS_KEPT);
+        self.own.browsers.extend(names.into_iter().map(|name| (browse.domain, name)));
         if !browse.is_served {
             self.advance_browse(browse);
         }
@@ -167,23 +143,17 @@ impl BrowserContext<'_> {
         &mut self,
         request: u32,
         server: NetbiosName,
-        lists: Result<Vec<FetchedList>, FetchFailure>,
+        lists: FetchResult,
     ) {
-        let Some(browse) = self.take_browse(|open| open.until.is_none() && open.request == request)
-        else {
-            return;
-        };
+        let is_fetching = |open: &OpenBrowse| open.until.is_none() && open.request == request;
+        let Some(browse) = self.take_browse(is_fetching) else { return };
         match lists {
-            Ok(mut lists) => {
-                self.report_browse_result(&browse, Ok(lists.pop().unwrap_or_default()))
-            }
+            Ok(mut lists) => self.finish_browse(&browse, Ok(lists.pop().unwrap_or_default())),
             Err(FetchFailure::NameNotFound) if server == ANY_SERVER => self.advance_browse(browse),
             Err(why) => {
                 self.own.browsers.retain(|&known| known != (browse.domain, server));
-                self.advance_browse(OpenBrowse {
-                    failure: BrowseFailure::Browser(server, why),
-                    ..browse
-                });
+                let failure = BrowseFailure::Browser(server, why);
+                self.advance_browse(OpenBrowse { failure, ..browse });
             }
         }
     }
@@ -191,7 +161,7 @@ impl BrowserContext<'_> {
     /// Fails all pending browse requests because the network has become unavailable.
     pub(crate) fn end_browses(&mut self) {
         for browse in std::mem::take(&mut self.own.browses) {
-            self.report_browse_result(&browse, Err(BrowseFailure::NotReady));
+            self.finish_browse(&browse, Err(BrowseFailure::NotReady));
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The context through which all browser logic reads its state and emits outputs.
 
-use super::state::{BrowserTimer, Candidacy, Computer, Endpoint, PendingRequest};
+use super::state::{Candidacy, Computer, Endpoint, Pending, Timer};
 use crate::datagram::{DatagramInput, DatagramOutput, DatagramRoute};
 use crate::io::{BrowserEvent, BrowserObservation, BrowserOutput, BrowserRole, ListKind};
 use crate::list::{BrowseList, ListChanges};
@@ -62,19 +62,20 @@ impl BrowserContext<'_> {
         self.profile.preferred_master.unwrap_or(self.is_primary())
     }
 
+    /// Returns the name of this host's domain or workgroup with the given suffix.
     pub(crate) fn group(&self, suffix: Suffix) -> NetbiosName {
         self.host.domain.with_suffix(suffix)
     }
 
-    pub(crate) fn set(&mut self, timer: BrowserTimer, after: SimDuration) {
+    pub(crate) fn set(&mut self, timer: Timer, after: SimDuration) {
         self.own.timers[timer as usize] = Some(self.clock + after);
     }
 
-    pub(crate) fn cancel(&mut self, timer: BrowserTimer) {
+    pub(crate) fn cancel(&mut self, timer: Timer) {
         self.own.timers[timer as usize] = None;
     }
 
-    pub(crate) fn is_set(&self, timer: BrowserTimer) -> bool {
+    pub(crate) fn is_set(&self, timer: Timer) -> bool {
         self.own.timers[timer as usize].is_some()
     }
 
@@ -82,10 +83,8 @@ impl BrowserContext<'_> {
         self.host.rng.0.draw(&mut self.host.rng.1, draw)
     }
 
-    pub(crate) fn random_duration(
-        &mut self,
-        DurationRange { low, high }: DurationRange,
-    ) -> SimDuration {
+    pub(crate) fn random_duration(&mut self, range: DurationRange) -> SimDuration {
+        let DurationRange { low, high } = range;
         if low >= high { low } else { self.draw(|rng| rng.duration(low, high)) }
     }
 
@@ -93,6 +92,7 @@ impl BrowserContext<'_> {
         self.out.push(BrowserOutput::Observed(self.own.adapter, what));
     }
 
+    /// Writes an event log entry, if this version has an event log.
     pub(crate) fn log(&mut self, event: BrowserEvent, about: Option<NetbiosName>) {
         if self.profile.nt_family {
             self.observe(BrowserObservation::Event(event, about));
@@ -103,17 +103,16 @@ impl BrowserContext<'_> {
         &self.own.lists[ListKind::Servers as usize]
     }
 
-    /// Applies `how` to the browse list of the given kind, and reports the names that were added or
-    /// removed. If the browser models Samba's nmbd, the changes are reported only when nmbd next
-    /// writes its `browse.dat` file.
+    /// Applies `modify` to a browse list, and reports the names that were added or removed. For
+    /// nmbd, the changes are reported only when it next writes its `browse.dat` file.
     pub(crate) fn modify_list(
         &mut self,
         kind: ListKind,
-        how: impl FnOnce(&mut BrowseList) -> ListChanges,
+        modify: impl FnOnce(&mut BrowseList) -> ListChanges,
     ) {
-        let changes = how(&mut self.own.lists[kind as usize]);
+        let changes = modify(&mut self.own.lists[kind as usize]);
         match &mut self.own.nmbd {
-            Some(nmbd) => nmbd.is_file_old = true,
+            Some(nmbd) => nmbd.is_file_stale = true,
             None => self.report_changes(kind, changes),
         }
     }
@@ -129,21 +128,26 @@ impl BrowserContext<'_> {
     }
 
     /// Records a pending request and returns the ID that its reply will carry.
-    pub(crate) fn begin_request(&mut self, pending: PendingRequest) -> u32 {
+    pub(crate) fn begin_request(&mut self, pending: Pending) -> u32 {
         self.host.requests = self.host.requests % (OWN_REQUEST - 1) + 1;
         let request = OWN_REQUEST | self.host.requests;
         self.own.pending.push((request, pending));
         request
     }
 
-    pub(crate) fn take_request(&mut self, request: u32) -> Option<PendingRequest> {
-        let place = self.own.pending.iter().position(|pending| pending.0 == request)?;
-        Some(self.own.pending.remove(place).1)
+    pub(crate) fn take_request(&mut self, request: u32) -> Option<Pending> {
+        let index = self.own.pending.iter().position(|pending| pending.0 == request)?;
+        Some(self.own.pending.remove(index).1)
     }
 
-    pub(crate) fn resolve(&mut self, name: NetbiosName, pending: PendingRequest) {
+    pub(crate) fn resolve(&mut self, name: NetbiosName, pending: Pending) {
         let request = self.begin_request(pending);
         self.call(NameCall::Resolve { request, name, adapter: self.own.adapter });
+    }
+
+    /// Broadcasts a frame to the `<1E>` name, which all browsers of this host's domain hold.
+    pub(crate) fn tell_browsers(&mut self, frame: BrowseFrame<'_>) {
+        self.broadcast(self.group(Suffix::BROWSER_ELECTIONS), frame);
     }
 
     pub(crate) fn broadcast(&mut self, to: NetbiosName, frame: BrowseFrame<'_>) {
@@ -165,12 +169,8 @@ impl BrowserContext<'_> {
         let mut data = Vec::with_capacity(64);
         frame.encode(&mut data);
         let write = MailslotWrite::new(style, frame.kind().mailslot(), &data);
-        self.drive_datagram_service(DatagramInput::Send {
-            from: self.host.name.with_suffix(suffix),
-            to,
-            route,
-            write,
-        });
+        let from = self.host.name.with_suffix(suffix);
+        self.drive_datagram_service(DatagramInput::Send { from, to, route, write });
     }
 
     /// Passes `input` to the datagram service and carries out its sends and lookups.
@@ -187,7 +187,7 @@ impl BrowserContext<'_> {
                 DatagramOutput::Send { to, bytes } => (Some(to), done.bytes(bytes)),
                 DatagramOutput::Broadcast { bytes } => (None, done.bytes(bytes)),
                 DatagramOutput::Resolve { name } => {
-                    self.resolve(name, PendingRequest::Datagram);
+                    self.resolve(name, Pending::Datagram);
                     continue;
                 }
                 // Frames are not acknowledged. Code that expects a response has its own timer.
@@ -208,17 +208,11 @@ impl BrowserContext<'_> {
     pub(crate) fn update_subscriptions(&mut self) {
         let election = &self.own.election;
         let votes = self.is_browser() && election.candidacy != Candidacy::Resting;
-        let minds_master =
+        let tracks_master =
             self.own.role >= BrowserRole::Backup || election.searches > 0 || self.profile.nmbd;
-        let wanted = [
-            true,
-            true,
-            votes,
-            minds_master,
-            self.is_master(),
-            self.is_master(),
-            self.is_primary(),
-        ];
+        let is_master = self.is_master();
+        // In the order of `Computer::topics`.
+        let wanted = [true, true, votes, tracks_master, is_master, is_master, self.is_primary()];
         for (bit, (topic, wanted)) in self.host.topics().into_iter().zip(wanted).enumerate() {
             let on = wanted && self.own.is_started;
             if on != (self.own.listens >> bit & 1 == 1) {

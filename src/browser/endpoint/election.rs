@@ -5,8 +5,8 @@
 //! after four unanswered frames.
 
 use super::context::BrowserContext;
-use super::state::{BrowserTimer, Candidacy};
-use crate::injected_bugs::BrowserInjectedBug;
+use super::state::{Candidacy, ElectionState, Timer};
+use crate::injected_bugs::InjectedBug;
 use crate::io::{BrowserObservation, BrowserRole, ElectionCause, ElectionGround, ElectionStep};
 use crate::profile::MaintainServerList;
 use crate::wire::browse::{BrowseFrame, Criteria, ElectionRequest, to_netbios_name};
@@ -32,20 +32,15 @@ impl BrowserContext<'_> {
     pub(crate) fn criteria(&self) -> Criteria {
         let (profile, nmbd) = (self.profile, self.own.nmbd.as_deref());
         let keeps_list = profile.maintain_server_list == MaintainServerList::Yes;
+        let role = self.own.role;
         let bits = [
             (self.is_primary(), Criteria::PDC),
             (profile.nt_family, Criteria::WINS_CLIENT),
             (self.is_preferred(), Criteria::PREFERRED_MASTER),
             (self.is_master() || self.own.election.claims.is_some(), Criteria::RUNNING_MASTER),
             // A PDC that is starting sets neither of the last two bits (Q234870).
-            (
-                nmbd.is_some() || keeps_list && self.own.role >= BrowserRole::Backup,
-                Criteria::MAINTAINS_LIST,
-            ),
-            (
-                nmbd.map_or(self.own.role == BrowserRole::Backup, |nmbd| nmbd.has_won),
-                Criteria::RUNNING_BACKUP,
-            ),
+            (nmbd.is_some() || keeps_list && role >= BrowserRole::Backup, Criteria::MAINTAINS_LIST),
+            (nmbd.map_or(role == BrowserRole::Backup, |it| it.has_won), Criteria::RUNNING_BACKUP),
         ];
         let roles = bits.iter().filter(|bit| bit.0).fold(0, |all, bit| all | bit.1);
         Criteria::new(profile.os_level, profile.browser_version, roles)
@@ -66,21 +61,22 @@ impl BrowserContext<'_> {
         };
         // Do not report frames that merely force an election, or that outrank a browser that is not
         // a candidate.
-        let is_in = beats || self.is_master() || self.own.election.candidacy != Candidacy::Idle;
-        if rival.criteria.0 != 0 && is_in {
-            let turn = if beats { ElectionStep::Outranks } else { ElectionStep::Outranked };
-            self.observe(BrowserObservation::Contest(turn(name, ground)));
+        let takes_part =
+            beats || self.is_master() || self.own.election.candidacy != Candidacy::Idle;
+        if rival.criteria.0 != 0 && takes_part {
+            let step = if beats { ElectionStep::Outranks } else { ElectionStep::Outranked };
+            self.observe(BrowserObservation::Contest(step(name, ground)));
         }
         beats
     }
 
     pub(crate) fn send_candidacy(&mut self, criteria: Criteria, uptime_ms: u32) {
         let name = self.host.name;
-        let in_seconds = self.profile.has_injected_bug(BrowserInjectedBug::UptimeInSeconds);
+        let in_seconds = self.profile.has_injected_bug(InjectedBug::UptimeInSeconds);
         let uptime_ms = if in_seconds { uptime_ms / 1000 } else { uptime_ms };
         let frame =
             ElectionRequest { version: VERSION, criteria, uptime_ms, unused: 0, name: name.base() };
-        self.broadcast(self.group(Suffix::BROWSER_ELECTIONS), BrowseFrame::RequestElection(frame));
+        self.tell_browsers(BrowseFrame::RequestElection(frame));
     }
 
     /// Returns the uptime that this browser states in the current election, in milliseconds.
@@ -88,7 +84,7 @@ impl BrowserContext<'_> {
     /// The uptime is sampled at the first frame of the election and then stays fixed, as seen in
     /// network captures. All candidates therefore compare their uptimes at the same instant.
     fn round_uptime(&mut self) -> u32 {
-        let (uptime, over) = &mut self.own.election.round;
+        let ElectionState { uptime_ms: uptime, over_at: over, .. } = &mut self.own.election;
         if self.clock >= *over {
             *uptime = (self.clock.since(self.host.booted).nanos() / 1_000_000) as u32;
         }
@@ -101,7 +97,7 @@ impl BrowserContext<'_> {
         let election = &self.own.election;
         election.candidacy != Candidacy::Idle
             || election.claims.is_some()
-            || self.clock < election.round.1
+            || self.clock < election.over_at
     }
 
     fn role_delay(&mut self) -> SimDuration {
@@ -122,10 +118,8 @@ impl BrowserContext<'_> {
         let own = self.host.name;
         let name = if self.profile.nmbd { &[] } else { own.base() };
         let frame = ElectionRequest { name, ..ElectionRequest::default() };
-        self.broadcast(
-            domain.with_suffix(Suffix::BROWSER_ELECTIONS),
-            BrowseFrame::RequestElection(frame),
-        );
+        let to = domain.with_suffix(Suffix::BROWSER_ELECTIONS);
+        self.broadcast(to, BrowseFrame::RequestElection(frame));
         if domain == self.host.domain {
             self.on_election_request(&frame);
         }
@@ -156,7 +150,7 @@ impl BrowserContext<'_> {
         self.own.election.candidacy = Candidacy::Running(0);
         self.end_search();
         let delay = self.role_delay();
-        self.set(BrowserTimer::Election, delay);
+        self.set(Timer::Election, delay);
     }
 
     pub(crate) fn on_election_request(&mut self, rival: &ElectionRequest<'_>) {
@@ -180,12 +174,13 @@ impl BrowserContext<'_> {
 
     fn lose(&mut self) {
         (self.own.election.candidacy, self.own.election.won_last) = (Candidacy::Resting, false);
-        self.set(BrowserTimer::Election, REST);
+        self.set(Timer::Election, REST);
         self.end_search();
         self.step_down();
     }
 
     pub(crate) fn election_timer(&mut self) {
+        // For a loser, the timer only ends the time in which election frames are ignored.
         let Candidacy::Running(sent) = std::mem::take(&mut self.own.election.candidacy) else {
             return;
         };
@@ -206,7 +201,7 @@ impl BrowserContext<'_> {
             profile if profile.winner_slows_down && self.own.election.won_last => SECOND,
             _ => self.role_delay(),
         };
-        self.set(BrowserTimer::Election, wait);
+        self.set(Timer::Election, wait);
     }
 
     /// Asks the holder of the `<1D>` name to announce itself, or calls an election after
@@ -221,12 +216,12 @@ impl BrowserContext<'_> {
         }
         self.own.election.searches += 1;
         self.ask_for_announcements(self.group(Suffix::LOCAL_MASTER));
-        self.set(BrowserTimer::Search, self.profile.search_wait);
+        self.set(Timer::Search, self.profile.search_wait);
     }
 
     pub(crate) fn end_search(&mut self) {
         if std::mem::take(&mut self.own.election.searches) > 0 {
-            self.cancel(BrowserTimer::Search);
+            self.cancel(Timer::Search);
         }
     }
 }

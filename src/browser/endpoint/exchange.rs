@@ -6,9 +6,9 @@
 
 use super::context::BrowserContext;
 use super::master::PERIODS_KEPT;
-use super::state::{BrowserTimer, FetchPurpose, PendingRequest};
+use super::state::{Fetch, FetchPurpose, Pending, ScheduledFetch, Timer};
 use crate::datagram::DatagramRoute;
-use crate::fetch::{FetchFailure, FetchRequest, FetchedList, ListQuestion, ServerEntry};
+use crate::fetch::{FetchRequest, FetchResult, FetchedList, ListQuestion, ServerEntry};
 use crate::io::{BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ListKind};
 use crate::list::{BrowseEntry, EntrySource};
 use crate::profile::MaintainServerList;
@@ -22,12 +22,12 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// The delay before a backup browser tries again when it fails to fetch the list or knows no
 /// master. The value is this model's choice.
 const RETRY: SimDuration = SimDuration::from_secs(30);
-/// The number of consecutive failed list fetches after which a backup browser calls an election.
-///
-/// After `FAILURES_TO_LOG` failures the browser logs event 8021, and after `FAILURES_TO_STOP`
-/// failures it stops. The counts come from MS-BRWS 3.3.6 and the event texts.
+/// The number of consecutive failed fetches after which a backup browser calls an election (MS-BRWS
+/// 3.3.6).
 const FAILURES_TO_ELECT: u8 = 2;
+/// The number of consecutive failed fetches after which a backup browser logs event 8021.
 const FAILURES_TO_LOG: u8 = 4;
+/// The number of consecutive failed fetches after which a backup browser stops (event 8032).
 const FAILURES_TO_STOP: u8 = 5;
 /// The delay before a backup browser resumes after too many failed fetches made it stop. Only a
 /// host that is configured to always maintain a list resumes. According to Q135404, the resulting
@@ -40,7 +40,7 @@ const HEAD_START: SimDuration = SimDuration::from_secs(2);
 /// The delay between a local master's announcement to an nmbd domain master and nmbd's fetch of
 /// that master's lists. The measured delay is 70 to 90 s, which includes the latency of nmbd's main
 /// loop.
-const NMBD_CALLS_BACK: SimDuration = SimDuration::from_secs(61);
+const NMBD_FETCH_DELAY: SimDuration = SimDuration::from_secs(61);
 /// The maximum number of local masters waiting to be fetched by the domain master. Chosen to bound
 /// floods.
 const SCHEDULED_FETCHES_MAX: usize = 1024;
@@ -57,12 +57,12 @@ impl BrowserContext<'_> {
     }
 
     fn exchange_as_master(&mut self) {
-        self.set(BrowserTimer::Exchange, self.profile.master_periodicity);
+        self.set(Timer::Exchange, self.profile.master_periodicity);
         if self.is_primary() {
-            let request = self.begin_request(PendingRequest::Domains);
+            let request = self.begin_request(Pending::Domains);
             self.call(NameCall::DomainMasters { request });
         } else if self.profile.knows_domain_master && (self.host.has_wins || !self.profile.nmbd) {
-            self.resolve(self.group(Suffix::DOMAIN_MASTER), PendingRequest::DomainMaster);
+            self.resolve(self.group(Suffix::DOMAIN_MASTER), Pending::DomainMaster);
         } else {
             self.observe(BrowserObservation::NoDomainMaster);
         }
@@ -72,16 +72,12 @@ impl BrowserContext<'_> {
         // Forget a master that has stopped announcing. If it moved to another subnet, it would keep
         // answering from there.
         self.own.master.take_if(|_| self.own.master_until < self.clock);
-        if let Some(master) = self.own.master {
-            self.set(BrowserTimer::Exchange, self.profile.backup_periodicity);
-            return self.fetch_by_name(
-                FetchPurpose::Backup,
-                master,
-                self.questions(FetchPurpose::Backup, master),
-            );
+        if let Some(server) = self.own.master {
+            self.set(Timer::Exchange, self.profile.backup_periodicity);
+            return self.fetch_by_name(Fetch { purpose: FetchPurpose::Backup, server });
         }
-        self.set(BrowserTimer::Exchange, RETRY);
-        if !self.is_set(BrowserTimer::Search) && !self.is_electing() {
+        self.set(Timer::Exchange, RETRY);
+        if !self.is_set(Timer::Search) && !self.is_electing() {
             self.search();
         }
     }
@@ -95,98 +91,86 @@ impl BrowserContext<'_> {
             // A new master may have requested announcements, so wait until all hosts have answered.
             let has_list = !self.servers().entries().is_empty();
             let wait = if has_list { self.profile.roll_call_delay.high } else { SimDuration::ZERO };
-            self.set(BrowserTimer::Exchange, wait);
+            self.set(Timer::Exchange, wait);
         }
     }
 
     /// Handles the result of a lookup of the domain's `<1B>` or `<1C>` name.
     pub(crate) fn found_controllers(&mut self, name: NetbiosName, addresses: &[Ipv4Addr]) {
-        if let Some((master, at)) =
-            self.own.domain_master.take().filter(|known| addresses == [known.1])
+        if let Some((master, at)) = self.own.domain_master.take()
+            && addresses == [at]
         {
             return self.found_domain_master(master, at);
         }
-        if addresses.is_empty()
-            && name.suffix() == Suffix::DOMAIN_MASTER
-            && self.profile.asks_controllers
-        {
-            self.resolve(self.group(Suffix::DOMAIN_CONTROLLERS), PendingRequest::DomainMaster);
+        let can_fall_back = name.suffix() == Suffix::DOMAIN_MASTER && self.profile.asks_controllers;
+        if addresses.is_empty() && can_fall_back {
+            self.resolve(self.group(Suffix::DOMAIN_CONTROLLERS), Pending::DomainMaster);
         } else if addresses.is_empty() {
             self.observe(BrowserObservation::NoDomainMaster);
         }
         for &address in addresses.iter().filter(|address| !address.is_broadcast()) {
-            let request = self.begin_request(PendingRequest::DomainMaster);
+            let request = self.begin_request(Pending::DomainMaster);
             self.call(NameCall::NodeStatus { request, name, address });
         }
     }
 
+    /// Announces this local master to the domain master, and schedules a fetch of its lists.
     pub(crate) fn found_domain_master(&mut self, master: NetbiosName, at: Ipv4Addr) {
         let (own, route) = (self.host.name, DatagramRoute::Direct(SocketAddrV4::new(at, PORT)));
         self.own.domain_master = Some((master, at));
         self.send(master, route, BrowseFrame::MasterAnnouncement { name: own.base() });
         let after = if self.profile.nmbd { SimDuration::ZERO } else { HEAD_START };
-        self.schedule_fetch(after, FetchPurpose::Master, master, at);
+        self.schedule_fetch(after, Fetch { purpose: FetchPurpose::Master, server: master }, at);
     }
 
     /// Handles the announcement that a local master sends to the domain master.
     pub(crate) fn on_local_master_contact(&mut self, master: NetbiosName, at: Ipv4Addr) {
-        let is_deaf = self.host.was_promoted && self.profile.deaf_after_promotion;
-        if self.is_primary() && (self.is_master() || self.profile.nmbd) && !is_deaf {
-            let after = if self.profile.nmbd { NMBD_CALLS_BACK } else { SimDuration::ZERO };
-            self.schedule_fetch(after, FetchPurpose::DomainMaster(at), master, at);
+        let ignores_masters = self.host.was_promoted && self.profile.deaf_after_promotion;
+        if self.is_primary() && (self.is_master() || self.profile.nmbd) && !ignores_masters {
+            let after = if self.profile.nmbd { NMBD_FETCH_DELAY } else { SimDuration::ZERO };
+            let purpose = FetchPurpose::DomainMaster(at);
+            self.schedule_fetch(after, Fetch { purpose, server: master }, at);
         }
     }
 
-    fn schedule_fetch(
-        &mut self,
-        after: SimDuration,
-        why: FetchPurpose,
-        server: NetbiosName,
-        at: Ipv4Addr,
-    ) {
-        let visits = &mut self.own.scheduled_fetches;
-        if visits.len() + self.own.pending.len() < SCHEDULED_FETCHES_MAX
-            && visits.iter().all(|visit| visit.1 != why)
+    fn schedule_fetch(&mut self, after: SimDuration, fetch: Fetch, address: Ipv4Addr) {
+        let scheduled = &mut self.own.scheduled_fetches;
+        if scheduled.len() + self.own.pending.len() < SCHEDULED_FETCHES_MAX
+            && scheduled.iter().all(|it| it.fetch.purpose != fetch.purpose)
         {
-            visits.push((
-                if after.is_zero() { self.clock } else { self.now.time + after },
-                why,
-                server,
-                at,
-            ));
+            let due = if after.is_zero() { self.clock } else { self.now.time + after };
+            scheduled.push(ScheduledFetch { due, fetch, address });
             self.run_due_fetches();
         }
     }
 
     pub(crate) fn run_due_fetches(&mut self) {
-        let due = Vec::from_iter(
-            self.own.scheduled_fetches.extract_if(.., |visit| visit.0 <= self.clock),
-        );
-        for (_, why, server, at) in due {
-            if self.profile.nmbd && why != FetchPurpose::Master {
+        let due = self.own.scheduled_fetches.extract_if(.., |it| it.due <= self.clock);
+        for ScheduledFetch { fetch, address, .. } in Vec::from_iter(due) {
+            if self.profile.nmbd && fetch.purpose != FetchPurpose::Master {
                 // After the first fetch, nmbd repeats it on its own period (measured) until one
                 // fails.
-                self.own.scheduled_fetches.push((
-                    self.clock + self.profile.master_periodicity,
-                    why,
-                    server,
-                    at,
-                ));
+                let due = self.clock + self.profile.master_periodicity;
+                self.own.scheduled_fetches.push(ScheduledFetch { due, fetch, address });
             }
-            self.fetch(why, server, at, self.questions(why, server));
+            self.start_fetch(fetch, address);
         }
-        self.own.timers[BrowserTimer::ScheduledFetch as usize] =
-            self.own.scheduled_fetches.iter().map(|visit| visit.0).min();
+        self.own.timers[Timer::ScheduledFetch as usize] =
+            self.own.scheduled_fetches.iter().map(|it| it.due).min();
     }
 
+    /// Returns the order in which this browser requests the two lists in one session.
     fn fetch_order(&self) -> [ListKind; 2] {
         use ListKind::*;
         if self.profile.nmbd { [Domains, Servers] } else { [Servers, Domains] }
     }
 
-    fn questions(&self, why: FetchPurpose, server: NetbiosName) -> Vec<ListQuestion> {
+    fn questions(&self, Fetch { purpose, server }: Fetch) -> Vec<ListQuestion> {
+        if let FetchPurpose::User { domain, .. } = purpose {
+            return vec![ListQuestion { types: ServerType::ALL, domain: Some(domain) }];
+        }
         let question = |kind| {
-            let types = match (kind, why) {
+            let types = match (kind, purpose) {
                 (ListKind::Servers, FetchPurpose::DomainMaster(_)) => ServerType::LOCAL_LIST_ONLY,
                 (ListKind::Domains, FetchPurpose::DomainMaster(_)) => {
                     ServerType::DOMAIN_ENUM | ServerType::LOCAL_LIST_ONLY
@@ -195,61 +179,43 @@ impl BrowserContext<'_> {
                 (ListKind::Domains, _) => ServerType::DOMAIN_ENUM,
             };
             // nmbd puts the server name in the domain field (measured).
-            let domain = if self.profile.nmbd && kind == ListKind::Domains {
-                server
-            } else {
-                self.host.domain
-            };
-            ListQuestion { types, domain: Some(domain) }
+            let names_server = self.profile.nmbd && kind == ListKind::Domains;
+            ListQuestion {
+                types,
+                domain: Some(if names_server { server } else { self.host.domain }),
+            }
         };
         self.fetch_order().map(question).into()
     }
 
-    pub(crate) fn fetch_by_name(
-        &mut self,
-        why: FetchPurpose,
-        server: NetbiosName,
-        questions: Vec<ListQuestion>,
-    ) {
-        self.resolve(
-            server.with_suffix(Suffix::SERVER),
-            PendingRequest::Address(why, server, questions),
-        );
+    pub(crate) fn fetch_by_name(&mut self, fetch: Fetch) {
+        self.resolve(fetch.server.with_suffix(Suffix::SERVER), Pending::Address(fetch));
     }
 
-    pub(crate) fn fetch(
-        &mut self,
-        why: FetchPurpose,
-        server: NetbiosName,
-        address: Ipv4Addr,
-        questions: Vec<ListQuestion>,
-    ) {
-        let request = self.begin_request(PendingRequest::Lists(why, server));
-        self.host.orders.push(FetchRequest {
+    pub(crate) fn start_fetch(&mut self, fetch: Fetch, address: Ipv4Addr) {
+        let request = self.begin_request(Pending::Lists(fetch));
+        let (adapter, server, questions) = (self.own.adapter, fetch.server, self.questions(fetch));
+        self.host.queued_fetches.push(FetchRequest {
             request,
-            adapter: self.own.adapter,
+            adapter,
             server,
             address,
             questions,
         });
     }
 
-    pub(crate) fn on_fetch_done(
-        &mut self,
-        why: FetchPurpose,
-        server: NetbiosName,
-        lists: Result<Vec<FetchedList>, FetchFailure>,
-    ) {
-        let from = match why {
-            FetchPurpose::User(request) => return self.on_user_fetch_done(request, server, lists),
+    pub(crate) fn on_fetch_done(&mut self, Fetch { purpose, server }: Fetch, lists: FetchResult) {
+        let from = match purpose {
+            FetchPurpose::User { request, .. } => {
+                return self.on_user_fetch_done(request, server, lists);
+            }
+            // The backup has learned of another master since the fetch began.
             FetchPurpose::Backup if self.own.master != Some(server) => return,
-            FetchPurpose::Backup | FetchPurpose::Master => EntrySource::Above,
+            FetchPurpose::Backup | FetchPurpose::Master => EntrySource::Upstream,
             FetchPurpose::DomainMaster(at) => EntrySource::LocalMaster(at),
         };
-        self.observe(BrowserObservation::Fetched(
-            server,
-            lists.as_ref().map(drop).map_err(|why| *why),
-        ));
+        let outcome = lists.as_ref().map(drop).map_err(|why| *why);
+        self.observe(BrowserObservation::Fetched(server, outcome));
         match lists {
             Ok(lists) => {
                 self.own.failures = 0;
@@ -258,12 +224,12 @@ impl BrowserContext<'_> {
                     None => self.merge_fetched_lists(from, &lists),
                 }
             }
-            Err(_) if why == FetchPurpose::Backup => self.backup_failed(server),
-            Err(_) if why == FetchPurpose::Master => {
+            Err(_) if purpose == FetchPurpose::Backup => self.backup_failed(server),
+            Err(_) if purpose == FetchPurpose::Master => {
                 self.own.domain_master = None;
                 self.log(BrowserEvent::FetchFailed, Some(server));
             }
-            Err(_) => self.own.scheduled_fetches.retain(|visit| visit.1 != why),
+            Err(_) => self.own.scheduled_fetches.retain(|it| it.fetch.purpose != purpose),
         }
     }
 
@@ -275,7 +241,7 @@ impl BrowserContext<'_> {
 
     fn backup_failed(&mut self, master: NetbiosName) {
         self.own.failures += 1;
-        self.set(BrowserTimer::Exchange, RETRY);
+        self.set(Timer::Exchange, RETRY);
         match self.own.failures {
             FAILURES_TO_ELECT => self.call_election(ElectionCause::FetchFailed),
             FAILURES_TO_LOG => self.log(BrowserEvent::FetchFailed, Some(master)),
@@ -284,7 +250,7 @@ impl BrowserContext<'_> {
                 self.take_role(BrowserRole::Potential);
                 self.announce();
                 if self.profile.maintain_server_list == MaintainServerList::Yes {
-                    self.set(BrowserTimer::Exchange, RECOVERY);
+                    self.set(Timer::Exchange, RECOVERY);
                 }
             }
             _ => {}
@@ -309,13 +275,13 @@ impl BrowserContext<'_> {
     fn merge<'e>(
         &mut self,
         kind: ListKind,
-        text: impl Iterator<Item = ServerEntry<'e>>,
+        all: impl Iterator<Item = ServerEntry<'e>>,
         from: EntrySource,
     ) {
         let profile = self.profile;
         let expires =
             self.now.time + profile.max_ttl.unwrap_or(profile.backup_periodicity) * PERIODS_KEPT;
-        let entries = text.map(|text| BrowseEntry::new(text, from, expires)).collect();
+        let entries = all.map(|entry| BrowseEntry::new(entry, from, expires)).collect();
         self.modify_list(kind, |list| {
             list.merge(entries, (!profile.nmbd).then_some(from), profile.entries_max)
         });

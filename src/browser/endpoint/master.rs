@@ -2,10 +2,10 @@
 //! listing them to clients (MS-BRWS 3.3.5.3 to 3.3.5.7).
 
 use super::context::BrowserContext;
-use super::state::BrowserTimer;
+use super::state::Timer;
 use crate::datagram::{DatagramRoute, MailslotMessage};
 use crate::fetch::ServerEntry;
-use crate::injected_bugs::BrowserInjectedBug;
+use crate::injected_bugs::InjectedBug;
 use crate::io::{BrowserObservation, ListKind};
 use crate::list::{BrowseEntry, EntrySource};
 use crate::wire::browse::{
@@ -16,42 +16,40 @@ use winstorm_wire::{NetbiosName, Suffix};
 
 /// The number of announcement periods after which an entry that is not refreshed expires (Q102878).
 pub(crate) const PERIODS_KEPT: u64 = 3;
-/// How long the master waits for a response to a BecomeBackup frame (seen: 43.3 s).
-const DRAFT_WAIT: SimDuration = SimDuration::from_millis(43_300);
+/// How long the master waits for a response to a BecomeBackup frame (from captures).
+const PROMOTION_WAIT: SimDuration = SimDuration::from_millis(43_300);
 /// If this many backup browsers are configured to always maintain a list, the master promotes no
 /// further backups (NT 4.0 Resource Kit).
 const PERMANENT_BACKUPS_ENOUGH: usize = 3;
 
 impl BrowserContext<'_> {
     /// Adds, refreshes or removes the list entry for an announcement.
-    pub(crate) fn record_announcement(&mut self, kind: ListKind, text: &ServerAnnouncement<'_>) {
-        let ServerAnnouncement { os_version, server_type, comment, .. } = *text;
-        let name = text.name.name(Suffix::WORKSTATION);
-        let period = SimDuration::from_millis(text.period_ms.into());
+    pub(crate) fn record_announcement(&mut self, kind: ListKind, body: &ServerAnnouncement<'_>) {
+        let ServerAnnouncement { os_version, server_type, comment, .. } = *body;
+        let name = body.name.name(Suffix::WORKSTATION);
+        let period = SimDuration::from_millis(body.period_ms.into());
         if server_type == ServerType::NONE {
             self.report_announced(kind, name, SimDuration::ZERO);
             return self.modify_list(kind, |list| list.remove(name));
         }
-        if comment.len() > self.profile.comment_max.into() || text.name.text().is_empty() {
+        if comment.len() > self.profile.comment_max.into() || body.name.text().is_empty() {
             return;
         }
-        let expires = match text.period_ms {
+        let expires = match body.period_ms {
             // nmbd truncates the period to whole seconds and treats a lifetime of 0 as infinite
             // (measured).
             ..1000 if self.profile.nmbd => SimTime::MAX,
-            _ if self.profile.has_injected_bug(BrowserInjectedBug::PeriodInSeconds) => {
+            _ if self.profile.has_injected_bug(InjectedBug::PeriodInSeconds) => {
                 self.now.time + period * 1000 * PERIODS_KEPT
             }
-            _ if self.profile.has_injected_bug(BrowserInjectedBug::ExpiresAfterOnePeriod) => {
+            _ if self.profile.has_injected_bug(InjectedBug::ExpiresAfterOnePeriod) => {
                 self.now.time + period
             }
             _ => self.now.time + period * PERIODS_KEPT,
         };
-        let entry = ServerEntry { name: text.name.text(), os_version, server_type, comment };
-        let most = self.profile.entries_max;
-        self.modify_list(kind, |list| {
-            list.put(BrowseEntry::new(entry, EntrySource::Subnet, expires), most)
-        });
+        let entry = ServerEntry { name: body.name.text(), os_version, server_type, comment };
+        let entry = BrowseEntry::new(entry, EntrySource::Subnet, expires);
+        self.modify_list(kind, |list| list.put(entry, self.profile.entries_max));
         if self.servers().get(name).is_some() {
             self.report_announced(kind, name, period);
         }
@@ -79,20 +77,20 @@ impl BrowserContext<'_> {
     /// Handles a server's announcement to this master.
     pub(crate) fn on_server_announcement(
         &mut self,
-        text: &ServerAnnouncement<'_>,
+        body: &ServerAnnouncement<'_>,
         message: &MailslotMessage,
     ) {
-        self.record_announcement(ListKind::Servers, text);
+        self.record_announcement(ListKind::Servers, body);
         if self.profile.nmbd {
             return;
         }
-        let name = text.name.name(Suffix::WORKSTATION);
-        let is_backup = text.server_type.contains(ServerType::BACKUP_BROWSER);
+        let name = body.name.name(Suffix::WORKSTATION);
+        let is_backup = body.server_type.contains(ServerType::BACKUP_BROWSER);
         // The most recently announced backups are listed first, so dead ones move to the end.
         self.own.backups.retain(|&backup| backup != name);
         if is_backup && self.servers().get(name).is_some() {
-            let is_surplus = text.server_type.contains(ServerType::POTENTIAL_BROWSER)
-                && !self.is_set(BrowserTimer::Draft)
+            let is_surplus = body.server_type.contains(ServerType::POTENTIAL_BROWSER)
+                && !self.is_set(Timer::Promotion)
                 && !self.lacks_backup();
             if is_surplus {
                 let frame = BrowseFrame::ResetState { options: RESET_CLEAR_ALL };
@@ -107,52 +105,42 @@ impl BrowserContext<'_> {
     fn lacks_backup(&self) -> bool {
         let servers = self.servers();
         let backups = self.own.backups.iter().filter_map(|&backup| servers.get(backup));
-        let drafted = backups
-            .filter(|entry| entry.server_type.contains(ServerType::POTENTIAL_BROWSER))
-            .count();
+        let promoted = backups.filter(|entry| entry.is_potential_browser()).count();
         let wanted = 1 + servers.local_count() / self.profile.servers_per_backup.max(1);
-        self.own.backups.len() - drafted < PERMANENT_BACKUPS_ENOUGH
-            && (drafted as u32) < wanted.min(self.profile.backups_max.into())
+        self.own.backups.len() - promoted < PERMANENT_BACKUPS_ENOUGH
+            && (promoted as u32) < wanted.min(self.profile.backups_max.into())
     }
 
     /// Promotes a potential browser to backup if one is needed, choosing the one most likely to be
     /// alive.
     pub(crate) fn promote_backup(&mut self) {
-        if !self.is_master()
-            || self.profile.nmbd
-            || self.is_set(BrowserTimer::Draft)
-            || !self.lacks_backup()
-        {
+        let may_promote = self.is_master() && !self.profile.nmbd && !self.is_set(Timer::Promotion);
+        if !may_promote || !self.lacks_backup() {
             return;
         }
-        let is_fit = |entry: &&BrowseEntry| {
+        let active = ServerType::BACKUP_BROWSER | ServerType::MASTER_BROWSER;
+        let candidates = self.servers().entries().iter().filter(|entry| {
             entry.is_local()
-                && entry.server_type.contains(ServerType::POTENTIAL_BROWSER)
-                && !entry
-                    .server_type
-                    .intersects(ServerType::BACKUP_BROWSER | ServerType::MASTER_BROWSER)
+                && entry.is_potential_browser()
+                && !entry.server_type.intersects(active)
+        });
+        let Some(name) = candidates.max_by_key(|entry| entry.expires).map(|entry| entry.name)
+        else {
+            return;
         };
-        let fittest =
-            self.servers().entries().iter().filter(is_fit).max_by_key(|entry| entry.expires);
-        let Some(name) = fittest.map(|entry| entry.name) else { return };
-        self.broadcast(
-            self.group(Suffix::BROWSER_ELECTIONS),
-            BrowseFrame::BecomeBackup { name: name.base() },
-        );
-        self.set(BrowserTimer::Draft, DRAFT_WAIT);
+        self.tell_browsers(BrowseFrame::BecomeBackup { name: name.base() });
+        self.set(Timer::Promotion, PROMOTION_WAIT);
     }
 
     /// Answers a client's backup list request with this browser's name and those of its backups.
     pub(crate) fn send_backup_list(&mut self, count: u8, token: u32, message: &MailslotMessage) {
-        let most =
+        let limit =
             if self.servers().local_count() < self.profile.alone_below { 1 } else { count.max(1) };
-        let all = std::iter::once(&self.host.name).chain(&self.own.backups).take(most.into());
-        let mut room = Vec::new();
-        let names = BackupNames::new(all.map(NetbiosName::base), &mut room);
-        let (client, route) = (
-            message.from.with_suffix(Suffix::WORKSTATION),
-            DatagramRoute::Direct(message.reply_to),
-        );
+        let all = std::iter::once(&self.host.name).chain(&self.own.backups).take(limit.into());
+        let mut buffer = Vec::new();
+        let names = BackupNames::new(all.map(NetbiosName::base), &mut buffer);
+        let route = DatagramRoute::Direct(message.reply_to);
+        let client = message.from.with_suffix(Suffix::WORKSTATION);
         self.send(client, route, BrowseFrame::GetBackupListResponse { token, names });
     }
 }

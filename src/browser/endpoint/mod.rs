@@ -12,11 +12,11 @@ mod roles;
 mod state;
 
 pub(super) use context::BrowserContext;
-pub(super) use state::{BrowserTimer, Computer, Endpoint, PendingRequest};
+pub(super) use state::{Computer, Endpoint, Pending, Timer};
 
 use super::datagram::{DatagramInput, DatagramOutput, MailslotMessage, NameHolders};
 use super::fetch::FetchFailure;
-use super::injected_bugs::BrowserInjectedBug;
+use super::injected_bugs::InjectedBug;
 use super::io::{BrowserEvent, ListKind};
 use super::topics::topic_of;
 use crate::wire::browse::{BrowseFrame, BrowseFrameError, ServerType, to_netbios_name};
@@ -28,7 +28,7 @@ use winstorm_wire::{NetbiosName, Suffix};
 impl Endpoint {
     pub(crate) fn next_deadline(&self) -> Option<SimTime> {
         let own = match &self.nmbd {
-            Some(nmbd) if nmbd.is_alert => Some(nmbd.wait_ends(self)),
+            Some(nmbd) if nmbd.has_work => Some(nmbd.wait_ends(self)),
             _ => self.due(),
         };
         let user = self.browses.iter().filter_map(|browse| browse.until).min();
@@ -38,11 +38,8 @@ impl Endpoint {
     /// Returns the topics that this browser is subscribed to.
     pub(crate) fn topics(&self, host: &Computer) -> impl Iterator<Item = NetbiosName> + use<> {
         let listens = self.listens;
-        host.topics()
-            .into_iter()
-            .enumerate()
-            .filter(move |(bit, _)| listens >> bit & 1 == 1)
-            .map(|(_, topic)| topic)
+        let numbered = (0..).zip(host.topics());
+        numbered.filter_map(move |(bit, topic)| (listens >> bit & 1 == 1).then_some(topic))
     }
 }
 
@@ -64,28 +61,28 @@ impl BrowserContext<'_> {
     }
 
     fn act_on_timers(&mut self) {
-        for timer in BrowserTimer::ALL {
+        for timer in Timer::ALL {
             if self.own.timers[timer as usize].take_if(|at| *at <= self.clock).is_none() {
                 continue;
             }
             match timer {
-                BrowserTimer::Start => self.start(),
-                BrowserTimer::Election if self.profile.nmbd => self.nmbd_resume_election(),
-                BrowserTimer::Election => self.election_timer(),
-                BrowserTimer::Search => self.search(),
-                BrowserTimer::Announce => self.announce(),
-                BrowserTimer::RollCall => self.announce_again(),
-                BrowserTimer::Storm => self.storm(),
-                BrowserTimer::AnnounceDomain => self.announce_domain(),
-                BrowserTimer::Draft => self.promote_backup(),
-                BrowserTimer::Exchange => self.exchange(),
-                BrowserTimer::ScheduledFetch => self.run_due_fetches(),
+                Timer::Start => self.start(),
+                Timer::Election if self.profile.nmbd => self.nmbd_resume_election(),
+                Timer::Election => self.election_timer(),
+                Timer::Search => self.search(),
+                Timer::Announce => self.announce(),
+                Timer::AnnounceOnRequest => self.announce_again(),
+                Timer::Storm => self.storm(),
+                Timer::AnnounceDomain => self.announce_domain(),
+                Timer::Promotion => self.promote_backup(),
+                Timer::Exchange => self.exchange(),
+                Timer::ScheduledFetch => self.run_due_fetches(),
             }
         }
         self.expire_entries();
     }
 
-    pub(crate) fn datagram(&mut self, broadcast: bool, bytes: &[u8]) {
+    pub(crate) fn on_datagram(&mut self, broadcast: bool, bytes: &[u8]) {
         let own = [self.host.name, self.host.domain, NetbiosName::MSBROWSE];
         let holds =
             |name: NetbiosName| own.iter().any(|own| own.with_suffix(name.suffix()) == name);
@@ -100,7 +97,7 @@ impl BrowserContext<'_> {
                 Ok(frame) => {
                     // nmbd receives each broadcast twice by default, and handles both copies.
                     for _ in 0..1 + u8::from(broadcast && self.profile.hears_twice) {
-                        self.frame(&frame, message);
+                        self.on_frame(&frame, message);
                         self.nmbd_iterate();
                     }
                 }
@@ -108,7 +105,7 @@ impl BrowserContext<'_> {
         }
     }
 
-    fn frame(&mut self, frame: &BrowseFrame<'_>, message: &MailslotMessage) {
+    fn on_frame(&mut self, frame: &BrowseFrame<'_>, message: &MailslotMessage) {
         use BrowseFrame::*;
         let (to, topic) = (message.to, topic_of(message.to, frame));
         if to.base() != self.host.name.base() && !self.own.topics(self.host).any(|own| own == topic)
@@ -117,30 +114,29 @@ impl BrowserContext<'_> {
         }
         let is_master = |server_type: ServerType| server_type.contains(ServerType::MASTER_BROWSER);
         match *frame {
-            HostAnnouncement(text) | LocalMasterAnnouncement(text) if self.is_master() => {
-                self.on_server_announcement(&text, message);
-                if is_master(text.server_type)
-                    && !self.profile.has_injected_bug(BrowserInjectedBug::IgnoresOtherMasters)
+            HostAnnouncement(body) | LocalMasterAnnouncement(body) if self.is_master() => {
+                self.on_server_announcement(&body, message);
+                if is_master(body.server_type)
+                    && !self.profile.has_injected_bug(InjectedBug::IgnoresOtherMasters)
                 {
-                    self.on_rival_master(&text, message);
+                    self.on_rival_master(&body, message);
                 }
             }
-            LocalMasterAnnouncement(text) if self.profile.nmbd => {
-                self.record_announcement(ListKind::Servers, &text)
+            LocalMasterAnnouncement(body) if self.profile.nmbd => {
+                self.record_announcement(ListKind::Servers, &body)
             }
-            LocalMasterAnnouncement(text) if is_master(text.server_type) => {
+            LocalMasterAnnouncement(body) if is_master(body.server_type) => {
                 self.end_search();
-                self.on_master_announcement(text.name.name(Suffix::WORKSTATION), text.period_ms);
+                self.on_master_announcement(body.name.name(Suffix::WORKSTATION), body.period_ms);
             }
-            DomainAnnouncement(text) if self.is_master() => {
-                self.record_announcement(ListKind::Domains, &text)
+            DomainAnnouncement(body) if self.is_master() => {
+                self.record_announcement(ListKind::Domains, &body)
             }
             AnnouncementRequest { .. } => self.on_announcement_request(to),
             RequestElection(rival) => self.on_election_request(&rival),
             GetBackupListRequest { count, token } => {
-                let is_asked = [Suffix::LOCAL_MASTER, Suffix::DOMAIN_MASTER]
-                    .map(|suffix| self.group(suffix))
-                    .contains(&to);
+                let suffixes = [Suffix::LOCAL_MASTER, Suffix::DOMAIN_MASTER];
+                let is_asked = suffixes.map(|suffix| self.group(suffix)).contains(&to);
                 if is_asked && self.is_browser() && !self.profile.drops_backup_list_requests {
                     self.send_backup_list(count, token, message);
                 }
@@ -149,10 +145,10 @@ impl BrowserContext<'_> {
             BecomeBackup { .. } if topic == self.host.name => {
                 self.on_become_backup(message.from.with_suffix(Suffix::WORKSTATION))
             }
-            MasterAnnouncement { name } => self.on_local_master_contact(
-                to_netbios_name(name, Suffix::WORKSTATION),
-                *message.reply_to.ip(),
-            ),
+            MasterAnnouncement { name } => {
+                let master = to_netbios_name(name, Suffix::WORKSTATION);
+                self.on_local_master_contact(master, *message.reply_to.ip())
+            }
             ResetState { options } => self.reset(options),
             HostAnnouncement(_)
             | LocalMasterAnnouncement(_)
@@ -162,8 +158,9 @@ impl BrowserContext<'_> {
         }
     }
 
-    /// Handles a reply from NetBT. Replies meant for another adapter's browser are ignored.
-    pub(crate) fn name_reply(&mut self, reply: &NameReply) {
+    /// Handles a reply from NetBT. Replies meant for another adapter's browser or another
+    /// service, and replies to cancelled requests, are ignored.
+    pub(crate) fn on_name_reply(&mut self, reply: &NameReply) {
         match *reply {
             NameReply::Held { name, adapter } if adapter == self.own.adapter => {
                 self.name_held(name)
@@ -184,42 +181,35 @@ impl BrowserContext<'_> {
         self.nmbd_iterate();
     }
 
-    fn complete_request(&mut self, pending: PendingRequest, reply: &NameReply) {
+    fn complete_request(&mut self, pending: Pending, reply: &NameReply) {
+        use NameReply::{DomainMasters, NodeStatus, Resolved};
         match (pending, reply) {
-            (
-                PendingRequest::Address(why, server, questions),
-                NameReply::Resolved { addresses, .. },
-            ) => match addresses.first() {
-                Some(&address) => self.fetch(why, server, address, questions),
-                None => self.on_fetch_done(why, server, Err(FetchFailure::NameNotFound)),
+            (Pending::Address(fetch), Resolved { addresses, .. }) => match addresses.first() {
+                Some(&address) => self.start_fetch(fetch, address),
+                None => self.on_fetch_done(fetch, Err(FetchFailure::NameNotFound)),
             },
-            (
-                PendingRequest::Datagram,
-                &NameReply::Resolved { name, ref addresses, group, by_broadcast, .. },
-            ) => {
+            (Pending::Datagram, &Resolved { name, ref addresses, group, by_broadcast, .. }) => {
                 let holders = NameHolders { addresses, is_group: group, by_broadcast };
                 self.drive_datagram_service(DatagramInput::Resolved { name, holders });
             }
-            (PendingRequest::MasterCheck, NameReply::Resolved { addresses, .. })
-                if addresses.is_empty() =>
-            {
+            (Pending::MasterCheck, Resolved { addresses, .. }) if addresses.is_empty() => {
                 self.nmbd_found_no_master()
             }
-            (PendingRequest::DomainMaster, NameReply::Resolved { name, addresses, .. }) => {
+            (Pending::DomainMaster, Resolved { name, addresses, .. }) => {
                 self.found_controllers(*name, addresses)
             }
-            (PendingRequest::DomainMaster, NameReply::NodeStatus { address, names, .. }) => {
-                let is_it = names.iter().any(|own| own.name == self.group(Suffix::DOMAIN_MASTER));
-                if let Some(master) = computer_name_in(names).filter(|_| is_it) {
+            (Pending::DomainMaster, NodeStatus { address, names, .. }) => {
+                let is_domain_master =
+                    names.iter().any(|own| own.name == self.group(Suffix::DOMAIN_MASTER));
+                if let Some(master) = computer_name_in(names).filter(|_| is_domain_master) {
                     self.found_domain_master(master, *address);
                 }
             }
-            (PendingRequest::Refuser, NameReply::NodeStatus { names, .. }) => {
+            (Pending::Refuser, NodeStatus { names, .. }) => {
                 self.log_refusal(computer_name_in(names))
             }
-            (PendingRequest::Domains, NameReply::DomainMasters { masters, .. }) => {
-                self.found_domains(masters)
-            }
+            (Pending::Domains, DomainMasters { masters, .. }) => self.found_domains(masters),
+            // A check that finds a master needs no action.
             _ => {}
         }
     }

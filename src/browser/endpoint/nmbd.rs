@@ -7,10 +7,11 @@
 //! hosts that started together all conclude that they have won.
 //!
 //! Idle iterations are computed rather than simulated, and packets for other hosts are ignored
-//! until something is due.
+//! until something is due. The methods that need the loop's state do nothing for other browsers, or
+//! before nmbd has started.
 
 use super::context::BrowserContext;
-use super::state::{BrowserTimer, Candidacy, Endpoint, NmbdLoop, PendingRequest};
+use super::state::{Candidacy, Endpoint, NmbdLoop, Pending, Timer};
 use crate::io::{BrowserOutput, ElectionCause, ListKind};
 use crate::wire::browse::{ElectionRequest, to_netbios_name};
 use winstorm_base::{SimDuration, SimTime};
@@ -20,6 +21,7 @@ const SECOND: SimDuration = SimDuration::from_secs(1);
 /// The time for which nmbd's main loop sleeps when it is idle. The value is 10 s plus 0.1 %,
 /// because captures show that nmbd oversleeps by that much.
 const IDLE_WAIT: SimDuration = SimDuration::from_millis(10_010);
+/// The minimum interval between two election frames.
 const FRAME_GAP: SimDuration = SimDuration::from_secs(2);
 const FRAMES_TO_WIN: u8 = 5;
 /// The number of election rivals at which the model treats nmbd's subnet as busy.
@@ -34,9 +36,9 @@ const NAME_REGISTRATION_TIME: SimDuration = SimDuration::from_secs(4);
 /// The minimum interval between two writes of `browse.dat`, the file in which nmbd stores its
 /// lists.
 ///
-/// This value and `BUSY_AFTER_QUERY` were inferred from the times at which the file changes,
-/// because neither is visible on the wire.
+/// The value was inferred from the times at which the file changes.
 const FILE_GAP: SimDuration = SimDuration::from_secs(5);
+/// How long nmbd keeps waking every second after a query was answered. Inferred like `FILE_GAP`.
 const BUSY_AFTER_QUERY: SimDuration = SimDuration::from_secs(2);
 
 fn whole_second(time: SimTime) -> SimTime {
@@ -45,12 +47,8 @@ fn whole_second(time: SimTime) -> SimTime {
 
 impl NmbdLoop {
     pub(crate) fn new(now: SimTime) -> NmbdLoop {
-        NmbdLoop {
-            waits_since: now,
-            elections_at: whole_second(now),
-            file_at: whole_second(now),
-            ..NmbdLoop::default()
-        }
+        let second = whole_second(now);
+        NmbdLoop { waits_since: now, elections_at: second, file_at: second, ..NmbdLoop::default() }
     }
 
     /// Advances the model of nmbd's main loop over the idle iterations before `now`.
@@ -58,8 +56,8 @@ impl NmbdLoop {
     /// Returns the time that nmbd believes it is in the next iteration. This is the time at which
     /// the loop last began to wait, rounded down to a whole second.
     pub(crate) fn catch_up(&mut self, now: SimTime) -> SimTime {
-        let idle_turns = now.since(self.waits_since).0.saturating_sub(1) / IDLE_WAIT.0;
-        self.waits_since += IDLE_WAIT * idle_turns;
+        let idle_iterations = now.since(self.waits_since).0.saturating_sub(1) / IDLE_WAIT.0;
+        self.waits_since += IDLE_WAIT * idle_iterations;
         whole_second(self.waits_since)
     }
 
@@ -121,8 +119,8 @@ impl BrowserContext<'_> {
     }
 
     pub(crate) fn nmbd_write_file(&mut self) {
-        let Some(nmbd) = self.own.nmbd.as_mut().filter(|nmbd| nmbd.is_file_old) else { return };
-        nmbd.is_file_old = false;
+        let Some(nmbd) = self.own.nmbd.as_mut().filter(|nmbd| nmbd.is_file_stale) else { return };
+        nmbd.is_file_stale = false;
         let changes = [ListKind::Servers, ListKind::Domains]
             .map(|kind| (kind, nmbd.file[kind as usize].copy_from(&self.own.lists[kind as usize])));
         changes.into_iter().for_each(|(kind, changes)| self.report_changes(kind, changes));
@@ -138,12 +136,12 @@ impl BrowserContext<'_> {
     /// other hosts' packets wake nmbd's main loop.
     pub(crate) fn nmbd_update_sniffing(&mut self) {
         let is_due = self.own.due().is_some_and(|due| due <= self.now.time);
-        let on = self.own.is_started
-            && self.own.nmbd.as_ref().is_some_and(|nmbd| {
-                is_due || nmbd.is_file_old || !nmbd.fetched.is_empty() || nmbd.is_busy(self.own)
-            });
-        if let Some(nmbd) = self.own.nmbd.as_mut().filter(|nmbd| nmbd.is_alert != on) {
-            nmbd.is_alert = on;
+        let has_work =
+            |it: &NmbdLoop| it.is_file_stale || !it.fetched.is_empty() || it.is_busy(self.own);
+        let on =
+            self.own.is_started && self.own.nmbd.as_ref().is_some_and(|it| is_due || has_work(it));
+        if let Some(nmbd) = self.own.nmbd.as_mut().filter(|nmbd| nmbd.has_work != on) {
+            nmbd.has_work = on;
             self.out.push(BrowserOutput::Sniff { adapter: self.own.adapter, on });
         }
     }
@@ -153,19 +151,15 @@ impl BrowserContext<'_> {
     }
 
     fn nmbd_elect(&mut self) {
-        let clock = self.clock;
-        let Some(nmbd) =
-            self.own.nmbd.as_mut().filter(|nmbd| clock >= nmbd.elections_at + FRAME_GAP)
-        else {
+        let (clock, Some(nmbd)) = (self.clock, &mut self.own.nmbd) else { return };
+        if clock < nmbd.elections_at + FRAME_GAP {
             return;
-        };
+        }
         nmbd.elections_at = clock;
         let Candidacy::Running(sent) = self.own.election.candidacy else { return };
         let is_crowded = nmbd.rivals.len() >= BUSY_RIVAL_COUNT;
-        self.send_candidacy(
-            self.criteria(),
-            self.uptime_ms(if is_crowded { self.now.time } else { clock }),
-        );
+        let uptime_ms = self.uptime_ms(if is_crowded { self.now.time } else { clock });
+        self.send_candidacy(self.criteria(), uptime_ms);
         self.own.election.candidacy = Candidacy::Running(sent + 1);
         if let Some(nmbd) = self.own.nmbd.as_mut().filter(|_| sent + 1 == FRAMES_TO_WIN) {
             (nmbd.has_won, self.own.election.candidacy) = (true, Candidacy::Idle);
@@ -203,9 +197,9 @@ impl BrowserContext<'_> {
     /// is gone.
     pub(crate) fn nmbd_search(&mut self) {
         self.own.nmbd.iter_mut().for_each(|nmbd| nmbd.rivals.clear());
-        self.set(BrowserTimer::Search, self.profile.master_check);
+        self.set(Timer::Search, self.profile.master_check);
         if !self.is_master() {
-            self.resolve(self.group(Suffix::LOCAL_MASTER), PendingRequest::MasterCheck);
+            self.resolve(self.group(Suffix::LOCAL_MASTER), Pending::MasterCheck);
         }
     }
 

@@ -2,9 +2,9 @@
 //! 3.3.7).
 
 use super::context::BrowserContext;
-use super::state::{BrowserTimer, Candidacy, FetchPurpose, NmbdLoop, PendingRequest};
+use super::state::{Candidacy, FetchPurpose, NmbdLoop, Pending, Timer};
 use crate::datagram::{DatagramRoute, MailslotMessage};
-use crate::injected_bugs::BrowserInjectedBug;
+use crate::injected_bugs::InjectedBug;
 use crate::io::{
     BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ElectionStep, ListKind,
 };
@@ -26,7 +26,7 @@ const AFTER_REFUSAL: SimDuration = SimDuration::from_mins(5);
 const REFUSALS_LOGGED: u8 = 5;
 /// After winning an election, nmbd asks all hosts to announce themselves if its server list has
 /// fewer entries than this.
-const NMBD_CALLS_ROLL_BELOW: usize = 10;
+const NMBD_SHORT_LIST: usize = 10;
 /// The probability that nmbd continues a running election after it receives an announcement from
 /// another master.
 ///
@@ -51,6 +51,11 @@ impl BrowserContext<'_> {
         self.profile.maintain_server_list == MaintainServerList::Yes && !self.profile.nmbd
     }
 
+    /// Returns the role of this browser when it is neither elected nor promoted.
+    fn base_role(&self) -> BrowserRole {
+        if self.keeps_list() { BrowserRole::Backup } else { BrowserRole::Potential }
+    }
+
     fn start_browser(&mut self) {
         let runs = self.host.runs && self.profile.maintain_server_list != MaintainServerList::No;
         self.take_role(match runs {
@@ -68,23 +73,23 @@ impl BrowserContext<'_> {
         }
     }
 
-    /// Stops the browser. If the browser was the master and `can_call` is `true`, also forces an
+    /// Stops the browser. If it was the master and `forces_election` is `true`, also forces an
     /// election so that another host takes over.
-    fn stop_browser(&mut self, can_call: bool) {
+    fn stop_browser(&mut self, forces_election: bool) {
         let was_master = self.is_master();
         self.release_names();
         self.own.election = Default::default();
         self.own.nmbd.iter_mut().for_each(|nmbd| nmbd.needs_election = false);
-        self.cancel(BrowserTimer::Search);
+        self.cancel(Timer::Search);
         self.take_role(BrowserRole::NonBrowser);
-        if was_master && can_call {
+        if was_master && forces_election {
             self.force_election(self.host.domain, ElectionCause::MasterLeaves);
         }
     }
 
     /// Stops the browser and all announcements, and cancels all timers and pending requests.
-    fn stop_all(&mut self, can_call: bool) {
-        self.stop_browser(can_call);
+    fn stop_all(&mut self, forces_election: bool) {
+        self.stop_browser(forces_election);
         self.end_browses();
         (self.own.is_started, self.own.timers, self.own.pending, self.own.browsers) =
             Default::default();
@@ -97,7 +102,7 @@ impl BrowserContext<'_> {
     pub(crate) fn restart(&mut self) {
         if self.own.is_started {
             self.stop_all(false);
-            self.set(BrowserTimer::Start, self.profile.start_delay);
+            self.set(Timer::Start, self.profile.start_delay);
         }
     }
 
@@ -123,18 +128,16 @@ impl BrowserContext<'_> {
 
     /// Switches to `role` and cancels the work that was pending for the previous role.
     pub(crate) fn take_role(&mut self, role: BrowserRole) {
-        use BrowserTimer::*;
-        [AnnounceDomain, Draft, Exchange, ScheduledFetch]
-            .into_iter()
-            .for_each(|timer| self.cancel(timer));
+        use Timer::*;
+        for timer in [AnnounceDomain, Promotion, Exchange, ScheduledFetch] {
+            self.cancel(timer);
+        }
         self.own.pending.retain(|(_, pending)| match pending {
-            PendingRequest::Address(why, ..) | PendingRequest::Lists(why, _) => {
-                matches!(why, FetchPurpose::User(_))
+            Pending::Address(fetch) | Pending::Lists(fetch) => {
+                matches!(fetch.purpose, FetchPurpose::User { .. })
             }
-            PendingRequest::DomainMaster | PendingRequest::Domains => false,
-            PendingRequest::MasterCheck | PendingRequest::Refuser | PendingRequest::Datagram => {
-                true
-            }
+            Pending::DomainMaster | Pending::Domains => false,
+            Pending::MasterCheck | Pending::Refuser | Pending::Datagram => true,
         });
         (self.own.role, self.own.master, self.own.failures) = (role, None, 0);
         (self.own.backups, self.own.scheduled_fetches) = Default::default();
@@ -156,7 +159,7 @@ impl BrowserContext<'_> {
         for kind in [ListKind::Servers, ListKind::Domains] {
             self.modify_list(kind, |list| {
                 list.retain(|entry| {
-                    entry.from = EntrySource::Above;
+                    entry.from = EntrySource::Upstream;
                     keeps
                 })
             });
@@ -172,11 +175,8 @@ impl BrowserContext<'_> {
 
     fn claim(&mut self, name: NetbiosName) {
         self.own.election.claims = Some(name);
-        self.call(NameCall::Claim {
-            name,
-            group: name == NetbiosName::MSBROWSE,
-            adapter: self.own.adapter,
-        });
+        let group = name == NetbiosName::MSBROWSE;
+        self.call(NameCall::Claim { name, group, adapter: self.own.adapter });
     }
 
     fn release_names(&mut self) {
@@ -221,9 +221,9 @@ impl BrowserContext<'_> {
         self.step_down();
         self.own.election.refusals = self.own.election.refusals.saturating_add(1);
         if !self.profile.nmbd {
-            let request = self.begin_request(PendingRequest::Refuser);
+            let request = self.begin_request(Pending::Refuser);
             self.call(NameCall::NodeStatus { request, name, address: by });
-            self.set(BrowserTimer::Search, AFTER_REFUSAL);
+            self.set(Timer::Search, AFTER_REFUSAL);
         }
     }
 
@@ -239,49 +239,43 @@ impl BrowserContext<'_> {
     fn become_master(&mut self) {
         let known = self.servers().entries().len();
         self.take_role(BrowserRole::Master);
-        (self.own.election.refusals, self.own.announced[1]) = (0, 0);
+        (self.own.election.refusals, self.own.domain_announcements) = (0, 0);
         self.list_itself();
-        self.set(BrowserTimer::Exchange, SimDuration::ZERO);
-        let everybody = self.group(if self.profile.nt_family {
-            Suffix::WORKSTATION
-        } else {
-            Suffix::BROWSER_ELECTIONS
-        });
+        self.set(Timer::Exchange, SimDuration::ZERO);
+        let is_nt = self.profile.nt_family;
+        let all_hosts =
+            self.group(if is_nt { Suffix::WORKSTATION } else { Suffix::BROWSER_ELECTIONS });
         if self.profile.nmbd {
-            if known < NMBD_CALLS_ROLL_BELOW {
-                self.ask_for_announcements(everybody);
-                self.on_announcement_request(everybody);
+            if known < NMBD_SHORT_LIST {
+                self.ask_for_announcements(all_hosts);
+                self.on_announcement_request(all_hosts);
             }
             return;
         }
         self.end_search();
-        self.cancel(BrowserTimer::Search);
+        self.cancel(Timer::Search);
         // A former backup keeps its list and requests no announcements (MS-BRWS note 34).
         if known == 0 {
-            self.ask_for_announcements(everybody);
+            self.ask_for_announcements(all_hosts);
             self.ask_for_announcements(NetbiosName::MSBROWSE);
         }
         self.announce_domain();
         let delay = self.random_duration(self.profile.first_master_announcement);
-        self.set(BrowserTimer::Announce, delay);
-        self.set(BrowserTimer::Draft, self.profile.draft_after);
+        self.set(Timer::Announce, delay);
+        self.set(Timer::Promotion, self.profile.draft_after);
     }
 
     /// Gives up the master role or the claim to it. A host that always maintains a list becomes a
     /// backup.
     pub(crate) fn step_down(&mut self) {
-        if !(self.is_master() && self.profile.has_injected_bug(BrowserInjectedBug::LoserKeepsName))
-        {
+        if !(self.is_master() && self.profile.has_injected_bug(InjectedBug::LoserKeepsName)) {
             self.release_names();
         }
-        let role = match self.own.role {
-            BrowserRole::Master | BrowserRole::Potential if self.keeps_list() => {
-                BrowserRole::Backup
-            }
-            BrowserRole::Master => BrowserRole::Potential,
-            _ => return,
-        };
-        self.take_role(role);
+        let is_potential = self.own.role == BrowserRole::Potential;
+        if !(self.is_master() || is_potential && self.keeps_list()) {
+            return;
+        }
+        self.take_role(self.base_role());
         if !self.profile.nmbd {
             self.announce();
         }
@@ -291,13 +285,13 @@ impl BrowserContext<'_> {
     /// measured).
     pub(crate) fn on_rival_master(
         &mut self,
-        text: &ServerAnnouncement<'_>,
+        body: &ServerAnnouncement<'_>,
         message: &MailslotMessage,
     ) {
-        self.log(BrowserEvent::OtherMaster, Some(text.name.name(Suffix::WORKSTATION)));
+        self.log(BrowserEvent::OtherMaster, Some(body.name.name(Suffix::WORKSTATION)));
         let yields = !self.profile.nmbd
             && self.host.role < DomainRole::BackupController
-            && text.server_type.intersects(ServerType::PDC | ServerType::BDC);
+            && body.server_type.intersects(ServerType::PDC | ServerType::BDC);
         if self.profile.nmbd {
             let frame = BrowseFrame::ResetState { options: RESET_CLEAR_ALL };
             self.send(ANY_SAMBA, DatagramRoute::Direct(message.reply_to), frame);
@@ -309,7 +303,7 @@ impl BrowserContext<'_> {
             self.own.election.candidacy = Candidacy::Idle;
             if self.draw(|rng| rng.bernoulli(NMBD_RESUMES_ELECTION)) {
                 // Resume after the last frames of all rivals have passed.
-                self.set(BrowserTimer::Election, SimDuration::from_secs(1));
+                self.set(Timer::Election, SimDuration::from_secs(1));
                 self.nmbd_stay_busy();
             }
         } else if !yields {
@@ -335,11 +329,7 @@ impl BrowserContext<'_> {
         if clears {
             self.release_names();
             self.keep_lists(false);
-            self.take_role(if self.keeps_list() {
-                BrowserRole::Backup
-            } else {
-                BrowserRole::Potential
-            });
+            self.take_role(self.base_role());
             self.announce();
         } else if options & RESET_STOP_MASTER != 0 {
             self.step_down();
@@ -359,7 +349,7 @@ impl BrowserContext<'_> {
             self.step_down();
             self.keep_lists(false);
         } else if self.is_master() {
-            self.set(BrowserTimer::Exchange, SimDuration::ZERO);
+            self.set(Timer::Exchange, SimDuration::ZERO);
         }
         self.call_election(ElectionCause::ControllerChanged);
     }

@@ -1,7 +1,7 @@
 //! The state of one browser, and the state shared by all browsers of a host.
 
 use crate::datagram::DatagramService;
-use crate::fetch::{FetchRequest, FetchedList, ListQuestion};
+use crate::fetch::{FetchRequest, FetchedList};
 use crate::io::{BrowseFailure, BrowserRole, ListKind};
 use crate::list::{BrowseList, EntrySource};
 use crate::profile::{BrowserConfig, DomainRole};
@@ -18,31 +18,36 @@ pub(crate) struct Computer {
     pub name: NetbiosName,
     pub domain: NetbiosName,
     pub role: DomainRole,
+    /// Whether the host has become the PDC since it started.
     pub was_promoted: bool,
     pub has_wins: bool,
     /// Whether the browser service is running in addition to the server service.
     pub runs: bool,
     pub booted: SimTime,
     pub rng: (RngFactory, SuspendedRngStream),
+    /// The counter from which request IDs are made.
     pub requests: u32,
     /// Fetches that have been requested but not yet started.
-    pub orders: Vec<FetchRequest>,
+    pub queued_fetches: Vec<FetchRequest>,
 }
 
 /// The timers of a browser. Timers that expire at the same instant are handled in declaration
 /// order.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) enum BrowserTimer {
+pub(crate) enum Timer {
     Start,
     /// The election timer. When it expires, a candidate sends its next frame, a winner registers
     /// the master names, or a loser stops ignoring election frames.
     Election,
     Search,
     Announce,
-    RollCall,
+    /// The random delay before the answer to an announcement request.
+    AnnounceOnRequest,
+    /// The next announcement of the flood that follows a wrap of the uptime counter (Q136935).
     Storm,
     AnnounceDomain,
-    Draft,
+    /// The time until which a master promotes no further backup.
+    Promotion,
     /// The timer for the periodic list exchange. A backup fetches from its master, a local master
     /// exchanges lists with the domain master, and the domain master queries WINS.
     Exchange,
@@ -50,18 +55,18 @@ pub(crate) enum BrowserTimer {
     ScheduledFetch,
 }
 
-impl BrowserTimer {
-    pub(crate) const ALL: [BrowserTimer; 10] = {
-        use BrowserTimer::*;
+impl Timer {
+    pub(crate) const ALL: [Timer; 10] = {
+        use Timer::*;
         [
             Start,
             Election,
             Search,
             Announce,
-            RollCall,
+            AnnounceOnRequest,
             Storm,
             AnnounceDomain,
-            Draft,
+            Promotion,
             Exchange,
             ScheduledFetch,
         ]
@@ -84,13 +89,15 @@ pub(crate) enum Candidacy {
 #[derive(Debug, Default)]
 pub(crate) struct ElectionState {
     pub candidacy: Candidacy,
+    /// Whether this browser won the last election that it took part in.
     pub won_last: bool,
     /// The number of frames sent since the browser became a candidate.
     pub frames: u8,
-    /// The current election, as a pair: the browser's uptime in milliseconds when the election
-    /// began, and the time at which the election is considered over.
-    pub round: (u32, SimTime),
-    /// The master name that the winner is currently registering.
+    /// The browser's uptime when the current election began, in milliseconds.
+    pub uptime_ms: u32,
+    /// The time at which the current election counts as over, unless more frames follow.
+    pub over_at: SimTime,
+    /// The name, `<1D>` or `__MSBROWSE__`, that the winner of an election is currently registering.
     pub claims: Option<NetbiosName>,
     /// The number of consecutive refused registrations of a master name.
     pub refusals: u8,
@@ -105,9 +112,10 @@ pub(crate) struct NmbdLoop {
     pub waits_since: SimTime,
     /// Whether nmbd has work that is due or pending. While this is set, each wake-up of the main
     /// loop is simulated, because its exact time matters.
-    pub is_alert: bool,
+    pub has_work: bool,
     /// The main loop's clock value when nmbd last checked whether to send an election frame.
     pub elections_at: SimTime,
+    /// Whether nmbd becomes a candidate as soon as its names are registered.
     pub needs_election: bool,
     /// The names of the first few rival election candidates that nmbd has seen since it last
     /// searched for a master browser.
@@ -126,7 +134,7 @@ pub(crate) struct NmbdLoop {
     /// The contents of `browse.dat`, which smbd serves to clients.
     pub file: [BrowseList; 2],
     /// Whether the lists have changed since `browse.dat` was written.
-    pub is_file_old: bool,
+    pub is_file_stale: bool,
     /// The time at which nmbd's main loop last checked whether to write `browse.dat`, by the loop's
     /// own clock.
     pub file_at: SimTime,
@@ -135,22 +143,39 @@ pub(crate) struct NmbdLoop {
 /// The purpose of a list fetch.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum FetchPurpose {
+    /// A backup browser fetches from its master.
     Backup,
+    /// A local master fetches from the domain master.
     Master,
     /// The list is fetched by the domain master browser from the local master browser at this
     /// address.
     DomainMaster(Ipv4Addr),
-    /// The list is fetched to answer a user's browse request. The value is the ID of that request.
-    User(u32),
+    /// The list is fetched to answer a user's browse request.
+    User { request: u32, domain: NetbiosName },
+}
+
+/// A fetch of another browser's lists.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Fetch {
+    pub purpose: FetchPurpose,
+    pub server: NetbiosName,
+}
+
+/// A fetch that is to start later.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct ScheduledFetch {
+    pub due: SimTime,
+    pub fetch: Fetch,
+    pub address: Ipv4Addr,
 }
 
 /// The purpose of an outstanding request to NetBT or to a session.
 #[derive(Debug)]
-pub(crate) enum PendingRequest {
-    /// A lookup of the address of the named browser. Once the address is known, the given lists are
-    /// fetched from that browser.
-    Address(FetchPurpose, NetbiosName, Vec<ListQuestion>),
-    Lists(FetchPurpose, NetbiosName),
+pub(crate) enum Pending {
+    /// A lookup of the server's address, after which the fetch starts.
+    Address(Fetch),
+    /// A fetch in progress.
+    Lists(Fetch),
     /// A lookup of the `<1D>` name, to check that a master browser exists.
     MasterCheck,
     /// A node status query to the host that rejected this browser's attempt to register the `<1D>`
@@ -158,6 +183,7 @@ pub(crate) enum PendingRequest {
     Refuser,
     /// A lookup of the domain master's address, or the node status query that follows it.
     DomainMaster,
+    /// A query to WINS for all domain masters.
     Domains,
     /// A lookup of a datagram's destination.
     Datagram,
@@ -174,6 +200,7 @@ pub(crate) struct OpenBrowse {
     pub token: u32,
     /// The deadline for the backup list, or `None` if no backup list is awaited.
     pub until: Option<SimTime>,
+    /// The error to report if no browser is left to try.
     pub failure: BrowseFailure,
     /// Whether the domain master has already answered the user's request. If so, the request stays
     /// open only to check that the local subnet has a master browser.
@@ -181,20 +208,21 @@ pub(crate) struct OpenBrowse {
 }
 
 /// The browser of one adapter (Q133241).
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Endpoint {
     pub adapter: u8,
     pub datagrams: DatagramService,
-    pub timers: [Option<SimTime>; BrowserTimer::ALL.len()],
+    pub timers: [Option<SimTime>; Timer::ALL.len()],
     /// A bit mask of the topics that the browser is subscribed to.
     pub listens: u8,
     pub is_started: bool,
     pub role: BrowserRole,
     pub election: ElectionState,
     pub nmbd: Option<Box<NmbdLoop>>,
-    /// The number of announcements sent: host announcements at index 0 and domain announcements at
-    /// index 1. Each count determines the interval until the next announcement of its kind.
-    pub announced: [u8; 2],
+    /// The number of host or local master announcements sent, which selects the next interval.
+    pub announcements: u8,
+    /// The number of domain announcements sent since the browser became master.
+    pub domain_announcements: u8,
     pub update_count: u8,
     /// The browse lists, indexed by [`ListKind`].
     pub lists: [BrowseList; 2],
@@ -208,43 +236,19 @@ pub(crate) struct Endpoint {
     /// again on this subnet. This is normally three announcement periods after the last
     /// announcement.
     pub master_until: SimTime,
+    /// The domain master that this local master last contacted.
     pub domain_master: Option<(NetbiosName, Ipv4Addr)>,
-    /// Scheduled fetches: the due time, the purpose, and the name and address of the server.
-    pub scheduled_fetches: Vec<(SimTime, FetchPurpose, NetbiosName, Ipv4Addr)>,
-    pub pending: Vec<(u32, PendingRequest)>,
+    pub scheduled_fetches: Vec<ScheduledFetch>,
+    /// The outstanding requests, each with its ID.
+    pub pending: Vec<(u32, Pending)>,
     pub browses: Vec<OpenBrowse>,
     /// The browsers that this client knows, as pairs of domain and computer name.
     pub browsers: Vec<(NetbiosName, NetbiosName)>,
+    /// The token of this client's latest backup list request.
     pub token: u32,
 }
 
 impl Endpoint {
-    pub(crate) fn new(adapter: u8, datagrams: DatagramService) -> Endpoint {
-        Endpoint {
-            adapter,
-            datagrams,
-            timers: Default::default(),
-            listens: 0,
-            is_started: false,
-            role: BrowserRole::NonBrowser,
-            election: ElectionState::default(),
-            nmbd: None,
-            announced: [0; 2],
-            update_count: 0,
-            lists: Default::default(),
-            backups: Vec::new(),
-            master: None,
-            failures: 0,
-            master_until: SimTime::ZERO,
-            domain_master: None,
-            scheduled_fetches: Vec::new(),
-            pending: Vec::new(),
-            browses: Vec::new(),
-            browsers: Vec::new(),
-            token: 0,
-        }
-    }
-
     /// Returns a list as it is served to clients. For nmbd this is the copy in `browse.dat`.
     pub(crate) fn served_list(&self, kind: ListKind) -> &BrowseList {
         &self.nmbd.as_ref().map_or(&self.lists, |nmbd| &nmbd.file)[kind as usize]

@@ -3,9 +3,8 @@
 
 use super::io::{FetchFailure, FetchRequest, FetchedList, SessionProfile};
 use crate::wire::session::SessionPacket;
-use crate::wire::smb;
 use crate::wire::smb::rap::ServerEnum;
-use crate::wire::smb::{SmbHeader, SmbMessage, compose, rap};
+use crate::wire::smb::{self, SmbHeader, SmbMessage, compose, rap};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// The maximum number of calls for one list, as a guard against a server whose list never ends.
@@ -14,7 +13,7 @@ const CALLS_MAX: u8 = 64;
 
 #[derive(Debug)]
 pub(super) struct ListClient {
-    pub(super) order: FetchRequest,
+    pub(super) fetch: FetchRequest,
     /// Whether the fetch has finished and the session is available for another.
     pub(super) is_idle: bool,
     /// The SMB header of the last request sent. The header's command is unset until the NetBIOS
@@ -30,13 +29,13 @@ pub(super) struct ListClient {
 }
 
 impl ListClient {
-    pub(super) fn new(order: FetchRequest) -> ListClient {
+    pub(super) fn new(fetch: FetchRequest) -> ListClient {
         let (header, lists, list, answer) = Default::default();
-        ListClient { order, is_idle: false, header, lists, list, calls: 0, answer }
+        ListClient { fetch, is_idle: false, header, lists, list, calls: 0, answer }
     }
 
     pub(super) fn connected(&self, own: NetbiosName, scope: &ScopeId, out: &mut Vec<u8>) {
-        let names = [self.order.server.with_suffix(Suffix::SERVER), own];
+        let names = [self.fetch.server.with_suffix(Suffix::SERVER), own];
         SessionPacket::Request(names.map(|name| (name, scope.clone()))).encode(out);
     }
 
@@ -75,24 +74,26 @@ impl ListClient {
             }
             _ => return Err(self.refusal()),
         };
-        let text = message.header;
-        match text.command {
-            _ if (text.command, text.multiplex) != (self.header.command, self.header.multiplex) => {
+        let header = message.header;
+        match header.command {
+            _ if (header.command, header.multiplex)
+                != (self.header.command, self.header.multiplex) =>
+            {
                 return Err(FetchFailure::Broken);
             }
             // A truncated list may come with a warning in the SMB header, so the status of the call
             // itself decides.
             smb::TRANSACTION => return self.on_transaction_part(&message, profile, out),
-            _ if text.status != 0 => return Err(self.refusal()),
+            _ if header.status != 0 => return Err(self.refusal()),
             smb::NEGOTIATE if message.word(0)? != smb::NO_DIALECT => {
                 compose::session_setup(self.next(smb::SESSION_SETUP), out)
             }
             smb::SESSION_SETUP => {
-                self.header.user = text.user;
-                compose::tree_connect(self.next(smb::TREE_CONNECT), self.order.server.base(), out);
+                self.header.user = header.user;
+                compose::tree_connect(self.next(smb::TREE_CONNECT), self.fetch.server.base(), out);
             }
             smb::TREE_CONNECT => {
-                self.header.tree = text.tree;
+                self.header.tree = header.tree;
                 return Ok(self.next_call(out));
             }
             _ => return Err(self.refusal()),
@@ -102,7 +103,7 @@ impl ListClient {
 
     /// Appends the next call to `out`, or returns the lists if no call is left.
     pub(super) fn next_call(&mut self, out: &mut Vec<u8>) -> Option<Vec<FetchedList>> {
-        let question = self.order.questions.get(self.lists.len()).copied();
+        let question = self.fetch.questions.get(self.lists.len()).copied();
         self.is_idle = question.is_none();
         let Some(question) = question else { return Some(std::mem::take(&mut self.lists)) };
         let header = self.next(smb::TRANSACTION);
@@ -125,14 +126,19 @@ impl ListClient {
         out: &mut Vec<u8>,
     ) -> Result<Option<Vec<FetchedList>>, FetchFailure> {
         let part = message.transaction_part()?;
-        for (have, (share, place)) in self.answer.iter_mut().zip(part.fragments) {
-            if !share.is_empty() && usize::from(place) != have.len() {
+        for (received, (fragment, offset)) in self.answer.iter_mut().zip(part.fragments) {
+            if !fragment.is_empty() && usize::from(offset) != received.len() {
                 return Err(FetchFailure::Broken);
             }
-            have.extend_from_slice(share);
+            received.extend_from_slice(fragment);
         }
-        if self.answer.iter().zip(part.totals).any(|(have, total)| have.len() < total.into()) {
-            let is_progress = part.fragments.iter().any(|share| !share.0.is_empty());
+        if self
+            .answer
+            .iter()
+            .zip(part.totals)
+            .any(|(received, total)| received.len() < total.into())
+        {
+            let is_progress = part.fragments.iter().any(|fragment| !fragment.0.is_empty());
             return if is_progress { Ok(None) } else { Err(FetchFailure::Broken) };
         }
         let [parameters, data] = std::mem::take(&mut self.answer);
@@ -147,11 +153,9 @@ impl ListClient {
             .skip_while(|entry| Some(entry.name) == last.as_deref())
             .for_each(|entry| self.list.push(entry));
         self.list.is_truncated = status != 0;
-        if !(self.list.is_truncated
-            && profile.long_lists
-            && self.list.iter().len() > before
-            && self.calls < CALLS_MAX)
-        {
+        let can_continue =
+            profile.long_lists && self.list.iter().len() > before && self.calls < CALLS_MAX;
+        if !(self.list.is_truncated && can_continue) {
             self.lists.push(std::mem::take(&mut self.list));
             self.calls = 0;
         }

@@ -70,7 +70,7 @@ pub enum SessionEvent<'a> {
 
 /// An action or result that the sessions pass to their host.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "fields are told of at their variant")]
+#[allow(missing_docs, reason = "the fields are documented at their variant")]
 pub enum SessionOutput {
     /// Opens a stream from `adapter`.
     Connect { stream: u32, adapter: u8, to: SocketAddrV4 },
@@ -78,10 +78,12 @@ pub enum SessionOutput {
     Send { stream: u32, bytes: ByteRange },
     /// Closes a stream after its remaining bytes have been sent.
     Close { stream: u32 },
-    /// The fetch with the ID `request` finished. On success, `lists` holds the requested browse
-    /// lists in the order in which they were requested.
-    Fetched { request: u32, lists: Result<Vec<FetchedList>, FetchFailure> },
+    /// The fetch with the ID `request` finished.
+    Fetched { request: u32, lists: FetchResult },
 }
+
+/// The lists that a fetch returned, in the order in which they were requested.
+pub type FetchResult = Result<Vec<FetchedList>, FetchFailure>;
 
 /// The reason that a fetch failed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
@@ -144,19 +146,30 @@ pub trait ListSource {
 pub struct FetchedList {
     /// Whether the list is truncated because the server has more entries.
     pub is_truncated: bool,
-    /// One tuple per list entry: `(offset, [name length, comment length], OS version, server
-    /// type)`. The entry's name starts at `offset` in `texts`, and its comment follows immediately.
-    entries: Vec<(u32, [u8; 2], [u8; 2], ServerType)>,
+    entries: Vec<StoredEntry>,
+    /// The names and comments of all entries.
     texts: Vec<u8>,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+struct StoredEntry {
+    /// The offset of the name in [`FetchedList::texts`]. The comment follows the name.
+    at: u32,
+    /// The lengths in bytes of the name and of the comment.
+    lens: [u8; 2],
+    os_version: [u8; 2],
+    server_type: ServerType,
 }
 
 impl FetchedList {
     /// Returns the entries in the order received.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = ServerEntry<'_>> + ExactSizeIterator {
-        self.entries.iter().map(|&(at, [name, comment], os_version, server_type)| {
-            let (name, rest) = self.texts[at as usize..].split_at(name.into());
-            ServerEntry { name, os_version, server_type, comment: &rest[..comment.into()] }
-        })
+        self.entries.iter().map(
+            |&StoredEntry { at, lens: [name, comment], os_version, server_type }| {
+                let (name, rest) = self.texts[at as usize..].split_at(name.into());
+                ServerEntry { name, os_version, server_type, comment: &rest[..comment.into()] }
+            },
+        )
     }
 
     /// Appends an entry, truncating its name and comment to 255 bytes each.
@@ -166,7 +179,8 @@ impl FetchedList {
         let lens = [entry.name.len().min(255) as u8, entry.comment.len().min(255) as u8];
         self.texts.extend_from_slice(&entry.name[..lens[0].into()]);
         self.texts.extend_from_slice(&entry.comment[..lens[1].into()]);
-        self.entries.push((at, lens, entry.os_version, entry.server_type));
+        let ServerEntry { os_version, server_type, .. } = entry;
+        self.entries.push(StoredEntry { at, lens, os_version, server_type });
     }
 }
 

@@ -14,8 +14,8 @@ pub use crate::wire::session::PORT as SESSION_PORT;
 pub(crate) use crate::wire::smb::rap::{INTERNAL_ERROR, NO_BROWSERS};
 pub use crate::wire::smb::rap::{INVALID_FUNCTION, NOT_ACCEPTED, ServerEntry};
 pub use io::{
-    FIRST_OWN_STREAM, FetchFailure, FetchRequest, FetchedList, ListQuestion, ListSource,
-    SessionEvent, SessionOutput, SessionProfile,
+    FIRST_OWN_STREAM, FetchFailure, FetchRequest, FetchResult, FetchedList, ListQuestion,
+    ListSource, SessionEvent, SessionOutput, SessionProfile,
 };
 
 use crate::wire::session::SessionPacket;
@@ -72,31 +72,27 @@ impl ListSessions {
     }
 
     /// Starts a fetch, reusing an idle session with the same server if there is one.
-    pub fn fetch(&mut self, order: FetchRequest, now: SimTime, out: &mut SessionOutbox) {
-        let fits = |session: &ListSession| {
+    pub fn fetch(&mut self, fetch: FetchRequest, now: SimTime, out: &mut SessionOutbox) {
+        let is_reusable = |session: &ListSession| {
             let SessionSide::Client(client) = &session.side else { return false };
             client.is_idle
-                && (client.order.adapter, client.order.address) == (order.adapter, order.address)
+                && (client.fetch.adapter, client.fetch.address) == (fetch.adapter, fetch.address)
         };
-        let idle = self
-            .open
-            .range(FIRST_OWN_STREAM..)
-            .find(|(_, session)| fits(session))
-            .map(|(&stream, _)| stream);
-        if let Some(stream) = idle.filter(|_| !order.questions.is_empty())
+        let idle = self.open.range(FIRST_OWN_STREAM..).find(|(_, session)| is_reusable(session));
+        if let Some((&stream, _)) = idle.filter(|_| !fetch.questions.is_empty())
             && let Some(ListSession { side: SessionSide::Client(mut client), unread, .. }) =
                 self.take(stream)
         {
-            client.order = order;
+            client.fetch = fetch;
             let bytes = out.write(|buf| drop(client.next_call(buf)));
             out.push(SessionOutput::Send { stream, bytes });
             return self.keep(stream, SessionSide::Client(client), unread, now);
         }
         self.opened = self.opened.wrapping_add(1);
         let (stream, to) =
-            (FIRST_OWN_STREAM | self.opened, SocketAddrV4::new(order.address, SESSION_PORT));
-        out.push(SessionOutput::Connect { stream, adapter: order.adapter, to });
-        self.keep(stream, SessionSide::Client(Box::new(ListClient::new(order))), Vec::new(), now);
+            (FIRST_OWN_STREAM | self.opened, SocketAddrV4::new(fetch.address, SESSION_PORT));
+        out.push(SessionOutput::Connect { stream, adapter: fetch.adapter, to });
+        self.keep(stream, SessionSide::Client(Box::new(ListClient::new(fetch))), Vec::new(), now);
     }
 
     /// Handles an event on a stream. Events on unknown streams are ignored, except for `Accepted`.
@@ -113,23 +109,22 @@ impl ListSessions {
                 SessionEvent::Accepted { .. } if self.open.len() >= STREAMS_MAX => {
                     out.push(SessionOutput::Close { stream })
                 }
-                SessionEvent::Accepted { adapter } => self.keep(
-                    stream,
-                    SessionSide::Server(ListServer { adapter, buffer: None }),
-                    Vec::new(),
-                    now,
-                ),
+                SessionEvent::Accepted { adapter } => {
+                    let server = ListServer { adapter, buffer: None };
+                    self.keep(stream, SessionSide::Server(server), Vec::new(), now)
+                }
+                // The session has already ended on this side.
                 _ => {}
             };
         };
-        let mut text = Vec::new();
+        let mut reply = Vec::new();
         let done = match (event, &session.side) {
             (SessionEvent::Data(bytes), _) => {
                 session.unread.extend_from_slice(bytes);
-                session.read(&self.profile, lists, &mut text, out)
+                session.read(&self.profile, lists, &mut reply, out)
             }
             (SessionEvent::Connected, SessionSide::Client(client)) => {
-                client.connected(self.computer, &self.scope, &mut text);
+                client.connected(self.computer, &self.scope, &mut reply);
                 Ok(())
             }
             (SessionEvent::Closed, SessionSide::Client(client)) => Err(client.refusal()),
@@ -138,8 +133,8 @@ impl ListSessions {
         if let Err(why) = done {
             return session.end(stream, why, out);
         }
-        if !text.is_empty() {
-            let bytes = out.write(|buf| buf.append(&mut text));
+        if !reply.is_empty() {
+            let bytes = out.write(|buf| buf.append(&mut reply));
             out.push(SessionOutput::Send { stream, bytes });
         }
         self.keep(stream, session.side, session.unread, now);
@@ -197,7 +192,7 @@ impl ListSession {
         &mut self,
         profile: &SessionProfile,
         lists: &dyn ListSource,
-        text: &mut Vec<u8>,
+        reply: &mut Vec<u8>,
         out: &mut SessionOutbox,
     ) -> Result<(), FetchFailure> {
         let mut read = 0;
@@ -207,14 +202,12 @@ impl ListSession {
             read += len;
             match &mut self.side {
                 _ if packet == SessionPacket::KeepAlive => {}
-                _ if text.len() > ANSWERS_MAX => return Err(FetchFailure::Broken),
-                SessionSide::Server(server) => server.on_packet(&packet, profile, lists, text)?,
+                _ if reply.len() > ANSWERS_MAX => return Err(FetchFailure::Broken),
+                SessionSide::Server(server) => server.on_packet(&packet, profile, lists, reply)?,
                 SessionSide::Client(client) => {
-                    if let Some(lists) = client.on_packet(&packet, profile, text)? {
-                        out.push(SessionOutput::Fetched {
-                            request: client.order.request,
-                            lists: Ok(lists),
-                        });
+                    if let Some(lists) = client.on_packet(&packet, profile, reply)? {
+                        let request = client.fetch.request;
+                        out.push(SessionOutput::Fetched { request, lists: Ok(lists) });
                     }
                 }
             }
@@ -230,7 +223,7 @@ impl ListSession {
         if let SessionSide::Client(client) = self.side
             && !client.is_idle
         {
-            out.push(SessionOutput::Fetched { request: client.order.request, lists: Err(why) });
+            out.push(SessionOutput::Fetched { request: client.fetch.request, lists: Err(why) });
         }
     }
 }

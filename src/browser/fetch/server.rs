@@ -3,9 +3,8 @@
 use super::io::{FetchFailure, ListQuestion, ListSource, SessionProfile};
 use crate::wire::browse::to_netbios_name;
 use crate::wire::session::SessionPacket;
-use crate::wire::smb;
 use crate::wire::smb::rap::ServerEnum;
-use crate::wire::smb::{SmbHeader, SmbMessage, compose, rap};
+use crate::wire::smb::{self, SmbHeader, SmbMessage, TransactionRequest, compose, rap};
 use winstorm_wire::Suffix;
 
 /// The user ID and tree ID given to every client.
@@ -41,13 +40,9 @@ impl ListServer {
                 compose::negotiate_response(header, message.dialect().filter(|_| profile.smb1), out)
             }
             (smb::SESSION_SETUP, _) if profile.smb1 && profile.anonymous => {
-                let (buffer, with_tree) = message.session_setup()?;
-                self.buffer = Some(buffer);
-                compose::session_setup_response(
-                    SmbHeader { user: FIXED_ID, tree: FIXED_ID, ..header },
-                    with_tree,
-                    out,
-                );
+                self.buffer = Some(message.client_buffer()?);
+                let header = SmbHeader { user: FIXED_ID, tree: FIXED_ID, ..header };
+                compose::session_setup_response(header, message.chains_tree_connect(), out);
             }
             (_, None) => {
                 compose::empty_message(SmbHeader { status: smb::ACCESS_DENIED, ..header }, out)
@@ -68,23 +63,20 @@ impl ListServer {
         Ok(())
     }
 
+    /// Returns the parameters and data of the response to a list request, or a Windows error code.
     fn answer(
         &self,
-        (parameters, room): (&[u8], u16),
+        request: TransactionRequest<'_>,
         profile: &SessionProfile,
         lists: &dyn ListSource,
     ) -> Result<([u8; 8], Vec<u8>), u16> {
-        let call = ServerEnum::decode(parameters)
-            .ok()
-            .filter(|call| call.first.is_none() || profile.long_lists);
+        let is_supported = |call: &ServerEnum<'_>| call.first.is_none() || profile.long_lists;
+        let call = ServerEnum::decode(request.parameters).ok().filter(is_supported);
         let call = call.ok_or(rap::CALL_NOT_SUPPORTED)?;
         let domain =
             (!call.domain.is_empty()).then(|| to_netbios_name(call.domain, Suffix::WORKSTATION));
-        let entries = lists.list(
-            self.adapter,
-            ListQuestion { types: call.types, domain },
-            call.first.unwrap_or_default(),
-        )?;
-        Ok(ServerEnum { buffer: call.buffer.min(room), ..call }.answer(entries))
+        let question = ListQuestion { types: call.types, domain };
+        let entries = lists.list(self.adapter, question, call.first.unwrap_or_default())?;
+        Ok(ServerEnum { buffer: call.buffer.min(request.data_max), ..call }.answer(entries))
     }
 }

@@ -72,6 +72,7 @@ fn long_comment(builder: &mut PlanBuilder<'_>, table: &Table) {
     }
 }
 
+/// Rejects a `domain_master` key that contradicts the host's domain, role or version.
 fn domain_master(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let (Some(own), Some(nbt)) = (builder.plan.browser_of(host), builder.plan.nbt_of(host)) else {
         return;
@@ -105,11 +106,8 @@ fn unelected_master(builder: &mut PlanBuilder<'_>, host: HostRef, nbt: &Table) {
     };
     let hint = "remove it; `browser = { preferred_master = true }` makes a host win elections";
     if plan.browser_of(host).is_some() {
-        return builder.out.refuse(
-            span,
-            "`local_master` beside `browser`, where elections decide",
-            hint,
-        );
+        let message = "`local_master` beside `browser`, where elections decide";
+        return builder.out.refuse(span, message, hint);
     }
     let subnet = plan.hosts[host.index()].subnet;
     let mut near = plan.browsers().filter(|it| plan.hosts[it.index()].address_on(subnet).is_some());
@@ -124,27 +122,24 @@ fn unelected_master(builder: &mut PlanBuilder<'_>, host: HostRef, nbt: &Table) {
 fn warn_unused_keys(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let Some(own) = builder.plan.browser_of(host).cloned() else { return };
     let profile = &own.config.profile;
-    let shares = builder.plan.nbt_of(host).is_some_and(|nbt| nbt.role != Role::Minimal);
-    let stands = profile.maintain_server_list != MaintainServerList::No;
-    let needs: [(bool, &[&[&str]], &str); 5] = [
-        (profile.nmbd, &[NMBD_KEYS], "only Samba has it"),
-        (
-            !profile.nmbd,
-            &[WINDOWS_BROWSER_KEYS, WINDOWS_SERVER_KEYS],
-            "nmbd has timers of its own, and no backups",
-        ),
-        (shares, &[SERVER_KEYS], "the host shares nothing"),
-        (stands, &[BROWSER_KEYS, WINDOWS_BROWSER_KEYS], "the host is never a browser"),
-        (
-            own.role >= DomainRole::BackupController,
-            &[&["deaf_after_promotion"]],
-            "it is no controller",
-        ),
-    ];
-    for key in &own.keys {
-        let lacks =
-            needs.iter().find(|(has, keys, _)| !has && keys.concat().contains(&key.as_str()));
-        lacks.into_iter().for_each(|(.., why)| builder.warn_no_effect(table, key, why));
+    let has_server = builder.plan.nbt_of(host).is_some_and(|nbt| nbt.role != Role::Minimal);
+    let is_electable = profile.maintain_server_list != MaintainServerList::No;
+    for key in own.keys.iter().map(String::as_str) {
+        let is_in = |lists: &[&[&str]]| lists.iter().any(|list| list.contains(&key));
+        let why = if !profile.nmbd && is_in(&[NMBD_KEYS]) {
+            "only Samba has it"
+        } else if profile.nmbd && is_in(&[WINDOWS_BROWSER_KEYS, WINDOWS_SERVER_KEYS]) {
+            "nmbd has timers of its own, and no backups"
+        } else if !has_server && is_in(&[SERVER_KEYS]) {
+            "the host shares nothing"
+        } else if !is_electable && is_in(&[BROWSER_KEYS, WINDOWS_BROWSER_KEYS]) {
+            "the host is never a browser"
+        } else if own.role < DomainRole::BackupController && key == "deaf_after_promotion" {
+            "it is no controller"
+        } else {
+            continue;
+        };
+        builder.warn_no_effect(table, key, why);
     }
 }
 
@@ -191,10 +186,9 @@ mod tests {
 
     #[test]
     fn all_listed_keys_exist() {
-        for name in
-            [NMBD_KEYS, WINDOWS_BROWSER_KEYS, WINDOWS_SERVER_KEYS, BROWSER_KEYS, SERVER_KEYS]
-                .concat()
-        {
+        let lists =
+            [NMBD_KEYS, WINDOWS_BROWSER_KEYS, WINDOWS_SERVER_KEYS, BROWSER_KEYS, SERVER_KEYS];
+        for name in lists.concat() {
             assert!(PARAMETERS.keys.iter().any(|key| key.name == name), "{name}");
         }
     }

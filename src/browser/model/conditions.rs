@@ -2,7 +2,7 @@
 //! counts.
 
 use super::descriptions::{describe_electorate, describe_role};
-use super::events::{BrowseRequestEvent, BrowserEventKind, BrowserProtocolEvent, BrowserStatus};
+use super::events::{BrowseRequestEvent, BrowserStatus, EventKind, event_of};
 use super::frames::CountedFrames;
 use super::invariants::{BrowserOracle, SeveralMasters};
 use super::metrics::BrowserCollector;
@@ -137,76 +137,70 @@ static FRAMES: Spec = spec(
 );
 
 fn affects_roles(what: &HostEventKind<'_>) -> bool {
-    matches!(what, HostEventKind::Paused(_))
-        || matches!(
-            what.protocol_event(),
-            Some(BrowserProtocolEvent(_, BrowserEventKind::Status(_)))
-        )
+    matches!(what, HostEventKind::Paused(_)) || matches!(event_of(what), Some(EventKind::Status(_)))
 }
 
 fn affects_lists(what: &HostEventKind<'_>) -> bool {
-    matches!(
-        what.protocol_event(),
-        Some(BrowserProtocolEvent(_, BrowserEventKind::Status(_) | BrowserEventKind::Listed(..)))
-    )
+    matches!(event_of(what), Some(EventKind::Status(_) | EventKind::Listed(..)))
 }
 
-/// Builds a condition over the electorates that `place` selects. An electorate is the set of hosts
+/// Builds a condition over the electorates that `filter` selects. An electorate is the set of hosts
 /// that elect one master browser.
 ///
 /// Electorates without a running host are ignored. The condition holds if at least one electorate
 /// remains and all remaining ones satisfy `fits`.
 fn electorate_condition(
     description: String,
-    place: ElectorateFilter,
+    filter: ElectorateFilter,
     concerns: fn(&HostEventKind<'_>) -> bool,
     fits: impl Fn(&ElectorateState) -> bool + Copy + Send + Sync + 'static,
     found: fn(&ElectorateState, &View<'_>) -> Option<String>,
 ) -> Condition {
-    fn there<'a>(
-        place: ElectorateFilter,
+    fn selected<'a>(
+        filter: ElectorateFilter,
         view: &View<'a>,
     ) -> impl Iterator<Item = &'a ElectorateState> {
         let all = view.seen::<BrowserCollector>().into_iter().flat_map(|it| &it.census.electorates);
-        all.filter(move |it| place.matches(&it.electorate) && it.mastership.members > 0)
+        all.filter(move |it| filter.matches(&it.electorate) && it.mastership.members > 0)
     }
-    let now = move |view: &View<'_>| Some(there(place, view).map(fits).min() == Some(true));
+    let now = move |view: &View<'_>| Some(selected(filter, view).map(fits).min() == Some(true));
     Condition::level(description, Vec::new(), concerns, now, move |view| {
-        let Some(odd) = there(place, view).min_by_key(|it| fits(it)) else {
+        let Some(mismatch) = selected(filter, view).min_by_key(|it| fits(it)) else {
             return Some("no host with the browser service is on there".into());
         };
-        Some(format!("{}: {}", describe_electorate(view.plan, &odd.electorate), found(odd, view)?))
+        Some(format!(
+            "{}: {}",
+            describe_electorate(view.plan, &mismatch.electorate),
+            found(mismatch, view)?
+        ))
     })
 }
 
 fn master_browsers(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
     let table = entry.node.table()?;
-    let place = read_filter(builder, table, entry.key_span)?;
+    let filter = read_filter(builder, table, entry.key_span)?;
     let count = table.count("count").unwrap_or(1) as usize;
-    let each = if place.subnet.is_none() { " on each subnet" } else { "" };
+    let each = if filter.subnet.is_none() { " on each subnet" } else { "" };
     let masters = amounts::plural(count, "master browser");
-    let description = format!("{masters}{}{each}", place.describe(&builder.plan));
+    let description = format!("{masters}{}{each}", filter.describe(&builder.plan));
     let fits = move |it: &ElectorateState| it.mastership.masters.len() == count;
-    let condition = electorate_condition(description, place, affects_roles, fits, |it, view| {
+    let condition = electorate_condition(description, filter, affects_roles, fits, |it, view| {
         let hosts = Vec::from_iter(it.mastership.masters.iter().map(|id| HostRef(id.0.0)));
         let is = if hosts.len() > 1 { "are" } else { "is" };
         Some(format!("{} {is} master", hosts_by_name(view.plan, &hosts)))
     });
-    Some(if count > 1 { condition.with_fact(SeveralMasters(place)) } else { condition })
+    Some(if count > 1 { condition.with_fact(SeveralMasters(filter)) } else { condition })
 }
 
 fn lists_complete(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
     if let Toml::Switch(false) = entry.node.value {
-        builder.out.refuse(
-            entry.node.span,
-            "this says nothing",
-            "write true, and `never` for the opposite",
-        );
+        let hint = "write true, and `never` for the opposite";
+        builder.out.refuse(entry.node.span, "this says nothing", hint);
     }
-    let place = read_filter(builder, entry.node.keys(), entry.key_span)?;
-    let description = format!("the browse lists{} are complete", place.describe(&builder.plan));
+    let filter = read_filter(builder, entry.node.keys(), entry.key_span)?;
+    let description = format!("the browse lists{} are complete", filter.describe(&builder.plan));
     let fits = |it: &ElectorateState| it.lists.missing() == 0;
-    Some(electorate_condition(description, place, affects_lists, fits, |it, view| {
+    Some(electorate_condition(description, filter, affects_lists, fits, |it, view| {
         let (server, browser) = it.lists.first_missing()?;
         let Some((host, _)) = browser else { return Some("nobody keeps a list".into()) };
         let name = view.seen::<BrowserCollector>()?.census.names[server].text();
@@ -220,17 +214,26 @@ fn browser_role(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     let description =
         format!("the role of {} is {}", builder.describer().hosts(&hosts), table.text("role")?);
     let role = table.value::<BrowserRole>("role");
-    let has =
-        move |post: &BrowserStatus| role.map_or(post.is_domain_master, |role| post.role == role);
+    let has = move |status: &BrowserStatus| {
+        role.map_or(status.is_domain_master, |role| status.role == role)
+    };
     let all = hosts.clone();
-    let odd = move |view: &View<'_>| {
+    let mismatch = move |view: &View<'_>| {
         all.iter().copied().find(|&h| !browser_statuses(h, view.world).any(has))
     };
-    Some(unless(description, hosts, affects_roles, odd, |host, view| {
+    Some(unless(description, hosts, affects_roles, mismatch, |host, view| {
         let is =
             browser_statuses(host, view.world).next().map_or("not on the network", describe_role);
         format!("{} is {is}", view.plan.name_of(host))
     }))
+}
+
+/// The reason that `in_browse_list` or `not_in_browse_list` does not hold.
+enum ListMismatch {
+    /// None of the selected hosts keeps a list.
+    NoList,
+    /// The list of this host wrongly contains or lacks this name.
+    Entry(HostRef, NetbiosName),
 }
 
 fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<Condition> {
@@ -241,17 +244,22 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
     let description = format!("{what} {}in the lists of {whose}", if wanted { "" } else { "not " });
     let all = at.as_ref().map_or_else(|| builder.plan.browsers().collect(), |at| at.hosts.clone());
     let about = all.clone();
-    let odd = move |view: &View<'_>| {
+    let mismatch = move |view: &View<'_>| {
         let mut hosts = at.as_ref().map_or_else(|| all.clone(), |at| at.resolve(&all, view.world));
         hosts.retain(|&host| browser_statuses(host, view.world).any(BrowserStatus::keeps_list));
         let mut each = hosts.iter().flat_map(|&host| entries.iter().map(move |&it| (host, it)));
-        let odd = each.find(|&(host, (kind, name))| {
+        let wrong = each.find(|&(host, (kind, name))| {
             lists(host, kind, view.world).any(|list| list.get(name).is_some() != wanted)
         });
-        (odd.is_some() || wanted && hosts.is_empty()).then_some(odd)
+        match wrong {
+            Some((host, (_, name))) => Some(ListMismatch::Entry(host, name)),
+            None => (wanted && hosts.is_empty()).then_some(ListMismatch::NoList),
+        }
     };
-    Some(unless(description, about, affects_lists, odd, move |odd, view| {
-        let Some((host, (_, name))) = odd else { return "no such list is kept".into() };
+    Some(unless(description, about, affects_lists, mismatch, move |mismatch, view| {
+        let ListMismatch::Entry(host, name) = mismatch else {
+            return "no such list is kept".into();
+        };
         let lists = if wanted { "does not list" } else { "lists" };
         format!("{} {lists} {}", view.plan.name_of(host), name.text())
     }))
@@ -265,28 +273,27 @@ fn entries_in(
     span: Span,
 ) -> Option<(Vec<(ListKind, NetbiosName)>, String)> {
     let hosts = table.optional("hosts", |node| named_browsers(builder, node))?;
-    let mut describer =
-        Vec::from_iter(hosts.as_ref().map(|hosts| builder.describer().hosts(hosts)));
+    let mut phrases = Vec::from_iter(hosts.as_ref().map(|hosts| builder.describer().hosts(hosts)));
     let servers =
         hosts.iter().flatten().map(|&host| (ListKind::Servers, builder.plan.listed_as(host)));
     let mut entries = Vec::from_iter(servers);
     for node in table.items("domains") {
         let name = group(builder, node)?;
         entries.push((ListKind::Domains, name));
-        describer.push(format!("domain {}", name.text()));
+        phrases.push(format!("domain {}", name.text()));
     }
     if entries.is_empty() {
         builder.out.refuse(span, "this names nothing to look for", "add `hosts` or `domains`");
         return None;
     }
-    Some((entries, describer.join(", ")))
+    Some((entries, phrases.join(", ")))
 }
 
 fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option<Condition> {
     let hosts = named_browsers(builder, table.get("hosts")?)?;
     let shows = table.optional("shows", |node| named_browsers(builder, node))?;
-    let is_meant = |host: &HostRef| host.index_in(&hosts).is_some();
-    if !builder.plan.facts().any(|(_, BrowsingHosts(asking))| asking.iter().any(is_meant)) {
+    let is_selected = |host: &HostRef| host.index_in(&hosts).is_some();
+    if !builder.plan.facts().any(|(_, BrowsingHosts(asking))| asking.iter().any(is_selected)) {
         let hint = "add a step `browse`, or a workload `browsing`";
         let diagnostic =
             Diagnostic::new(table.span("hosts"), "none of these hosts ever asks for a list");
@@ -298,7 +305,7 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
     let description = format!("browsing at {who} {does} {what}");
     let names = Vec::from_iter(shows.iter().flatten().map(|&host| builder.plan.listed_as(host)));
     let (all, looked_for) = (hosts.clone(), ExpectedServers(names.clone()));
-    let odd = move |view: &View<'_>| {
+    let mismatch = move |view: &View<'_>| {
         let latest = view.seen::<BrowserCollector>()?.requests.latest.iter();
         let mut asked = latest.filter(|(host, _)| host.index_in(&all).is_some()).peekable();
         if asked.peek().is_none() {
@@ -317,7 +324,7 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
     let concerns = |what: &HostEventKind<'_>| {
         matches!(what.protocol_event(), Some(BrowseRequestEvent::Finished(..)))
     };
-    Some(unless(description, hosts, concerns, odd, |found, _| found).with_fact(looked_for))
+    Some(unless(description, hosts, concerns, mismatch, |found, _| found).with_fact(looked_for))
 }
 
 fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
@@ -327,7 +334,7 @@ fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition
     let description = format!("{} frames of {who}: {many}", table.text("frame")?);
     let which = CountedFrames(table.value("frame")?, hosts.clone());
     let reported = which.clone();
-    let stretch = IntervalCondition {
+    let interval = IntervalCondition {
         evaluate: Box::new(move |view, within| {
             let sent = view.seen::<BrowserOracle>().map_or(0, |it| it.sent.within(&which, within));
             let frames = amounts::plural(sent, "frame");
@@ -336,22 +343,20 @@ fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition
         inconclusive_reason: Box::new(|_| None),
         is_final: Box::new(move |holds| range.is_final(holds)),
     };
-    Some(
-        Condition::new(description, hosts, ConditionEvaluation::Interval(stretch))
-            .with_fact(reported),
-    )
+    let evaluation = ConditionEvaluation::Interval(interval);
+    Some(Condition::new(description, hosts, evaluation).with_fact(reported))
 }
 
-/// Builds a condition that holds as long as the function `odd` returns `None`. If `odd` returns a
-/// value, `in_words` describes that value for the failure report.
+/// Builds a condition that holds as long as `mismatch` returns `None`. Otherwise `describe` turns
+/// the returned value into the text of the failure report.
 fn unless<T>(
     description: String,
     about: Vec<HostRef>,
     concerns: fn(&HostEventKind<'_>) -> bool,
-    odd: impl Fn(&View<'_>) -> Option<T> + Clone + Send + Sync + 'static,
-    in_words: impl Fn(T, &View<'_>) -> String + Send + Sync + 'static,
+    mismatch: impl Fn(&View<'_>) -> Option<T> + Clone + Send + Sync + 'static,
+    describe: impl Fn(T, &View<'_>) -> String + Send + Sync + 'static,
 ) -> Condition {
-    let look = odd.clone();
-    let found = move |view: &View<'_>| odd(view).map(|odd| in_words(odd, view));
-    Condition::level(description, about, concerns, move |view| Some(look(view).is_none()), found)
+    let check = mismatch.clone();
+    let found = move |view: &View<'_>| mismatch(view).map(|mismatch| describe(mismatch, view));
+    Condition::level(description, about, concerns, move |view| Some(check(view).is_none()), found)
 }

@@ -14,9 +14,9 @@ pub(super) fn describe_electorate(plan: &WorldPlan, it: &Electorate) -> String {
     format!("{}{dot}{scope} on {}", it.group.text(), plan.subnets[it.subnet.index()].name)
 }
 
-pub(super) fn describe_role(post: &BrowserStatus) -> &'static str {
-    match post.role {
-        BrowserRole::Master if post.is_domain_master => "master and domain master browser",
+pub(super) fn describe_role(status: &BrowserStatus) -> &'static str {
+    match status.role {
+        BrowserRole::Master if status.is_domain_master => "master and domain master browser",
         BrowserRole::Master => "master browser",
         BrowserRole::Backup => "backup browser",
         BrowserRole::Potential => "a potential browser",
@@ -31,7 +31,7 @@ pub(super) fn describe_status_change(
     old: Option<&BrowserStatus>,
     new: Option<&BrowserStatus>,
 ) -> Option<String> {
-    let [old, new] = [old, new].map(|post| post.filter(|post| post.keeps_list()));
+    let [old, new] = [old, new].map(|status| status.filter(|status| status.keeps_list()));
     let of = describe_electorate(plan, &new.or(old)?.electorate);
     match (old.map(describe_role), new.map(describe_role)) {
         (Some(old), Some(new)) => (old != new).then(|| format!("is {new} of {of}, and was {old}")),

@@ -5,7 +5,7 @@ use crate::wire::browse::FrameKind;
 use crate::{BrowseFailure, BrowserRole, ElectionCause, ElectionStep, ListKind};
 use winstorm_base::SimDuration;
 use winstorm_sim::net::{InterfaceId, SubnetId};
-use winstorm_sim::{HostId, ProtocolEvent};
+use winstorm_sim::{HostEventKind, HostId, ProtocolEvent};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// Identifies a browser by its host and adapter index.
@@ -42,10 +42,10 @@ impl BrowserStatus {
 
 /// An event of the browser on the adapter with the given index.
 #[derive(Clone, Debug)]
-pub(super) struct BrowserProtocolEvent(pub u8, pub BrowserEventKind);
+pub(super) struct AdapterEvent(pub u8, pub EventKind);
 
 #[derive(Clone, Debug)]
-pub(super) enum BrowserEventKind {
+pub(super) enum EventKind {
     /// The browser's status changed, or the browser is gone (`None`).
     Status(Option<BrowserStatus>),
     /// The browser called an election in this domain.
@@ -69,9 +69,14 @@ pub(super) enum BrowserEventKind {
     Listed(ListKind, Vec<(NetbiosName, bool)>),
 }
 
-impl ProtocolEvent for BrowserProtocolEvent {
+/// Returns the browser event that `what` carries, if any.
+pub(super) fn event_of<'a>(what: &HostEventKind<'a>) -> Option<&'a EventKind> {
+    what.protocol_event().map(|AdapterEvent(_, event)| event)
+}
+
+impl ProtocolEvent for AdapterEvent {
     fn moves_roles(&self) -> bool {
-        matches!(self.1, BrowserEventKind::Status(_))
+        matches!(self.1, EventKind::Status(_))
     }
 }
 
@@ -94,6 +99,6 @@ impl ProtocolEvent for SessionBytes {}
 
 /// A browser invariant was violated.
 #[derive(Clone, Debug)]
-pub(super) struct BrowserInvariantViolated;
+pub(super) struct InvariantViolated;
 
-impl ProtocolEvent for BrowserInvariantViolated {}
+impl ProtocolEvent for InvariantViolated {}

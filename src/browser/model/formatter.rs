@@ -1,7 +1,7 @@
 //! Formats browser events as trace text.
 
 use super::descriptions::describe_browse_outcome;
-use super::events::{BrowseRequestEvent, BrowserEventKind, BrowserProtocolEvent};
+use super::events::{BrowseRequestEvent, EventKind, event_of};
 use super::plan::BrowserPlanExt;
 use super::service::browser_statuses;
 use crate::describe::describe_election_step;
@@ -23,67 +23,50 @@ impl EventFormatter for BrowserFormatter {
     fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation> {
         if let Some(BrowseRequestEvent::Finished(_, outcome)) = host_event.kind.protocol_event() {
             let kind = if outcome.is_ok() { Routine } else { Decision };
-            return Some(Annotation::new(
-                kind,
-                format!("browses, and {}", describe_browse_outcome(outcome)),
-                Vec::new(),
-            ));
+            let text = format!("browses, and {}", describe_browse_outcome(outcome));
+            return Some(Annotation::new(kind, text, Vec::new()));
         }
-        Some(match &host_event.kind.protocol_event::<BrowserProtocolEvent>()?.1 {
-            BrowserEventKind::Contest(domain, turn) => {
-                let domain = domain.text().to_string();
-                Annotation::new(Decision, describe_election_step(*turn, &domain), vec![domain])
+        Some(match event_of(&host_event.kind)? {
+            EventKind::Contest(domain, step) => {
+                let domain = domain.text();
+                Annotation::new(Decision, describe_election_step(*step, &domain), vec![domain])
             }
-            &BrowserEventKind::Received(FrameKind::LocalMasterAnnouncement, from) => {
-                let domain = browser_statuses(HostRef(host_event.host.0), world)
-                    .next()?
-                    .electorate
-                    .group
-                    .text()
-                    .to_string();
-                let other = host_name_at(&self.0, world, from);
-                Annotation::new(
-                    Decision,
-                    format!(
-                        "is master of {domain}, and hears {other} announce itself as master too"
-                    ),
-                    vec![domain],
-                )
+            &EventKind::Received(FrameKind::LocalMasterAnnouncement, from) => {
+                let status = browser_statuses(HostRef(host_event.host.0), world).next()?;
+                let (domain, other) =
+                    (status.electorate.group.text(), host_name_at(&self.0, world, from));
+                let text = format!(
+                    "is master of {domain}, and hears {other} announce itself as master too"
+                );
+                Annotation::new(Decision, text, vec![domain])
             }
-            BrowserEventKind::Announced(name, period) => {
-                let name = name.text().to_string();
-                Annotation::new(
-                    Routine,
-                    format!("notes an announcement of {name}, with a period of {period}"),
-                    vec![name],
-                )
+            EventKind::Announced(name, period) => {
+                let name = name.text();
+                let text = format!("notes an announcement of {name}, with a period of {period}");
+                Annotation::new(Routine, text, vec![name])
             }
-            BrowserEventKind::Listed(_, changes) if !changes.is_empty() => {
-                let names = |new| {
-                    changes.iter().filter(move |it| it.1 == new).map(|it| it.0.text().to_string())
-                };
+            EventKind::Listed(_, changes) if !changes.is_empty() => {
+                let names =
+                    |new| changes.iter().filter(move |it| it.1 == new).map(|it| it.0.text());
                 let parts = [("adds", true, "to"), ("drops", false, "from")].into_iter();
                 let parts = parts.filter(|part| names(part.1).next().is_some());
                 let parts = parts.map(|(does, new, way)| {
                     format!("{does} {} {way} its list", abbreviate_list(names(new)))
                 });
-                Annotation::new(
-                    Change,
-                    parts.collect::<Vec<_>>().join(", and "),
-                    names(true).chain(names(false)).collect(),
-                )
+                let text = Vec::from_iter(parts).join(", and ");
+                Annotation::new(Change, text, names(true).chain(names(false)).collect())
             }
-            BrowserEventKind::Fetched(from, Ok(())) => {
+            EventKind::Fetched(from, Ok(())) => {
                 Annotation::new(Routine, format!("fetches the list of {}", from.text()), Vec::new())
             }
             // The remaining events already appear in the timeline or as packets.
-            BrowserEventKind::Status(_)
-            | BrowserEventKind::Election(..)
-            | BrowserEventKind::Sent(..)
-            | BrowserEventKind::Received(..)
-            | BrowserEventKind::Listed(..)
-            | BrowserEventKind::NoDomainMaster
-            | BrowserEventKind::Fetched(_, Err(_)) => return None,
+            EventKind::Status(_)
+            | EventKind::Election(..)
+            | EventKind::Sent(..)
+            | EventKind::Received(..)
+            | EventKind::Listed(..)
+            | EventKind::NoDomainMaster
+            | EventKind::Fetched(_, Err(_)) => return None,
         })
     }
 }

@@ -2,14 +2,14 @@
 
 use crate::wire::browse::FrameKind;
 use crate::wire::datagram::DatagramFlags;
-use crate::{BrowserInjectedBug, BrowserProfile, BrowserRole, ElectionCause, MaintainServerList};
+use crate::{BrowserProfile, BrowserRole, ElectionCause, InjectedBug, MaintainServerList};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, Spec, key, spec};
 use winstorm_scenario::parameters::{EnumKind, Parameters, keyword_enum, parameters};
 
 keyword_enum! { MaintainServerList { "auto" => Auto, "yes" => Yes, "no" => No } }
 
-keyword_enum! { BrowserInjectedBug {
+keyword_enum! { InjectedBug {
     "uptime-in-seconds" => UptimeInSeconds,
     "ignores-other-masters" => IgnoresOtherMasters,
     "loser-keeps-name" => LoserKeepsName,

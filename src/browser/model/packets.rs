@@ -15,40 +15,39 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
     if header.has_port(session::PORT) {
         return Some(describe_session(payload));
     }
-    header.has_port(datagram::PORT).then(|| {
-        match (peek_frame(payload), datagram::peek_destination(payload)) {
-            (Some((to, frame)), _) => from_frame(header, to, frame),
-            (None, Some((to, data))) => {
-                let description = format!("a datagram of {} bytes for {to}", data.len());
-                PacketDescription {
-                    about: vec![to.to_string()],
-                    ..PacketDescription::new("datagram", description)
-                }
-            }
-            (None, None) => PacketDescription::new(
-                "datagram",
-                "a fragment of a datagram, or an error about one",
-            ),
+    if !header.has_port(datagram::PORT) {
+        return None;
+    }
+    if let Some((to, frame)) = peek_frame(payload) {
+        return Some(describe_frame(header, to, frame));
+    }
+    let (about, text) = match datagram::peek_destination(payload) {
+        Some((to, data)) => {
+            (vec![to.to_string()], format!("a datagram of {} bytes for {to}", data.len()))
         }
-    })
+        None => (Vec::new(), "a fragment of a datagram, or an error about one".into()),
+    };
+    Some(PacketDescription { about, ..PacketDescription::new("datagram", text) })
 }
 
-fn from_frame(header: &PacketHeader, to: NetbiosName, frame: BrowseFrame<'_>) -> PacketDescription {
-    let text = |name: &[u8]| to_netbios_name(name, Suffix::WORKSTATION).text().to_string();
-    let (domain, ms) = (to.text().to_string(), |ms: u32| SimDuration::from_millis(ms.into()));
+fn describe_frame(
+    header: &PacketHeader,
+    to: NetbiosName,
+    frame: BrowseFrame<'_>,
+) -> PacketDescription {
+    let text = |name: &[u8]| to_netbios_name(name, Suffix::WORKSTATION).text();
+    let (domain, ms) = (to.text(), |ms: u32| SimDuration::from_millis(ms.into()));
     let (mut about, mut transaction) = (domain.clone(), None);
-    let asked = |client: std::net::SocketAddrV4, token| {
+    let transaction_of = |client: std::net::SocketAddrV4, token| {
         Some(u64::from(client.ip().to_bits()) << 32 | u64::from(token))
     };
     let description = match frame {
         BrowseFrame::HostAnnouncement(it) => {
             about = text(it.name.text());
-            match it.server_type == ServerType::NONE {
-                true => format!("an announcement that {about} leaves {domain}"),
-                false => format!(
-                    "an announcement of {about} in {domain}, the next in {}",
-                    ms(it.period_ms)
-                ),
+            let period = ms(it.period_ms);
+            match it.server_type {
+                ServerType::NONE => format!("an announcement that {about} leaves {domain}"),
+                _ => format!("an announcement of {about} in {domain}, the next in {period}"),
             }
         }
         BrowseFrame::LocalMasterAnnouncement(it) => {
@@ -66,18 +65,15 @@ fn from_frame(header: &PacketHeader, to: NetbiosName, frame: BrowseFrame<'_>) ->
             format!("a call for an election of {domain}")
         }
         BrowseFrame::RequestElection(it) => {
-            format!(
-                "an election frame of {domain}: criteria {:#010x}, uptime {}",
-                it.criteria.0,
-                ms(it.uptime_ms)
-            )
+            let (criteria, uptime) = (it.criteria.0, ms(it.uptime_ms));
+            format!("an election frame of {domain}: criteria {criteria:#010x}, uptime {uptime}")
         }
         BrowseFrame::GetBackupListRequest { token, .. } => {
-            transaction = asked(header.source, token);
+            transaction = transaction_of(header.source, token);
             format!("a request for the browsers of {domain}")
         }
         BrowseFrame::GetBackupListResponse { token, names } => {
-            transaction = asked(header.destination, token);
+            transaction = transaction_of(header.destination, token);
             format!("a list of browsers: {}", abbreviate_list(names.iter().map(text)))
         }
         BrowseFrame::BecomeBackup { name } => {
@@ -90,39 +86,27 @@ fn from_frame(header: &PacketHeader, to: NetbiosName, frame: BrowseFrame<'_>) ->
             format!("an order to reset its browser, options {options}")
         }
     };
+    let label = keyword_of(frame.kind()).replace('-', " ").replace("election", "election frame");
     PacketDescription {
         about: vec![about],
         transaction,
-        ..PacketDescription::new(
-            keyword_of(frame.kind()).replace('-', " ").replace("election", "election frame"),
-            description,
-        )
+        ..PacketDescription::new(label, description)
     }
 }
 
 fn describe_session(payload: &[u8]) -> PacketDescription {
-    let part = || {
-        PacketDescription::new(
-            "browse list",
-            format!("{} bytes of a long browse list", payload.len()),
-        )
-    };
+    let new = |label: &str, text: String| PacketDescription::new(label, text);
+    let part = || new("browse list", format!("{} bytes of a long browse list", payload.len()));
     let Ok(Some((packet, _))) = SessionPacket::decode(payload) else { return part() };
     let header = match packet {
         SessionPacket::Request([called, _]) => {
-            return PacketDescription::new(
-                "session request",
-                format!("a request for a session with {}", called.0),
-            );
+            return new("session request", format!("a request for a session with {}", called.0));
         }
         SessionPacket::Accepted => {
             return PacketDescription::new("session accepted", "its consent to the session");
         }
         SessionPacket::Refused(code) => {
-            return PacketDescription::new(
-                "session refused",
-                format!("a refusal of the session, code {code:#x}"),
-            );
+            return new("session refused", format!("a refusal of the session, code {code:#x}"));
         }
         SessionPacket::KeepAlive => {
             return PacketDescription::routine("keep-alive", "a keep-alive");

@@ -7,9 +7,8 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use winstorm_base::SimDuration;
 use winstorm_registry::Registry;
-use winstorm_registry::services::browser;
 use winstorm_registry::services::browser::{
-    AnnounceParameters, BrowserParameters, PARAMETERS, READS, SERVER_PARAMETERS, TextSwitch,
+    self, AnnounceParameters, BrowserParameters, PARAMETERS, READS, SERVER_PARAMETERS, TextSwitch,
 };
 use winstorm_scenario::{PlanBuilder, RegistryValues, known_key};
 
@@ -19,8 +18,12 @@ const MASTER_PERIODS: RangeInclusive<u32> = 300..=2_147_483;
 /// The valid range of BackupPeriodicity in seconds (Q134985).
 const BACKUP_PERIODS: RangeInclusive<u32> = 300..=4_294_967;
 
-/// A registry value that has no effect: its key, its name and the reason.
-type IgnoredValue = (&'static str, &'static str, String);
+/// A registry value that has no effect.
+struct IgnoredValue {
+    key: &'static str,
+    name: &'static str,
+    why: String,
+}
 
 /// Returns the configuration that the service starts with, after applying `registry`.
 pub(super) fn configured(plan: &BrowserPlan, registry: Option<&Registry>) -> Arc<BrowserConfig> {
@@ -40,27 +43,24 @@ pub(super) fn check_values(
 ) {
     builder.warn_unusable_values(text.origin, &browser::read(&text.registry).diagnostics);
     READS.iter().for_each(|service| builder.warn_unread_values(text, service));
-    for (key, name, why) in read(plan, &text.registry).1 {
-        let warning = builder.registry_diagnostic(
-            text.origin,
-            &known_key(key),
-            name,
-            format!("`{name}` has no effect"),
-        );
+    for IgnoredValue { key, name, why } in read(plan, &text.registry).1 {
+        let message = format!("`{name}` has no effect");
+        let warning = builder.registry_diagnostic(text.origin, &known_key(key), name, message);
         builder.out.warn(warning.hint(why));
     }
 }
 
 fn read(plan: &BrowserPlan, registry: &Registry) -> (BrowserProfile, Vec<IgnoredValue>) {
-    let (mut profile, mut passed) = (plan.config.profile.clone(), Vec::new());
+    let (mut profile, mut ignored) = (plan.config.profile.clone(), Vec::new());
     macro_rules! take {
         ($key:ident, $of:ident: $($name:ident => $field:ident = $value:expr;)*) => {$(
             match $value {
                 None => {}
                 Some(_) if plan.keys.iter().any(|key| key == stringify!($field)) => {
-                    passed.push(($key, $of::$name, format!("`{}` goes before it", stringify!($field))));
+                    let why = format!("`{}` goes before it", stringify!($field));
+                    ignored.push(IgnoredValue { key: $key, name: $of::$name, why });
                 }
-                Some(Err(why)) => passed.push(($key, $of::$name, why)),
+                Some(Err(why)) => ignored.push(IgnoredValue { key: $key, name: $of::$name, why }),
                 Some(Ok(value)) => profile.$field = value,
             }
         )*};
@@ -82,7 +82,7 @@ fn read(plan: &BrowserPlan, registry: &Registry) -> (BrowserProfile, Vec<Ignored
         HIDDEN => hidden = server.hidden.map(Ok);
         COMMENT => comment = server.comment.map(Ok);
     }
-    (profile, passed)
+    (profile, ignored)
 }
 
 fn keeps_list(text: TextSwitch) -> MaintainServerList {

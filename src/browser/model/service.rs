@@ -3,14 +3,13 @@
 
 use super::descriptions::log_entry;
 use super::events::{
-    BrowseRequestEvent, BrowserEventKind, BrowserId, BrowserProtocolEvent, BrowserStatus,
-    Electorate,
+    AdapterEvent, BrowseRequestEvent, BrowserId, BrowserStatus, Electorate, EventKind,
 };
 use super::plan::BrowserPlan;
 use super::registry::configured;
 use super::sessions::SessionStreams;
 use super::sniffing::Sniffing;
-use crate::fetch::{SESSION_PORT, SessionEvent};
+use crate::fetch::{SESSION_PORT, ServerEntry, SessionEvent};
 use crate::wire::browse::{FrameKind, peek_frame, to_netbios_name};
 use crate::wire::datagram::PORT;
 use crate::{
@@ -41,6 +40,7 @@ pub(super) struct BrowserService {
     computer: NetbiosName,
     /// The domain role, kept here because a promotion survives a restart.
     role: DomainRole,
+    /// The number of times that the service has started. Each start has its own random stream.
     starts: u32,
     /// The state machine, present while the host is on and has an address.
     machine: Option<BrowserHost>,
@@ -68,18 +68,13 @@ pub(super) fn browser_statuses(
 
 /// Returns the current status of one browser.
 pub(super) fn browser_status((host, adapter): BrowserId, world: &World) -> Option<&BrowserStatus> {
-    world
-        .host(host)
-        .service::<BrowserService>()?
-        .adapters
-        .get(usize::from(adapter))?
-        .status
-        .as_ref()
+    let service = world.host(host).service::<BrowserService>()?;
+    service.adapters.get(usize::from(adapter))?.status.as_ref()
 }
 
 /// Returns a browser's server list, or `None` if the browser is not a master.
 pub(super) fn list_as_master(id: BrowserId, world: &World) -> Option<&BrowseList> {
-    browser_status(id, world).filter(|post| post.is_master())?;
+    browser_status(id, world).filter(|status| status.is_master())?;
     world.host(id.0).service::<BrowserService>()?.machine.as_ref()?.list(id.1, ListKind::Servers)
 }
 
@@ -141,11 +136,12 @@ impl BrowserService {
         cx: &mut HostContext<'_>,
         act: impl FnOnce(&mut BrowserHost, Now, &mut Outbox<BrowserOutput>),
     ) {
+        // The host is off, has no address yet, or has NetBIOS switched off.
         let Some(machine) = &mut self.machine else { return };
         let mut out = cx.shared::<SpareOutbox<_>>().take();
         act(machine, cx.now(), &mut out);
         let mut items = std::mem::take(&mut out.items);
-        items.drain(..).for_each(|output| self.carry_out(output, &out, cx));
+        items.drain(..).for_each(|output| self.apply(output, &out, cx));
         out.items = items;
         cx.shared::<SpareOutbox<_>>().put_back(out);
         for adapter in 0..self.adapters.len() {
@@ -158,7 +154,7 @@ impl BrowserService {
         }
     }
 
-    fn carry_out(
+    fn apply(
         &mut self,
         output: BrowserOutput,
         out: &Outbox<BrowserOutput>,
@@ -194,11 +190,9 @@ impl BrowserService {
                 bound.sniffing.count(0, bound.at.1, cx);
             }
             BrowserOutput::Browsed { request, servers } => {
-                let shown = servers.map(|list| {
-                    list.iter()
-                        .map(|entry| to_netbios_name(entry.name, Suffix::WORKSTATION))
-                        .collect()
-                });
+                let name =
+                    |entry: ServerEntry<'_>| to_netbios_name(entry.name, Suffix::WORKSTATION);
+                let shown = servers.map(|list| list.iter().map(name).collect());
                 cx.emit_event(BrowseRequestEvent::Finished(request, shown));
             }
             BrowserOutput::Observed(adapter, seen) => self.observed(adapter, seen, cx),
@@ -206,29 +200,23 @@ impl BrowserService {
     }
 
     fn observed(&mut self, adapter: u8, seen: BrowserObservation, cx: &mut HostContext<'_>) {
-        let protocol_event = match seen {
-            BrowserObservation::Role(_) => return self.emit_status(adapter, cx),
-            BrowserObservation::Event(event, name) => {
+        use BrowserObservation::*;
+        let domain = self.plan.config.domain;
+        let event = match seen {
+            Role(_) => return self.emit_status(adapter, cx),
+            Event(event, name) => {
                 return cx.emit(HostEventKind::Logged(LogEntry { name, ..log_entry(event) }));
             }
-            BrowserObservation::Contest(turn) => {
-                BrowserEventKind::Contest(self.plan.config.domain, turn)
-            }
-            BrowserObservation::NoDomainMaster => BrowserEventKind::NoDomainMaster,
-            BrowserObservation::Election(cause) => {
-                BrowserEventKind::Election(self.plan.config.domain, cause)
-            }
-            BrowserObservation::ForeignElection(of) => {
-                BrowserEventKind::Election(of, ElectionCause::ClientUnanswered)
-            }
-            BrowserObservation::Listed(kind, changes) => BrowserEventKind::Listed(kind, changes),
-            BrowserObservation::Fetched(from, outcome) => BrowserEventKind::Fetched(from, outcome),
-            BrowserObservation::Announced(name, period) => {
-                BrowserEventKind::Announced(name, period)
-            }
-            BrowserObservation::Sent(kind, bytes) => BrowserEventKind::Sent(kind, bytes),
+            Contest(step) => EventKind::Contest(domain, step),
+            NoDomainMaster => EventKind::NoDomainMaster,
+            Election(cause) => EventKind::Election(domain, cause),
+            ForeignElection(of) => EventKind::Election(of, ElectionCause::ClientUnanswered),
+            Listed(kind, changes) => EventKind::Listed(kind, changes),
+            Fetched(from, outcome) => EventKind::Fetched(from, outcome),
+            Announced(name, period) => EventKind::Announced(name, period),
+            Sent(kind, bytes) => EventKind::Sent(kind, bytes),
         };
-        cx.emit_event(BrowserProtocolEvent(adapter, protocol_event));
+        cx.emit_event(AdapterEvent(adapter, event));
     }
 
     /// Emits the status of an adapter's browser if it has changed, followed by its current server
@@ -238,25 +226,25 @@ impl BrowserService {
         let BoundAdapter { at: (interface, subnet, _), status: reported, .. } =
             &mut self.adapters[usize::from(adapter)];
         let (config, scope) = (machine.config(), machine.scope().clone());
-        let post = BrowserStatus {
+        let status = BrowserStatus {
             electorate: Electorate { subnet: *subnet, group: config.domain, scope },
             interface: *interface,
             role: machine.role(adapter),
             is_domain_master: machine.is_domain_master(),
             is_visible: !config.profile.hidden,
         };
-        if reported.as_ref() == Some(&post) {
+        if reported.as_ref() == Some(&status) {
             return;
         }
-        let mut tell = |event| cx.emit_event(BrowserProtocolEvent(adapter, event));
-        if reported.replace(post.clone()).is_some_and(|old| old.electorate != post.electorate) {
-            tell(BrowserEventKind::Status(None));
+        let mut emit = |event| cx.emit_event(AdapterEvent(adapter, event));
+        if reported.replace(status.clone()).is_some_and(|old| old.electorate != status.electorate) {
+            emit(EventKind::Status(None));
         }
-        let list = machine.list(adapter, ListKind::Servers).filter(|_| post.keeps_list());
-        tell(BrowserEventKind::Status(Some(post)));
+        let list = machine.list(adapter, ListKind::Servers).filter(|_| status.keeps_list());
+        emit(EventKind::Status(Some(status)));
         if let Some(list) = list {
             let all = list.entries().iter().map(|entry| (entry.name, true));
-            tell(BrowserEventKind::Listed(ListKind::Servers, all.collect()));
+            emit(EventKind::Listed(ListKind::Servers, all.collect()));
         }
     }
 
@@ -270,10 +258,8 @@ impl BrowserService {
             && let Some(kind) = peek_frame(received.bytes).map(|(_, frame)| frame.kind())
             && matches!(kind, FrameKind::LocalMasterAnnouncement | FrameKind::RequestElection)
         {
-            cx.emit_event(BrowserProtocolEvent(
-                adapter,
-                BrowserEventKind::Received(kind, *received.from.ip()),
-            ));
+            let event = EventKind::Received(kind, *received.from.ip());
+            cx.emit_event(AdapterEvent(adapter, event));
         }
     }
 
@@ -289,12 +275,8 @@ impl BrowserService {
 }
 
 fn listen(on: SubnetId, topic: NetbiosName, wants: bool, cx: &mut HostContext<'_>) {
-    cx.listen(
-        on,
-        PORT,
-        *topic.as_bytes(),
-        if wants { Subscription::Member } else { Subscription::Unsubscribed },
-    );
+    let subscription = if wants { Subscription::Member } else { Subscription::Unsubscribed };
+    cx.listen(on, PORT, *topic.as_bytes(), subscription);
 }
 
 impl Service for BrowserService {
@@ -307,14 +289,11 @@ impl Service for BrowserService {
         received: &Received<'_>,
         cx: &mut HostContext<'_>,
     ) -> Option<CpuWork> {
-        let Received { broadcast, bytes, .. } = *received;
+        let Received { broadcast, bytes, to, .. } = *received;
         for adapter in 0..self.adapters.len() as u8 {
             let (interface, _, address) = self.adapters[usize::from(adapter)].at;
-            let arrives = if broadcast {
-                cx.reaches(received, interface)
-            } else {
-                address == *received.to.ip()
-            };
+            let arrives =
+                if broadcast { cx.reaches(received, interface) } else { address == *to.ip() };
             if arrives {
                 self.emit_rival_frame(adapter, received, cx);
                 self.handle_input(BrowserInput::Datagram { adapter, broadcast, bytes }, cx);
@@ -339,8 +318,8 @@ impl Service for BrowserService {
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        let rests = self.adapters.iter().filter_map(|it| it.sniffing.suppressed_until());
-        rests.chain(self.machine.as_ref()?.next_deadline()).min()
+        let suppressed = self.adapters.iter().filter_map(|it| it.sniffing.suppressed_until());
+        suppressed.chain(self.machine.as_ref()?.next_deadline()).min()
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
@@ -353,12 +332,8 @@ impl Service for BrowserService {
     fn boot(&mut self, cx: &mut HostContext<'_>) {
         self.starts += 1;
         let rng = SuspendedRngStream::new(&format!("host/{}/browser/{}", self.name, self.starts));
-        let bound = cx.adapters().map(|at| BoundAdapter {
-            at,
-            sniffing: Sniffing::default(),
-            status: None,
-        });
-        self.adapters = bound.take(u8::MAX.into()).collect();
+        let bind = |at| BoundAdapter { at, sniffing: Sniffing::default(), status: None };
+        self.adapters = cx.adapters().map(bind).take(u8::MAX.into()).collect();
         self.adapters.shrink_to_fit();
         let addresses = Vec::from_iter(self.adapters.iter().map(|adapter| adapter.at.2));
         let (config, rng) =
@@ -377,7 +352,7 @@ impl Service for BrowserService {
         self.set_subscriptions(false, cx);
         for (adapter, _) in (0..).zip(self.adapters.drain(..)).filter(|(_, it)| it.status.is_some())
         {
-            cx.emit_event(BrowserProtocolEvent(adapter, BrowserEventKind::Status(None)));
+            cx.emit_event(AdapterEvent(adapter, EventKind::Status(None)));
         }
         (self.machine, self.streams) = Default::default();
         cx.end_work();
@@ -415,10 +390,9 @@ impl Service for BrowserService {
             self.handle_input(BrowserInput::Name(reply), cx);
         } else if let Some(&NetbiosSwitched(is_on)) = notice.downcast_ref() {
             if is_on { self.boot(cx) } else { self.on_host_down(StopKind::ShutDown, cx) }
-        } else if let Some(&PrimaryController(is)) = notice.downcast_ref() {
-            self.role =
-                if is { DomainRole::PrimaryController } else { DomainRole::BackupController };
-            self.handle_input(BrowserInput::PrimaryController(is), cx);
+        } else if let Some(&PrimaryController(is_primary)) = notice.downcast_ref() {
+            self.role = DomainRole::controller(is_primary);
+            self.handle_input(BrowserInput::PrimaryController(is_primary), cx);
         }
     }
 }

@@ -54,6 +54,7 @@ impl SessionStreams {
         let stream = self.own.iter().find(|own| own.1 == id).map_or(id.0, |own| own.0);
         let event = match event {
             StreamEvent::Opened(..) => {
+                // A stream to an additional address, such as a cluster's, counts for adapter 0.
                 let adapter = cx.adapters().position(|it| Some(it.2) == cx.stream_address(id));
                 SessionEvent::Accepted { adapter: adapter.unwrap_or(0) as u8 }
             }

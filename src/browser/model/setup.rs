@@ -17,14 +17,13 @@ use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment};
 use winstorm_netbios::nbt::{NameUse, Role};
 use winstorm_registry::Registry;
 use winstorm_registry::services::browser::READS;
-use winstorm_scenario::Reported;
 use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::grammar::ContributedKeys;
-
 use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{
     EntityKind, ExplainSections, HostProfile, HostRef, HostTarget, IdleService, KeywordMatch, Plan,
-    PlanBuilder, ReadPass, RegistryValues, Setup, WorldBuilder, WorldPlan, amounts, changes,
+    PlanBuilder, ReadPass, RegistryValues, Reported, Setup, WorldBuilder, WorldPlan, amounts,
+    changes,
 };
 use winstorm_wire::{NameError, NetbiosName, Suffix};
 
@@ -52,9 +51,9 @@ impl Setup for BrowserSetup {
                 builder.plan.set_part_of_group(host, Arc::new(plan));
             }
         }
-        Vec::from_iter(builder.plan.browsers())
-            .into_iter()
-            .for_each(|host| plan_names(&mut builder.plan, host));
+        for host in Vec::from_iter(builder.plan.browsers()) {
+            plan_names(&mut builder.plan, host);
+        }
     }
 
     fn is_used_by(&self, plan: &Plan) -> bool {
@@ -142,13 +141,13 @@ impl Setup for BrowserSetup {
         text.after_hosts.push(("browsers", rows.collect()));
     }
 
-    fn install(&self, raw: &mut WorldBuilder<'_>) -> Result<(), NameError> {
-        let plan = raw.plan;
+    fn install(&self, builder: &mut WorldBuilder<'_>) -> Result<(), NameError> {
+        let plan = builder.plan;
         for (host, own) in plan.host_refs().filter_map(|h| Some((h, plan.browser_of(h)?.clone()))) {
-            ports::open_ports(raw.world);
-            raw.world.add_streams(host.id(), plan.group_of(host).hardware().tcp);
+            ports::open_ports(builder.world);
+            builder.world.add_streams(host.id(), plan.group_of(host).hardware().tcp);
             let service = BrowserService::new(own, plan.name_of(host), plan.listed_as(host));
-            raw.world.add_service(host.id(), Box::new(service));
+            builder.world.add_service(host.id(), Box::new(service));
         }
         Ok(())
     }
@@ -181,13 +180,9 @@ fn read(plan: &WorldPlan, host: HostRef, table: &Table) -> BrowserPlan {
 /// Adds the names that a browser may register to the NetBT part of the plan.
 fn plan_names(plan: &mut WorldPlan, host: HostRef) {
     let domain = plan.workgroup_of(host);
-    let of_masters =
-        [(domain.with_suffix(Suffix::LOCAL_MASTER), false), (NetbiosName::MSBROWSE, true)];
-    plan.parts.of_mut().extend(of_masters.map(|(name, group)| NameAssignment {
-        name,
-        group,
-        holder: Assignee::Host(host),
-    }));
+    let names = [(domain.with_suffix(Suffix::LOCAL_MASTER), false), (NetbiosName::MSBROWSE, true)];
+    let holder = Assignee::Host(host);
+    plan.parts.of_mut().extend(names.map(|(name, group)| NameAssignment { name, group, holder }));
     // A Samba domain master need not be a domain controller. A PDC already has the `<1B>` name.
     let is_pdc = plan.nbt_of(host).is_some_and(|nbt| nbt.role == Role::PrimaryController);
     if !is_pdc && plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController) {
@@ -220,13 +215,13 @@ fn describe(plan: &Plan, host: HostRef, own: &BrowserPlan) -> String {
         registry.apply(&file.contents);
     }
     let profile = &configured(own, Some(&registry)).profile;
-    let stands = |what| format!("{what}, os level {}", profile.os_level);
+    let with_level = |what| format!("{what}, os level {}", profile.os_level);
     let part = match profile.maintain_server_list {
         MaintainServerList::No => "never a browser".to_string(),
-        _ if own.role == DomainRole::PrimaryController => stands("domain master"),
-        _ if profile.preferred_master == Some(true) => stands("preferred master"),
-        MaintainServerList::Yes if !profile.nmbd => stands("backup or master"),
-        MaintainServerList::Yes | MaintainServerList::Auto => stands("potential browser"),
+        _ if own.role == DomainRole::PrimaryController => with_level("domain master"),
+        _ if profile.preferred_master == Some(true) => with_level("preferred master"),
+        MaintainServerList::Yes if !profile.nmbd => with_level("backup or master"),
+        MaintainServerList::Yes | MaintainServerList::Auto => with_level("potential browser"),
     };
     let line = match profile.hidden {
         true => format!("{part}, hidden"),

@@ -37,14 +37,14 @@ impl Sniffing {
         (self.is_wanted && self.wakeups >= WAKEUPS_PER_SECOND).then_some(self.until)
     }
 
-    /// Counts `turns` wake-ups of the browser against its limit per second. The browser receives
+    /// Counts `wakeups` wake-ups of the browser against its limit per second. The browser receives
     /// all broadcasts on subnet `on` only while it is below that limit.
-    pub(super) fn count(&mut self, turns: u8, on: SubnetId, cx: &mut HostContext<'_>) {
+    pub(super) fn count(&mut self, wakeups: u8, on: SubnetId, cx: &mut HostContext<'_>) {
         let now = cx.time();
         if now >= self.until {
             (self.until, self.wakeups) = (SimTime(now.0 - now.0 % SECOND.0) + SECOND, 0);
         }
-        self.wakeups = self.wakeups.saturating_add(turns);
+        self.wakeups = self.wakeups.saturating_add(wakeups);
         self.apply(true, on, cx);
     }
 

@@ -35,15 +35,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         "An administrator who does not like the master types `browstat elect`, or `smbcontrol \
          nmbd force-election`.",
         |builder, entry| {
-            at_browsers(
-                builder,
-                &entry.node,
-                "an election is forced",
-                |_| None,
-                |service, cx| {
-                    service.handle_input(BrowserInput::ForceElection, cx);
-                },
-            )
+            let act = input(BrowserInput::ForceElection);
+            at_browsers(builder, &entry.node, "an election is forced", |_| None, act)
         },
     ),
     keyword(
@@ -51,22 +44,27 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         "`net stop browser`: the machine keeps no list and stands in no election, and goes on \
          announcing itself.",
         |builder, entry| {
-            let idle = |it: &BrowserStatus| {
+            let no_effect = |it: &BrowserStatus| {
                 (it.role == BrowserRole::NonBrowser).then_some("is no browser")
             };
-            at_browsers(builder, &entry.node, "the browser is stopped", idle, |service, cx| {
-                service.handle_input(BrowserInput::Runs(false), cx);
-            })
+            let act = input(BrowserInput::Runs(false));
+            at_browsers(builder, &entry.node, "the browser is stopped", no_effect, act)
         },
     ),
     keyword(
         key("start_browser", Hosts, "Starts the browser, which reads its registry anew."),
         "`net start browser`, such as after MaintainServerList or IsDomainMaster was changed.",
         |builder, entry| {
-            let idle = |it: &BrowserStatus| {
+            let no_effect = |it: &BrowserStatus| {
                 (it.role != BrowserRole::NonBrowser).then_some("runs it already")
             };
-            at_browsers(builder, &entry.node, "the browser is started", idle, BrowserService::start)
+            at_browsers(
+                builder,
+                &entry.node,
+                "the browser is started",
+                no_effect,
+                BrowserService::start,
+            )
         },
     ),
     table_keyword(
@@ -96,10 +94,8 @@ pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
         };
         let description = format!("{description}, {}", pace.describe());
         let first = move |stream: &mut RngStream| pace.first(stream);
-        Some(
-            Workload::new(description, hosts.clone(), first, Some(Box::new(work)))
-                .with_fact(BrowsingHosts(hosts)),
-        )
+        let workload = Workload::new(description, hosts.clone(), first, Some(Box::new(work)));
+        Some(workload.with_fact(BrowsingHosts(hosts)))
     },
 )];
 
@@ -115,12 +111,12 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[keyword(
         let description =
             format!("servers in the browse list of {}", builder.describer().hosts(&hosts));
         let lines = hosts.iter().map(|&host| builder.plan.name_of(host).to_string()).collect();
-        let look = ProbeSource::World(Box::new(move |_, world| {
+        let source = ProbeSource::World(Box::new(move |_, world| {
             let length =
                 |&host| lists(host, ListKind::Servers, world).map(|it| it.entries().len()).max();
             hosts.iter().map(|host| length(host).map_or(f64::NAN, |n| n as f64)).collect()
         }));
-        Some(Probe { lines, ..Probe::new(description, "servers", look) })
+        Some(Probe { lines, ..Probe::new(description, "servers", source) })
     },
 )];
 
@@ -181,34 +177,32 @@ fn reset(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let description =
         format!("{} is told to {what}", to.map_or("each browser", |to| builder.plan.name_of(to)));
     let to = to.map(|to| builder.plan.listed_as(to));
-    at_browsers(
-        builder,
-        table.get("from")?,
-        &description,
-        |_| None,
-        move |service, cx| {
-            service.handle_input(BrowserInput::Reset(to, bits), cx);
-        },
-    )
+    let act = input(BrowserInput::Reset(to, bits));
+    at_browsers(builder, table.get("from")?, &description, |_| None, act)
+}
+
+/// Returns an action that passes `input` to a host's browser service.
+fn input(input: BrowserInput<'static>) -> impl Fn(&mut BrowserService, &mut HostContext<'_>) {
+    move |service, cx| service.handle_input(input.clone(), cx)
 }
 
 /// Builds a step that runs `act` on each host that `node` selects at run time.
 ///
-/// A host is skipped if `idle` returns a reason why the step would have no effect there.
+/// A host is skipped if `no_effect` returns a reason why the step would change nothing there.
 fn at_browsers(
     builder: &mut PlanBuilder<'_>,
     node: &Item,
     what: &str,
-    idle: fn(&BrowserStatus) -> Option<&'static str>,
+    no_effect: fn(&BrowserStatus) -> Option<&'static str>,
     act: impl Fn(&mut BrowserService, &mut HostContext<'_>) + Send + Sync + 'static,
 ) -> Option<Step> {
     let target = browsers_in(builder, node)?;
     let (description, by) =
         (format!("{}: {what}", builder.describer().target(&target)), target.hosts.clone());
     let why_not = move |host, world: &World| {
-        unavailable_reason(host, world).or(browser_statuses(host, world)
-            .next()
-            .map_or(Some("is not on the network yet"), idle))
+        let status = browser_statuses(host, world).next();
+        unavailable_reason(host, world)
+            .or(status.map_or(Some("is not on the network yet"), no_effect))
     };
     let mut step = Step::new(description, move |context| {
         let hosts = context.targets(&target);

@@ -4,6 +4,7 @@
 pub(super) use crate::BrowserRole::*;
 pub(super) use crate::BrowserVersion::*;
 pub(super) use crate::DomainRole::*;
+pub(super) use crate::wire::browse::BrowseFrame::*;
 pub(super) use crate::wire::browse::*;
 pub(super) use crate::*;
 pub(super) use winstorm_base::SimDuration;
@@ -65,12 +66,22 @@ impl Bench {
     pub(super) fn of(hosts: &[(BrowserVersion, DomainRole)]) -> Bench {
         let mut bench = Bench::default();
         for &(version, role) in hosts {
-            bench.add(version, role, |_| {}).wait(60);
+            bench.add(version, role).wait(60);
         }
         bench
     }
 
-    pub(super) fn add(
+    /// Starts a host with the default profile.
+    pub(super) fn add(&mut self, version: BrowserVersion, role: DomainRole) -> &mut Bench {
+        self.add_with(version, role, |_| {})
+    }
+
+    /// Starts a host that is never a browser.
+    pub(super) fn add_member(&mut self, version: BrowserVersion, role: DomainRole) -> &mut Bench {
+        self.add_with(version, role, |it| it.maintain_server_list = MaintainServerList::No)
+    }
+
+    pub(super) fn add_with(
         &mut self,
         version: BrowserVersion,
         role: DomainRole,
@@ -81,10 +92,8 @@ impl Bench {
         let (config, own) =
             (Arc::new(BrowserConfig { profile, domain: name("LAB", 0) }), format!("H{n}"));
         let rng = (RngFactory::new(self.seed), SuspendedRngStream::new(&own));
-        self.hosts.push((
-            self.subnet,
-            Some(BrowserHost::new(config, name(&own, 0), role, &[address(n)], rng)),
-        ));
+        let host = BrowserHost::new(config, name(&own, 0), role, &[address(n)], rng);
+        self.hosts.push((self.subnet, Some(host)));
         self.input(n, BrowserInput::Boot)
     }
 
@@ -105,29 +114,24 @@ impl Bench {
         self.inject_bytes(to, &data)
     }
 
+    /// Broadcasts a frame to all browsers of LAB on subnet 0.
+    pub(super) fn tell_browsers(&mut self, frame: BrowseFrame<'_>) -> &mut Bench {
+        self.inject(name("LAB", 0x1E), frame)
+    }
+
     pub(crate) fn inject_bytes(&mut self, to: NetbiosName, data: &[u8]) -> &mut Bench {
         let write = MailslotWrite::new(MailslotStyle::Plain, crate::wire::mailslot::BROWSE, data);
-        let (mut out, input) = (
-            Outbox::default(),
-            DatagramInput::Send {
-                from: name("STRANGER", 0),
-                to,
-                route: DatagramRoute::Subnet,
-                write,
-            },
-        );
-        DatagramService::new(DatagramProfile::default(), address(250), ScopeId::none(), 1).handle(
-            input,
-            self.now(),
-            &mut out,
-        );
+        let (from, route) = (name("STRANGER", 0), DatagramRoute::Subnet);
+        let (mut sender, mut out) = (DatagramService::default(), Outbox::default());
+        sender.set_address(address(250));
+        sender.handle(DatagramInput::Send { from, to, route, write }, self.now(), &mut out);
         let [DatagramOutput::Broadcast { bytes }] = out.items[..] else { panic!("one datagram") };
         self.broadcast(0, out.bytes(bytes));
         self.wait(0)
     }
 
-    pub(super) fn announce(&mut self, said: ServerAnnouncement<'_>) -> &mut Bench {
-        self.inject(name("LAB", 0x1D), BrowseFrame::HostAnnouncement(said))
+    pub(super) fn announce(&mut self, body: ServerAnnouncement<'_>) -> &mut Bench {
+        self.inject(name("LAB", 0x1D), HostAnnouncement(body))
     }
 
     pub(super) fn browse(&mut self, n: usize) -> Result<FetchedList, BrowseFailure> {
@@ -140,7 +144,7 @@ impl Bench {
         let end = self.now + SimDuration::from_secs(seconds).0;
         loop {
             while let Some((n, out)) = self.waiting.pop_front() {
-                out.items.iter().for_each(|item| self.carry_out(n, item.clone(), &out));
+                out.items.iter().for_each(|item| self.apply(n, item.clone(), &out));
             }
             let due = self.alive().filter_map(|(n, host)| Some((host.next_deadline()?.0, n))).min();
             let Some((at, n)) = due.filter(|due| due.0 <= end) else { break };
@@ -161,6 +165,7 @@ impl Bench {
         Vec::from_iter(list.entries().iter().map(|entry| entry.name.text())).join(" ")
     }
 
+    /// Returns the frames of one kind that host `n` has sent.
     pub(super) fn frames(&self, n: usize, kind: FrameKind) -> Vec<BrowseFrame<'_>> {
         let own =
             self.sent.iter().filter(|sent| sent.0 == n).filter_map(|sent| peek_frame(&sent.1));
@@ -170,7 +175,7 @@ impl Bench {
     /// Returns the election criteria that host `n` has sent, without repeats.
     pub(super) fn criteria(&self, n: usize) -> Vec<u32> {
         let of = |frame| {
-            if let BrowseFrame::RequestElection(said) = frame { said.criteria.0 } else { 0 }
+            if let RequestElection(body) = frame { body.criteria.0 } else { 0 }
         };
         let mut all =
             Vec::from_iter(self.frames(n, FrameKind::RequestElection).into_iter().map(of));
@@ -178,6 +183,7 @@ impl Bench {
         all
     }
 
+    /// Returns the IDs of the entries in the event log of host `n`.
     pub(super) fn events(&self, n: usize) -> Vec<u16> {
         let own = self.seen.iter().filter(|seen| seen.0 == n);
         own.filter_map(|seen| {
@@ -222,17 +228,17 @@ impl Bench {
         }
     }
 
-    fn carry_out(&mut self, n: usize, item: BrowserOutput, out: &Outbox<BrowserOutput>) {
+    fn apply(&mut self, n: usize, item: BrowserOutput, out: &Outbox<BrowserOutput>) {
         let at = |to: std::net::SocketAddrV4| usize::from(to.ip().octets()[3]);
         match item {
             BrowserOutput::Send { to, bytes, .. } => {
                 let bytes = out.bytes(bytes);
                 self.sent.push((n, bytes.to_vec()));
                 match to {
-                    Some(to) => self.deliver(
-                        at(to),
-                        BrowserInput::Datagram { adapter: 0, broadcast: false, bytes },
-                    ),
+                    Some(to) => {
+                        let input = BrowserInput::Datagram { adapter: 0, broadcast: false, bytes };
+                        self.deliver(at(to), input);
+                    }
                     None => self.broadcast(self.hosts[n].0, bytes),
                 }
             }
@@ -240,10 +246,8 @@ impl Bench {
                 self.connects += 1;
                 let (own, other) = ((n, stream), (at(to), self.connects));
                 self.streams.extend([(own, other), (other, own)]);
-                self.deliver(
-                    other.0,
-                    BrowserInput::Stream(other.1, SessionEvent::Accepted { adapter: 0 }),
-                );
+                let accepted = SessionEvent::Accepted { adapter: 0 };
+                self.deliver(other.0, BrowserInput::Stream(other.1, accepted));
                 self.deliver(n, BrowserInput::Stream(stream, SessionEvent::Connected));
             }
             BrowserOutput::StreamSend { stream, bytes } => {
@@ -272,29 +276,19 @@ impl Bench {
         let ((on, Some(host)), own) = (&self.hosts[n], format!("H{n}")) else { return Vec::new() };
         let roles =
             [(host.role(0) == Master && *on == subnet, 0x1D), (host.is_domain_master(), 0x1B)];
-        roles
-            .iter()
-            .filter(|role| role.0)
-            .map(|role| name("LAB", role.1))
-            .chain([name(&own, 0), name(&own, 0x20)])
-            .collect()
+        let held = roles.iter().filter(|role| role.0).map(|role| name("LAB", role.1));
+        held.chain([name(&own, 0), name(&own, 0x20)]).collect()
     }
 
     fn reply(&self, n: usize, call: NameCall) -> Option<NameReply> {
         let subnet = self.hosts[n].0;
-        let holder = |name| {
-            (0..self.hosts.len())
-                .find(|&other| self.names(other, subnet).contains(&name))
-                .map(address)
-        };
+        let holds = |other, name| self.names(other, subnet).contains(&name);
+        let holder = |name| (0..self.hosts.len()).find(|&other| holds(other, name)).map(address);
         Some(match call {
-            NameCall::Claim { name, adapter, .. } => {
-                holder(name).map_or(NameReply::Held { name, adapter }, |by| NameReply::Refused {
-                    name,
-                    adapter,
-                    by,
-                })
-            }
+            NameCall::Claim { name, adapter, .. } => match holder(name) {
+                Some(by) => NameReply::Refused { name, adapter, by },
+                None => NameReply::Held { name, adapter },
+            },
             NameCall::Resolve { request, name, .. } => NameReply::Resolved {
                 request,
                 name,
@@ -303,15 +297,10 @@ impl Bench {
                 by_broadcast: false,
             },
             NameCall::NodeStatus { request, address, .. } => {
-                let (names, flags) = (
-                    self.names(address.octets()[3].into(), subnet),
-                    NameFlags::active(false, NodeType::B),
-                );
-                NameReply::NodeStatus {
-                    request,
-                    address,
-                    names: names.into_iter().map(|name| NodeStatusName { name, flags }).collect(),
-                }
+                let names = self.names(address.octets()[3].into(), subnet).into_iter();
+                let flags = NameFlags::active(false, NodeType::B);
+                let names = names.map(|name| NodeStatusName { name, flags }).collect();
+                NameReply::NodeStatus { request, address, names }
             }
             NameCall::Settings => NameReply::Settings {
                 scope: ScopeId::none(),

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 
 // browser rule: election/order, election/95-beats-wfw, election/no-master
 #[test]
-fn the_best_system_wins_and_of_equals_the_first() {
+fn the_best_system_wins_and_uptime_breaks_ties() {
     let kinds_and_gaps = prop::collection::vec((0..6usize, 0..2u64), 1..9);
     proptest!(|(hosts in kinds_and_gaps, seed: u64)| check_winner(hosts, seed));
 }
@@ -23,14 +23,13 @@ fn check_winner(hosts: Vec<(usize, u64)>, seed: u64) {
     let mut bench = Bench::default();
     bench.seed = seed;
     for &(kind, gap) in &hosts {
-        bench
-            .add(kinds[kind].0, kinds[kind].1, |profile| {
-                profile.search_wait = SimDuration::from_secs(5);
-                // With the real delay of up to three seconds, an equal host can win before the
-                // better one has responded.
-                profile.potential_delay.high = SimDuration::from_secs(2);
-            })
-            .wait(gap);
+        bench.add_with(kinds[kind].0, kinds[kind].1, |profile| {
+            profile.search_wait = SimDuration::from_secs(5);
+            // With the real delay of up to three seconds, an equal host can win before the
+            // better one has responded.
+            profile.potential_delay.high = SimDuration::from_secs(2);
+        });
+        bench.wait(gap);
     }
     let best = (0..hosts.len()).rev().max_by_key(|&n| kinds[hosts[n].0].2);
     assert_eq!(bench.wait(60).with_role(Master), Vec::from_iter(best));
@@ -38,7 +37,7 @@ fn check_winner(hosts: Vec<(usize, u64)>, seed: u64) {
 
 // browser rule: election/criteria
 #[test]
-fn criteria_are_those_of_logs_and_captures() {
+fn criteria_match_logs_and_captures() {
     let real: [(_, &[u32]); 5] = [
         ((Nt40, PrimaryController), &[0x2001_0FA8, 0, 0x2001_0FAE]),
         ((Nt40, BackupController), &[0x2001_0F23, 0, 0x2001_0F26]),
@@ -47,11 +46,9 @@ fn criteria_are_those_of_logs_and_captures() {
         ((Wfw, Workstation), &[0x0104_0B00, 0, 0x0104_0B04]),
     ];
     for (host, criteria) in real {
-        assert_eq!(
-            Bench::of(&[host]).input(0, BrowserInput::ForceElection).wait(20).criteria(0),
-            criteria,
-            "{host:?}"
-        );
+        let mut bench = Bench::of(&[host]);
+        bench.input(0, BrowserInput::ForceElection).wait(20);
+        assert_eq!(bench.criteria(0), criteria, "{host:?}");
     }
 }
 
@@ -59,15 +56,9 @@ fn criteria_are_those_of_logs_and_captures() {
 #[test]
 fn the_version_counts_before_the_criteria() {
     for (version, criteria, masters) in [(0, u32::MAX, 1), (2, 0, 0)] {
-        let frame = BrowseFrame::RequestElection(ElectionRequest {
-            version,
-            criteria: Criteria(criteria),
-            ..Default::default()
-        });
-        assert_eq!(
-            Bench::of(&[(Nt40, Server)]).inject(name("LAB", 0x1E), frame).with_role(Master).len(),
-            masters
-        );
+        let rival = ElectionRequest { version, criteria: Criteria(criteria), ..Default::default() };
+        let mut bench = Bench::of(&[(Nt40, Server)]);
+        assert_eq!(bench.tell_browsers(RequestElection(rival)).with_role(Master).len(), masters);
     }
 }
 
@@ -76,13 +67,11 @@ fn the_version_counts_before_the_criteria() {
 fn only_a_preferred_newcomer_takes_over() {
     let mut bench = Bench::of(&[(W95, Workstation), (Nt40, Server)]);
     assert_eq!(bench.with_role(Master), [0]);
-    bench.add(Nt40, BackupController, |_| {}).wait(60);
+    bench.add(Nt40, BackupController).wait(60);
     assert_eq!((bench.with_role(Master), bench.with_role(Potential)), (vec![2], vec![0, 1]));
-    bench.add(Nt40, Server, |profile| profile.preferred_master = Some(true)).wait(60);
-    assert_eq!(
-        (bench.with_role(Master), bench.with_role(Backup), bench.events(3)),
-        (vec![3], vec![2], vec![8015])
-    );
+    bench.add_with(Nt40, Server, |profile| profile.preferred_master = Some(true)).wait(60);
+    assert_eq!((bench.with_role(Master), bench.with_role(Backup)), (vec![3], vec![2]));
+    assert_eq!(bench.events(3), [8015]);
 }
 
 // browser rule: election/master-leaves, role/stopped, role/non-browser
@@ -92,9 +81,7 @@ fn a_master_that_stops_has_a_successor() {
         [(BrowserInput::ShutDown, "H1 H2"), (BrowserInput::Runs(false), "H0 H1 H2")]
     {
         let mut bench = Bench::of(&[(Nt40, Server), (Nt40, Workstation)]);
-        bench
-            .add(Nt40, Server, |profile| profile.maintain_server_list = MaintainServerList::No)
-            .wait(10);
+        bench.add_member(Nt40, Server).wait(10);
         assert_eq!(bench.input(0, input).wait(50).with_role(Master), [1]);
         assert_eq!(bench.list(1, ListKind::Servers), list);
     }
@@ -106,18 +93,16 @@ fn a_dead_master_goes_unnoticed_until_a_client_browses() {
     let mut bench = Bench::of(&[(Nt40, Server), (Nt40, Workstation)]);
     assert!(bench.kill(0).wait(7200).with_role(Master).is_empty());
     assert_eq!(bench.browse(1), Err(BrowseFailure::NoMaster));
-    assert_eq!(
-        (bench.frames(1, FrameKind::GetBackupListRequest).len(), bench.with_role(Master)),
-        (3, vec![1])
-    );
+    assert_eq!(bench.frames(1, FrameKind::GetBackupListRequest).len(), 3);
+    assert_eq!(bench.with_role(Master), [1]);
 }
 
 #[test]
 fn repeated_forced_elections_do_not_postpone_the_result() {
     let mut bench = Bench::default();
-    bench.add(Nt40, Workstation, |_| {});
+    bench.add(Nt40, Workstation);
     for _ in 0..20 {
-        bench.inject(name("LAB", 0x1E), BrowseFrame::RequestElection(Default::default())).wait(1);
+        bench.tell_browsers(RequestElection(Default::default())).wait(1);
     }
     assert_eq!(bench.with_role(Master), [0]);
 }
@@ -126,34 +111,26 @@ fn repeated_forced_elections_do_not_postpone_the_result() {
 #[test]
 fn a_candidate_gives_up_against_one_that_never_stops() {
     let mut bench = Bench::of(&[(Nt40, Server)]);
-    let frame = BrowseFrame::RequestElection(ElectionRequest { version: 1, ..Default::default() });
-    assert_eq!(
-        (0..99).position(|_| bench
-            .inject(name("LAB", 0x1E), frame)
-            .wait(1)
-            .with_role(Master)
-            .is_empty()),
-        Some(30)
-    );
+    let frame = RequestElection(ElectionRequest { version: 1, ..Default::default() });
+    let has_given_up = |_| bench.tell_browsers(frame).wait(1).with_role(Master).is_empty();
+    assert_eq!((0..99).position(has_given_up), Some(30));
 }
 
 // browser rule: election/backup, role/no-roll-call, role/bdc-stays
 #[test]
-fn a_backup_misses_the_master_and_goes_on_with_its_list() {
+fn a_backup_replaces_a_dead_master_and_keeps_its_list() {
     let mut bench = Bench::of(&[(Nt40, PrimaryController), (Nt40, BackupController)]);
     bench.sent.clear();
     assert_eq!(bench.kill(0).wait(720).with_role(Master), [1]);
-    assert!(
-        bench.has_called(1, ElectionCause::FetchFailed)
-            && bench.frames(1, FrameKind::AnnouncementRequest).is_empty()
-    );
+    assert!(bench.has_called(1, ElectionCause::FetchFailed));
+    assert_eq!(bench.frames(1, FrameKind::AnnouncementRequest), []);
     assert_eq!(bench.list(1, ListKind::Servers), "H0 H1");
     assert!(!bench.hosts[1].1.as_ref().unwrap().is_domain_master());
 }
 
 // browser rule: election/two-masters, election/yields-to-controller, election/pdc-stays, event/8003
 #[test]
-fn a_master_that_detects_another_master() {
+fn a_master_reacts_to_a_rival_according_to_their_domain_roles() {
     let cases = [
         (Server, ServerType::NT, false, true),
         (Server, ServerType::BDC, false, false),
@@ -161,15 +138,11 @@ fn a_master_that_detects_another_master() {
     ];
     for (role, rival, stays, elects) in cases {
         let mut bench = Bench::of(&[(Nt40, role)]);
-        let said = ServerAnnouncement {
-            server_type: rival | ServerType::MASTER_BROWSER,
-            ..server("RIVAL", 60)
-        };
-        bench.inject(name("LAB", 0x1E), BrowseFrame::LocalMasterAnnouncement(said));
-        assert_eq!(
-            (bench.with_role(Master) == [0], bench.has_called(0, ElectionCause::TwoMasters)),
-            (stays, elects)
-        );
+        let server_type = rival | ServerType::MASTER_BROWSER;
+        let body = ServerAnnouncement { server_type, ..server("RIVAL", 60) };
+        bench.tell_browsers(LocalMasterAnnouncement(body));
+        assert_eq!(bench.with_role(Master) == [0], stays);
+        assert_eq!(bench.has_called(0, ElectionCause::TwoMasters), elects);
         assert_eq!(bench.events(0).last(), Some(&8003));
     }
 }
@@ -179,11 +152,9 @@ fn a_master_that_detects_another_master() {
 fn a_deaf_host_wins_and_is_refused_every_310_seconds() {
     let mut bench = Bench::of(&[(Xp, Workstation)]);
     bench.deaf = Some(1);
-    bench.add(Xp, Workstation, |_| {}).wait(40 * 310);
-    assert_eq!(
-        (bench.with_role(Master), bench.frames(1, FrameKind::RequestElection).len()),
-        (vec![0], 40 * 4)
-    );
+    bench.add(Xp, Workstation).wait(40 * 310);
+    assert_eq!(bench.with_role(Master), [0]);
+    assert_eq!(bench.frames(1, FrameKind::RequestElection).len(), 40 * 4);
     assert_eq!(bench.events(1), [8009, 8009, 8009, 8009, 8009, 8019]);
 }
 
@@ -191,10 +162,8 @@ fn a_deaf_host_wins_and_is_refused_every_310_seconds() {
 #[test]
 fn the_mastership_goes_with_the_primary_controller() {
     let mut bench = Bench::of(&[(Nt40, PrimaryController), (Nt40, BackupController)]);
-    bench
-        .input(0, BrowserInput::PrimaryController(false))
-        .input(1, BrowserInput::PrimaryController(true))
-        .wait(20);
+    bench.input(0, BrowserInput::PrimaryController(false));
+    bench.input(1, BrowserInput::PrimaryController(true)).wait(20);
     assert_eq!((bench.with_role(Master), bench.with_role(Backup)), (vec![1], vec![0]));
 }
 
@@ -208,14 +177,10 @@ fn a_reset_ends_a_mastership_unless_it_is_refused() {
         (3, true, true),
     ] {
         let mut bench = Bench::default();
-        bench
-            .add(W2k, Server, |profile| profile.refuse_reset = refuses)
-            .add(W2k, Workstation, |_| {})
-            .wait(60);
-        assert_eq!(
-            bench.input(1, BrowserInput::Reset(Some(name("H0", 0)), bits)).with_role(Master) == [0],
-            stays
-        );
+        bench.add_with(W2k, Server, |profile| profile.refuse_reset = refuses);
+        bench.add(W2k, Workstation).wait(60);
+        bench.input(1, BrowserInput::Reset(Some(name("H0", 0)), bits));
+        assert_eq!(bench.with_role(Master) == [0], stays);
     }
 }
 
@@ -223,14 +188,13 @@ fn a_reset_ends_a_mastership_unless_it_is_refused() {
 #[test]
 fn invalid_frames_are_logged() {
     let mut bench = Bench::of(&[(Nt40, Server)]);
-    bench
-        .inject(name("LAB", 0x1E), BrowseFrame::BecomeBackup { name: b"H0" })
-        .inject_bytes(name("LAB", 0x1E), &[8, 1]);
+    bench.tell_browsers(BecomeBackup { name: b"H0" });
+    bench.inject_bytes(name("LAB", 0x1E), &[8, 1]);
     assert_eq!((bench.events(0), bench.with_role(Master)), (vec![8004, 8006], vec![0]));
 }
 
 #[test]
-fn a_backup_misses_a_master_that_answers_from_another_subnet() {
+fn a_backup_replaces_a_master_that_has_moved_to_another_subnet() {
     let mut bench = Bench::of(&[(Nt40, BackupController); 2]);
     bench.hosts[0].0 = 1;
     assert_eq!(bench.wait(3000).with_role(Master), [0, 1]);
@@ -241,7 +205,7 @@ fn a_client_that_only_the_domain_master_answers_forces_an_election_too() {
     for version in [Nt40, W2k] {
         let mut bench = Bench::of(&[(Nt40, PrimaryController)]);
         bench.subnet = 1;
-        bench.add(Nt40, Server, |_| {}).add(version, Workstation, |_| {}).wait(60);
+        bench.add(Nt40, Server).add(version, Workstation).wait(60);
         assert!(bench.browse(2).is_ok() && !bench.has_called(2, ElectionCause::ClientUnanswered));
         assert!(bench.kill(1).browse(2).is_ok());
         assert_eq!(bench.with_role(Master), [0, 2]);

@@ -17,20 +17,14 @@ fn a_list_is_a_map_and_reports_every_change() {
 }
 
 fn check_list(steps: Vec<(usize, Vec<u8>)>) {
-    let (mut list, mut model, mut told) = (BrowseList::default(), BTreeMap::new(), BTreeSet::new());
+    let (mut list, mut model, mut reported) =
+        (BrowseList::default(), BTreeMap::new(), BTreeSet::new());
     for (from, names) in steps {
-        let from = [EntrySource::Subnet, EntrySource::Above, EntrySource::Wins][from];
+        let from = [EntrySource::Subnet, EntrySource::Upstream, EntrySource::Wins][from];
         let entry = |&name: &u8| {
-            BrowseEntry::new(
-                ServerEntry {
-                    name: &[name],
-                    os_version: [0; 2],
-                    server_type: ServerType::NT,
-                    comment: b"",
-                },
-                from,
-                SimTime::MAX,
-            )
+            let (name, server_type) = (&[name], ServerType::NT);
+            let entry = ServerEntry { name, os_version: [0; 2], server_type, comment: b"" };
+            BrowseEntry::new(entry, from, SimTime::MAX)
         };
         let changes = if from == EntrySource::Subnet {
             model.insert(names[0], from);
@@ -43,18 +37,14 @@ fn check_list(steps: Vec<(usize, Vec<u8>)>) {
             list.merge(names.iter().map(entry).collect(), Some(from), 99)
         };
         for (name, is_new) in changes {
-            let is_notable =
-                if is_new { told.insert(name.base()[0]) } else { told.remove(&name.base()[0]) };
-            assert!(is_notable);
+            let letter = name.base()[0];
+            assert!(if is_new { reported.insert(letter) } else { reported.remove(&letter) });
         }
-        assert!(
-            list.entries().iter().map(|entry| (entry.name.base()[0], entry.from)).eq(model.clone())
-        );
-        assert!(told.iter().eq(model.keys()));
-        assert_eq!(
-            list.local_count() as usize,
-            model.values().filter(|&&from| from == EntrySource::Subnet).count()
-        );
+        let entries = list.entries().iter().map(|entry| (entry.name.base()[0], entry.from));
+        assert!(entries.eq(model.clone()));
+        assert!(reported.iter().eq(model.keys()));
+        let local = model.values().filter(|&&from| from == EntrySource::Subnet);
+        assert_eq!(list.local_count() as usize, local.count());
     }
 }
 
@@ -62,28 +52,22 @@ fn check_list(steps: Vec<(usize, Vec<u8>)>) {
 #[test]
 fn a_server_is_listed_for_three_of_its_periods() {
     let mut bench = Bench::of(&[(Nt40, Server)]);
-    bench.add(Nt40, Workstation, |profile| profile.hidden = true);
-    bench
-        .announce(ServerAnnouncement { comment: &[b'x'; 48], ..server("a", 100) })
-        .announce(server("B", 900))
-        .announce(server("ZERO", 0));
+    bench.add_with(Nt40, Workstation, |profile| profile.hidden = true);
+    bench.announce(ServerAnnouncement { comment: &[b'x'; 48], ..server("a", 100) });
+    bench.announce(server("B", 900)).announce(server("ZERO", 0));
     bench.announce(ServerAnnouncement { comment: &[b'x'; 49], ..server("LONG", 900) });
     assert_eq!(bench.wait(299).list(0, Servers), "A B H0");
     assert_eq!(bench.wait(1).list(0, Servers), "B H0");
-    assert_eq!(
-        bench
-            .announce(ServerAnnouncement { server_type: ServerType::NONE, ..server("B", 900) })
-            .list(0, Servers),
-        "H0"
-    );
+    bench.announce(ServerAnnouncement { server_type: ServerType::NONE, ..server("B", 900) });
+    assert_eq!(bench.list(0, Servers), "H0");
 }
 
 #[test]
 fn a_list_takes_no_more_than_its_limit() {
     let mut bench = Bench::default();
-    bench.add(Nt40, PrimaryController, |profile| profile.entries_max = 3).wait(60);
+    bench.add_with(Nt40, PrimaryController, |profile| profile.entries_max = 3).wait(60);
     ["A", "B", "C"].iter().for_each(|name| _ = bench.announce(server(name, 900)));
-    bench.add(Nt40, BackupController, |profile| profile.entries_max = 2).wait(60);
+    bench.add_with(Nt40, BackupController, |profile| profile.entries_max = 2).wait(60);
     assert_eq!([0, 1].map(|n| bench.list(n, Servers)), ["A B H0", "A B"]);
 }
 
@@ -91,7 +75,7 @@ fn a_list_takes_no_more_than_its_limit() {
 #[test]
 fn a_domain_lingers_for_45_minutes() {
     let mut bench = Bench::of(&[(Nt40, Server)]);
-    bench.inject(NetbiosName::MSBROWSE, BrowseFrame::DomainAnnouncement(server("OTHER", 900)));
+    bench.inject(NetbiosName::MSBROWSE, DomainAnnouncement(server("OTHER", 900)));
     assert_eq!(bench.wait(2699).list(0, Domains), "LAB OTHER");
     assert_eq!(bench.wait(1).list(0, Domains), "LAB");
 }
@@ -113,7 +97,7 @@ fn a_backup_is_promoted_for_every_32_servers() {
 #[test]
 fn no_backup_is_promoted_when_three_controllers_exist() {
     let mut bench = Bench::of(&[(Nt40, BackupController); 4]);
-    assert_eq!(bench.add(Nt40, Workstation, |_| {}).wait(3000).with_role(Backup), [1, 2, 3]);
+    assert_eq!(bench.add(Nt40, Workstation).wait(3000).with_role(Backup), [1, 2, 3]);
     assert_eq!(bench.kill(1).wait(2200).with_role(Backup), [2, 3, 4]);
 }
 
@@ -123,22 +107,20 @@ fn a_backup_that_is_refused_stops() {
     for why in [FetchFailure::AccessDenied, FetchFailure::RefusesSmb1] {
         let mut bench = Bench::default();
         let is_denied = why == FetchFailure::AccessDenied;
-        bench.add(W2k, PrimaryController, |profile| {
+        bench.add_with(W2k, PrimaryController, |profile| {
             (profile.restrict_anonymous, profile.smb1) = (is_denied, is_denied)
         });
-        bench.wait(60).add(Nt40, BackupController, |_| {}).wait(3600);
+        bench.wait(60).add(Nt40, BackupController).wait(3600);
         let failure = (1, BrowserObservation::Fetched(name("H0", 0), Err(why)));
         assert_eq!(bench.seen.iter().filter(|&seen| *seen == failure).count(), 5);
-        assert_eq!(
-            (bench.events(1), bench.with_role(Potential)),
-            (vec![8015, 8021, 8032], vec![1])
-        );
+        assert_eq!(bench.events(1), [8015, 8021, 8032]);
+        assert_eq!(bench.with_role(Potential), [1]);
     }
 }
 
 // browser rule: fetch/64k
 #[test]
-fn only_two_new_systems_pass_on_more_than_64_kb() {
+fn lists_over_64_kb_need_support_on_both_sides() {
     for (master, client, shown) in [(Nt40, Nt40, 5002), (Nt351, Nt40, 2427), (Nt40, W95, 2427)] {
         let mut bench = Bench::of(&[(master, Server), (client, Workstation)]);
         (0..5000).for_each(|n| _ = bench.announce(server(&format!("S{n:04}"), 720)));
@@ -152,19 +134,11 @@ fn only_two_new_systems_pass_on_more_than_64_kb() {
 #[test]
 fn a_session_is_used_again_for_ten_minutes() {
     let mut bench = Bench::of(&[(Nt40, Server), (Nt40, Workstation)]);
-    let list = bench
-        .announce(ServerAnnouncement { comment: b"the first", ..server("A", 720) })
-        .browse(1)
-        .unwrap();
-    assert_eq!(
-        list.iter().next(),
-        Some(ServerEntry {
-            name: b"A",
-            os_version: [4, 0],
-            server_type: ServerType::SERVER,
-            comment: b"the first"
-        })
-    );
+    let (comment, server_type) = (b"the first", ServerType::SERVER);
+    bench.announce(ServerAnnouncement { comment, ..server("A", 720) });
+    let list = bench.browse(1).unwrap();
+    let first = ServerEntry { name: b"A", os_version: [4, 0], server_type, comment };
+    assert_eq!(list.iter().next(), Some(first));
     assert_eq!((bench.browse(1), bench.connects), (Ok(list), 1));
     assert!(bench.input(1, BrowserInput::Runs(false)).wait(401).browse(1).is_ok());
     assert_eq!(bench.connects, 2);
@@ -172,43 +146,34 @@ fn a_session_is_used_again_for_ten_minutes() {
 
 // browser rule: client/three, client/not-accepted
 #[test]
-fn a_client_asks_anew_when_its_three_browsers_have_failed() {
+fn a_client_asks_again_when_its_three_browsers_have_failed() {
     let mut bench = Bench::of(&[(Nt40, BackupController); 4]);
-    bench
-        .add(W95, Workstation, |profile| profile.maintain_server_list = MaintainServerList::No)
-        .wait(60);
+    bench.add_member(W95, Workstation).wait(60);
     for _ in 0..10 {
         assert!(bench.browse(4).is_ok());
     }
     assert_eq!(bench.frames(4, FrameKind::GetBackupListRequest).len(), 1);
-    bench.add(Nt40, Server, |_| {}).wait(10);
+    bench.add(Nt40, Server).wait(10);
     (0..4).rev().for_each(|n| _ = bench.input(n, BrowserInput::Runs(false)));
     let before = bench.wait(60).connects;
     assert!(bench.browse(4).is_ok());
-    assert_eq!(
-        (bench.frames(4, FrameKind::GetBackupListRequest).len(), bench.connects - before),
-        (2, 4)
-    );
+    assert_eq!(bench.frames(4, FrameKind::GetBackupListRequest).len(), 2);
+    assert_eq!(bench.connects - before, 4);
 }
 
 // browser rule: domain/exchange, domain/from-wins, domain/wfw, domain/without-master
 #[test]
-fn lists_meet_at_the_domain_master() {
+fn the_domain_master_merges_the_lists_of_all_subnets() {
     let mut bench = Bench::of(&[(Nt40, PrimaryController)]);
-    bench.wins_domains.push(FoundDomainMaster {
-        domain: name("FAR", 0x1B),
-        computer: name("X", 0),
-        address: [10, 9, 9, 9].into(),
-    });
+    let (domain, computer, address) = (name("FAR", 0x1B), name("X", 0), [10, 9, 9, 9].into());
+    bench.wins_domains.push(FoundDomainMaster { domain, computer, address });
     for version in [Nt40, W95, Wfw] {
         bench.subnet += 1;
-        bench.add(version, Workstation, |_| {});
+        bench.add(version, Workstation);
     }
     bench.wait(1000);
-    assert_eq!(
-        [0, 1, 2, 3].map(|n| bench.list(n, Servers)),
-        ["H0 H1 H2", "H0 H1 H2", "H0 H1 H2", "H3"]
-    );
+    let lists = [0, 1, 2, 3].map(|n| bench.list(n, Servers));
+    assert_eq!(lists, ["H0 H1 H2", "H0 H1 H2", "H0 H1 H2", "H3"]);
     assert_eq!(bench.list(2, Domains), "FAR LAB");
     assert_eq!(bench.kill(0).wait(2160).list(1, Servers), "H1");
 }

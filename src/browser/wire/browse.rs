@@ -140,7 +140,7 @@ pub struct ElectionRequest<'a> {
 
 /// The variant of a [`BrowseFrame`], without its data.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[allow(missing_docs, reason = "each is told of at the frame of its name")]
+#[allow(missing_docs, reason = "documented at the variants of `BrowseFrame`")]
 pub enum FrameKind {
     HostAnnouncement,
     AnnouncementRequest,
@@ -188,21 +188,6 @@ impl BrowseFrame<'_> {
 }
 
 impl FrameKind {
-    /// All frame kinds, indexed by `kind as usize`.
-    pub const ALL: [FrameKind; 11] = [
-        FrameKind::HostAnnouncement,
-        FrameKind::AnnouncementRequest,
-        FrameKind::RequestElection,
-        FrameKind::GetBackupListRequest,
-        FrameKind::GetBackupListResponse,
-        FrameKind::BecomeBackup,
-        FrameKind::DomainAnnouncement,
-        FrameKind::MasterAnnouncement,
-        FrameKind::ResetState,
-        FrameKind::LocalMasterAnnouncement,
-        FrameKind::LanManAnnouncement,
-    ];
-
     /// Returns the opcode, which is the first byte of the frame.
     pub const fn opcode(self) -> u8 {
         match self {

@@ -144,9 +144,8 @@ pub fn peek_destination(bytes: &[u8]) -> Option<(NetbiosName, &[u8])> {
 
 impl DatagramKind {
     fn from_code(code: u8) -> Option<DatagramKind> {
-        [DatagramKind::Unique, DatagramKind::Group, DatagramKind::Broadcast]
-            .into_iter()
-            .find(|kind| *kind as u8 == code)
+        use DatagramKind::*;
+        [Unique, Group, Broadcast].into_iter().find(|kind| *kind as u8 == code)
     }
 }
 
@@ -284,14 +283,14 @@ fn read_data<'a>(
     reader: &mut ByteReader<'a, DatagramError>,
 ) -> Result<DatagramBody<'a>, DatagramError> {
     let (length, offset) = (reader.u16()?, reader.u16()?);
-    let (text, found) = (usize::from(length), usize::from(offset) + reader.remaining());
+    let (stated, found) = (usize::from(length), usize::from(offset) + reader.remaining());
     let wrong_length = DatagramError::Length { said: length, found };
     if flags.has_more() || offset > 0 {
         let fragment = DatagramBody::Fragment { kind, length, offset, part: reader.rest() };
-        return if found <= text { Ok(fragment) } else { Err(wrong_length) };
+        return if found <= stated { Ok(fragment) } else { Err(wrong_length) };
     }
-    let length_counts_header = text == found + HEADER_LEN;
-    let section = reader.take(if length_counts_header { found } else { text });
+    let length_counts_header = stated == found + HEADER_LEN;
+    let section = reader.take(if length_counts_header { found } else { stated });
     let section = DataSection::decode(section.map_err(|_| wrong_length)?)?;
     Ok(DatagramBody::Whole { kind, length_counts_header, section })
 }

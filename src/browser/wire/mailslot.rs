@@ -200,7 +200,8 @@ fn read_words<'a>(
     reader: &mut ByteReader<'a, MailslotError>,
 ) -> Result<(MailslotEnvelope<'a>, u16, u16), MailslotError> {
     let (smb_header, word_count) = (reader.array()?, reader.u8()?);
-    let (total_parameters, total, answer_limits) = (reader.u16()?, reader.u16()?, reader.array()?);
+    let (total_parameters, total, response_limits) =
+        (reader.u16()?, reader.u16()?, reader.array()?);
     let (flags, timeout_ms, reserved2) = (reader.u16()?, reader.u32()?, reader.u16()?);
     let (parameters, parameter_offset) = (reader.u16()?, reader.u16()?);
     let (count, offset) = (reader.u16()?, reader.u16()?);
@@ -215,7 +216,7 @@ fn read_words<'a>(
         smb_header,
         parameter_counts: [total_parameters, parameters],
         parameter_offset,
-        response_limits: answer_limits,
+        response_limits,
         flags,
         timeout_ms,
         reserved: (reserved2, reserved3),

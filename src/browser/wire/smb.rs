@@ -76,6 +76,13 @@ pub struct SmbMessage<'a> {
     whole: &'a [u8],
 }
 
+/// The fields of a transaction request that a list server uses.
+pub(crate) struct TransactionRequest<'a> {
+    pub parameters: &'a [u8],
+    /// The maximum number of data bytes in the response.
+    pub data_max: u16,
+}
+
 /// A single message of a transaction response, which may span several messages.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct TransactionPart<'a> {
@@ -99,10 +106,8 @@ impl SmbHeader {
             out.push(self.command);
             out.extend_from_slice(&self.status.to_le_bytes());
             out.push(if self.is_reply { FLAGS | REPLY } else { FLAGS });
-            push_words(
-                &[FLAGS2, 0, 0, 0, 0, 0, 0, self.tree, self.process, self.user, self.multiplex],
-                out,
-            );
+            push_words(&[FLAGS2, 0, 0, 0, 0, 0, 0], out);
+            push_words(&[self.tree, self.process, self.user, self.multiplex], out);
             for (words, bytes) in blocks {
                 out.push(words.len() as u8);
                 push_words(words, out);
@@ -132,51 +137,47 @@ impl<'a> SmbMessage<'a> {
         Ok(SmbMessage { header, words, bytes: reader.take(count.into())?, whole })
     }
 
-    /// Returns the parameter word at index `place`.
+    /// Returns the parameter word at `index`.
     ///
     /// # Errors
     ///
     /// Returns [`MalformedSmb`] if the message has too few words.
-    pub fn word(&self, place: usize) -> Result<u16, MalformedSmb> {
-        SmbReader::new(self.words.get(2 * place..).ok_or(MalformedSmb)?).u16()
+    pub fn word(&self, index: usize) -> Result<u16, MalformedSmb> {
+        SmbReader::new(self.words.get(2 * index..).ok_or(MalformedSmb)?).u16()
     }
 
-    /// Returns a byte range of the message that two parameter words describe. The word at index
-    /// `place` holds the length, and the next word holds the offset.
-    fn counted_bytes(&self, place: usize) -> Result<&'a [u8], MalformedSmb> {
-        let (count, offset) = (usize::from(self.word(place)?), usize::from(self.word(place + 1)?));
-        if count == 0 {
-            Ok(&[])
-        } else {
-            self.whole.get(offset..offset + count).ok_or(MalformedSmb)
-        }
+    /// Returns a byte range of the message that two parameter words describe. The word at
+    /// `index` holds the length, and the next word holds the offset.
+    fn counted_bytes(&self, index: usize) -> Result<&'a [u8], MalformedSmb> {
+        let (count, offset) = (usize::from(self.word(index)?), usize::from(self.word(index + 1)?));
+        let range = if count == 0 { 0..0 } else { offset..offset + count };
+        self.whole.get(range).ok_or(MalformedSmb)
     }
 
     /// Returns the index of NT LM 0.12 among the dialects in a negotiate request, or `None` if it
     /// is not offered.
     pub fn dialect(&self) -> Option<u16> {
         let mut offered = self.bytes.split_inclusive(|&byte| byte == 0);
-        offered.position(|dialect| dialect == compose::DIALECT).map(|place| place as u16)
+        offered.position(|dialect| dialect == compose::DIALECT).map(|index| index as u16)
     }
 
-    /// Returns a session setup request's maximum message size, and whether a tree connect is
-    /// chained to it.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`MalformedSmb`] if the message has too few words.
-    pub(crate) fn session_setup(&self) -> Result<(u16, bool), MalformedSmb> {
-        Ok((self.word(2)?, self.word(0)? as u8 == TREE_CONNECT))
+    /// Returns the maximum message size that a session setup request states, in bytes.
+    pub(crate) fn client_buffer(&self) -> Result<u16, MalformedSmb> {
+        self.word(2)
     }
 
-    /// Returns a transaction request's parameters and the maximum number of data bytes in the
-    /// response.
+    /// Returns `true` if a tree connect is chained to this session setup request.
+    pub(crate) fn chains_tree_connect(&self) -> bool {
+        self.words.first() == Some(&TREE_CONNECT)
+    }
+
+    /// Interprets the message as a transaction request.
     ///
     /// # Errors
     ///
     /// Returns [`MalformedSmb`] if a word is missing or the parameters lie outside the message.
-    pub fn transaction(&self) -> Result<(&'a [u8], u16), MalformedSmb> {
-        Ok((self.counted_bytes(9)?, self.word(3)?))
+    pub(crate) fn transaction(&self) -> Result<TransactionRequest<'a>, MalformedSmb> {
+        Ok(TransactionRequest { parameters: self.counted_bytes(9)?, data_max: self.word(3)? })
     }
 
     /// Interprets the message as one part of a transaction response.
@@ -185,8 +186,8 @@ impl<'a> SmbMessage<'a> {
     ///
     /// Returns [`MalformedSmb`] if a word is missing or a fragment lies outside the message.
     pub(crate) fn transaction_part(&self) -> Result<TransactionPart<'a>, MalformedSmb> {
-        let shares =
+        let fragments =
             [(self.counted_bytes(3)?, self.word(5)?), (self.counted_bytes(6)?, self.word(8)?)];
-        Ok(TransactionPart { totals: [self.word(0)?, self.word(1)?], fragments: shares })
+        Ok(TransactionPart { totals: [self.word(0)?, self.word(1)?], fragments })
     }
 }

@@ -5,7 +5,7 @@ use super::samples;
 use BrowseFrame::*;
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Now, Outbox, SimTime, WallTime};
+use winstorm_base::{EnumNames, Machine, Now, Outbox, SimTime, WallTime};
 use winstorm_browser::datagram::*;
 use winstorm_browser::wire::browse::*;
 use winstorm_browser::wire::datagram::*;
@@ -151,7 +151,10 @@ fn frames_of_every_kind_are_the_golden_bytes() {
         assert_eq!(sent(sample), golden(file), "{file}");
         assert_eq!(peek_frame(&golden(file)), Some((to.parse().expect("a name"), frame)), "{file}");
     }
-    assert_eq!(BTreeSet::from_iter(all().map(|sample| sample.4.kind())), FrameKind::ALL.into());
+    assert_eq!(
+        BTreeSet::from_iter(all().map(|sample| sample.4.kind())),
+        FrameKind::VALUES.iter().copied().collect()
+    );
     let files = std::fs::read_dir(samples::folder().join("browser")).expect("the folder");
     assert_eq!(files.count(), packets().len(), "every file is used");
 }

@@ -5,7 +5,7 @@
 //! must stay for two periods and be gone after four. Entries fetched from other browsers are not
 //! checked.
 
-use super::violation::{BrowserInvariant, BrowserViolation};
+use super::violation::{Invariant, Violation};
 use crate::model::events::BrowserId;
 use crate::model::service::list_as_master;
 use std::collections::BTreeMap;
@@ -24,15 +24,24 @@ const PERIOD_MIN: SimDuration = SimDuration::from_mins(1);
 
 #[derive(Default)]
 pub(super) struct ListAges {
-    /// The time and period of the last announcement, keyed by master and server.
-    last_announced: BTreeMap<BrowserId, BTreeMap<NetbiosName, (SimTime, SimDuration)>>,
+    /// The last announcement, keyed by master and server.
+    last_announced: BTreeMap<BrowserId, BTreeMap<NetbiosName, Announcement>>,
     /// The time of the next check for list entries that should have expired. No entry becomes
     /// overdue earlier.
     due: Option<SimTime>,
 }
 
-fn gone_by(&(received, period): &(SimTime, SimDuration)) -> SimTime {
-    received + period * PERIODS_MAX
+#[derive(Copy, Clone)]
+struct Announcement {
+    received: SimTime,
+    period: SimDuration,
+}
+
+impl Announcement {
+    /// Returns the time by which the server must have left the list, unless it announces again.
+    fn gone_by(&self) -> SimTime {
+        self.received + self.period * PERIODS_MAX
+    }
 }
 
 impl ListAges {
@@ -47,8 +56,9 @@ impl ListAges {
         if period < PERIOD_MIN {
             servers.remove(&name);
         } else {
-            servers.insert(name, (at, period));
-            self.due = earliest(&[self.due, Some(gone_by(&(at, period)))]);
+            let last = Announcement { received: at, period };
+            servers.insert(name, last);
+            self.due = earliest(&[self.due, Some(last.gone_by())]);
         }
     }
 
@@ -64,53 +74,40 @@ impl ListAges {
         id: BrowserId,
         name: NetbiosName,
         world: &World,
-    ) -> Option<BrowserViolation> {
-        let (received, period) = self.last_announced.get_mut(&id)?.remove(&name)?;
+    ) -> Option<Violation> {
+        let Announcement { received, period } = self.last_announced.get_mut(&id)?.remove(&name)?;
         // A master that is reset clears its list before it reports its new role.
         (at < received + period * PERIODS_MIN && list_as_master(id, world).is_some()).then(|| {
-            let action = format!(
+            let description = format!(
                 "drops {} from its list only {} after it announced itself with a period of \
                  {period}",
                 name.text(),
                 at.since(received)
             );
-            BrowserViolation::new(
-                BrowserInvariant::AnnouncedServersStay,
-                at,
-                HostRef(id.0.0),
-                action,
-            )
+            Invariant::AnnouncedServersStay.violated(at, HostRef(id.0.0), description)
         })
     }
 
-    pub(super) fn evaluate(
-        &mut self,
-        now: SimTime,
-        world: &World,
-        found: &mut Vec<BrowserViolation>,
-    ) {
+    pub(super) fn evaluate(&mut self, now: SimTime, world: &World, found: &mut Vec<Violation>) {
         if self.due.is_none_or(|due| now < due) {
             return;
         }
         for (&id, servers) in &mut self.last_announced {
-            for (name, last) in servers.extract_if(.., |_, last| gone_by(last) <= now) {
+            for (name, last) in servers.extract_if(.., |_, last| last.gone_by() <= now) {
                 let entry = list_as_master(id, world).and_then(|list| list.get(name));
                 if entry.is_some_and(|entry| entry.is_local()) {
-                    let (rule, (received, period)) = (BrowserInvariant::SilentServersGo, last);
-                    let action = format!(
+                    let Announcement { received, period } = last;
+                    let description = format!(
                         "still lists {}, which last announced itself at {received} with a period \
                          of {period}",
                         name.text()
                     );
-                    found.push(BrowserViolation::new(
-                        rule,
-                        gone_by(&last),
-                        HostRef(id.0.0),
-                        action,
-                    ));
+                    let rule = Invariant::SilentServersGo;
+                    found.push(rule.violated(last.gone_by(), HostRef(id.0.0), description));
                 }
             }
         }
-        self.due = self.last_announced.values().flat_map(BTreeMap::values).map(gone_by).min();
+        let remaining = self.last_announced.values().flat_map(BTreeMap::values);
+        self.due = remaining.map(Announcement::gone_by).min();
     }
 }

@@ -4,7 +4,7 @@
 //! weaker candidates rejoin repeatedly. The invariant is violated when an election has had no
 //! winner for minutes and two candidates then each rank themselves above the other.
 
-use super::violation::{BrowserInvariant, BrowserViolation};
+use super::violation::{Invariant, Violation};
 use crate::ElectionStep;
 use crate::model::descriptions::describe_electorate;
 use crate::model::events::Electorate;
@@ -48,15 +48,16 @@ impl OpenElections {
     pub(super) fn on_election_step(
         &mut self,
         at: SimTime,
-        (host, there): (HostRef, &Electorate),
-        turn: ElectionStep,
+        host: HostRef,
+        electorate: &Electorate,
+        step: ElectionStep,
         plan: &Plan,
-    ) -> Option<BrowserViolation> {
-        if turn == ElectionStep::Won {
-            self.0.remove(there);
+    ) -> Option<Violation> {
+        if step == ElectionStep::Won {
+            self.0.remove(electorate);
         }
-        let ElectionStep::Outranks(rival, _) = turn else { return None };
-        let open = self.0.entry(there.clone()).or_default();
+        let ElectionStep::Outranks(rival, _) = step else { return None };
+        let open = self.0.entry(electorate.clone()).or_default();
         let silence = open.latest.map_or(RESUMED_WITHIN, |latest| at.since(latest));
         if silence >= RESUMED_WITHIN {
             *open = OpenElection { began: at, ..OpenElection::default() };
@@ -73,11 +74,11 @@ impl OpenElections {
         }
         let other = plan.name_of(*open.outranks.get(&[rival, own])?);
         open.is_reported = true;
-        let action = format!(
+        let description = format!(
             "still stands against {other} after {OVERDUE_AFTER} of the election of {}: each takes \
              itself for the better",
-            describe_electorate(plan, there)
+            describe_electorate(plan, electorate)
         );
-        Some(BrowserViolation::new(BrowserInvariant::ElectionsEnd, at, host, action))
+        Some(Invariant::ElectionsEnd.violated(at, host, description))
     }
 }

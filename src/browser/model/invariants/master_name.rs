@@ -3,7 +3,7 @@
 //! A winner may be refused the name by a master that missed the election (Q143153). The refusal is
 //! a violation only if it comes from a host that had stepped down before the winner registered.
 
-use super::violation::{BrowserInvariant, BrowserViolation};
+use super::violation::{Invariant, Violation};
 use crate::model::events::{BrowserId, BrowserStatus};
 use crate::model::plan::BrowserPlanExt;
 use crate::{BrowserRole, ElectionStep};
@@ -27,13 +27,14 @@ enum Tenure {
 }
 
 impl PastWinners {
-    pub(super) fn on_status(&mut self, at: SimTime, id: BrowserId, post: Option<&BrowserStatus>) {
-        match (post.filter(|post| post.role != BrowserRole::NonBrowser), self.0.get_mut(&id)) {
+    pub(super) fn on_status(&mut self, at: SimTime, id: BrowserId, status: Option<&BrowserStatus>) {
+        match (status.filter(|status| status.role != BrowserRole::NonBrowser), self.0.get_mut(&id))
+        {
             // nmbd releases no names when it stops (measured).
             (None, _) => _ = self.0.remove(&id),
-            (Some(post), Some(tenure)) if post.is_master() => *tenure = Tenure::Master,
-            (Some(post), Some(tenure @ Tenure::Master)) => {
-                *tenure = Tenure::SteppedDown(at, post.interface)
+            (Some(status), Some(tenure)) if status.is_master() => *tenure = Tenure::Master,
+            (Some(status), Some(tenure @ Tenure::Master)) => {
+                *tenure = Tenure::SteppedDown(at, status.interface)
             }
             _ => {}
         }
@@ -43,23 +44,22 @@ impl PastWinners {
         &mut self,
         at: SimTime,
         id: BrowserId,
-        turn: ElectionStep,
+        step: ElectionStep,
         plan: &Plan,
         world: &World,
-    ) -> Option<BrowserViolation> {
-        match (turn, self.0.get(&id)) {
+    ) -> Option<Violation> {
+        match (step, self.0.get(&id)) {
             (ElectionStep::Won, Some(Tenure::Master)) => {}
             (ElectionStep::Won, _) => _ = self.0.insert(id, Tenure::Won(at)),
             (ElectionStep::Refused(by), Some(&Tenure::Won(won))) => {
                 let (loser, since) = self.stepped_down(world.net.interface_at(by)?)?;
-                let action = format!(
+                let description = format!(
                     "refuses {} to {}, the winner of the election, though it is no master since \
                      {since}",
                     plan.workgroup_of(loser).with_suffix(Suffix::LOCAL_MASTER),
                     plan.name_of(HostRef(id.0.0)),
                 );
-                let violation =
-                    BrowserViolation::new(BrowserInvariant::NameGoesWithRole, at, loser, action);
+                let violation = Invariant::NameGoesWithRole.violated(at, loser, description);
                 return (since < won).then_some(violation);
             }
             _ => {}

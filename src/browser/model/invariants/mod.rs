@@ -11,7 +11,7 @@ pub(super) use violation::NAMES;
 
 use super::descriptions::{describe_browse_outcome, describe_role};
 use super::events::{
-    BrowseRequestEvent, BrowserEventKind, BrowserId, BrowserInvariantViolated, BrowserProtocolEvent,
+    AdapterEvent, BrowseRequestEvent, BrowserId, EventKind, InvariantViolated, event_of,
 };
 use super::frames::SentFrames;
 use super::service::browser_status;
@@ -19,7 +19,7 @@ use crate::ListKind;
 use crate::model::plan::BrowserPlanExt;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use violation::{BrowserInvariant, BrowserViolation};
+use violation::{Invariant, Violation};
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
@@ -29,11 +29,8 @@ pub(super) const TITLE: &str = "browsers keep their rules";
 
 pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
     plan.browsers().next()?;
-    Some(Box::new(BrowserOracle {
-        plan: plan.clone(),
-        sent: SentFrames::new(plan),
-        ..BrowserOracle::default()
-    }))
+    let (sent, plan) = (SentFrames::new(plan), plan.clone());
+    Some(Box::new(BrowserOracle { plan, sent, ..BrowserOracle::default() }))
 }
 
 #[derive(Default)]
@@ -45,16 +42,16 @@ pub(super) struct BrowserOracle {
     winners: master_name::PastWinners,
     ages: ageing::ListAges,
     /// Violations that have not been reported yet.
-    found: Vec<BrowserViolation>,
+    found: Vec<Violation>,
     /// The first violation of each invariant that the scenario does not expect.
-    broken: BTreeMap<BrowserInvariant, ExpectationResult>,
+    broken: BTreeMap<Invariant, ExpectationResult>,
 }
 
 impl Oracle for BrowserOracle {
     fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
         let &HostEvent { at, host, kind: what } = host_event;
         self.evaluate(at, world);
-        if let Some(BrowserProtocolEvent(adapter, event)) = what.protocol_event() {
+        if let Some(AdapterEvent(adapter, event)) = what.protocol_event() {
             self.on_browser_event(at, (host, *adapter), event, world);
         } else if let HostEventKind::Paused(true) = what {
             self.masters.paused(host);
@@ -83,52 +80,35 @@ impl Oracle for BrowserOracle {
         if let Some(BrowseRequestEvent::Finished(..)) = host_event.kind.protocol_event() {
             return Some(format!("{host} has browsed"));
         }
-        match &host_event.kind.protocol_event::<BrowserProtocolEvent>()?.1 {
-            BrowserEventKind::Status(Some(post)) => {
-                Some(format!("{host} is {}", describe_role(post)))
-            }
-            BrowserEventKind::Status(None) => Some(format!("{host} is gone")),
-            BrowserEventKind::Listed(..) => Some(format!("the list of {host} changes")),
-            BrowserEventKind::Election(..)
-            | BrowserEventKind::Received(..)
-            | BrowserEventKind::NoDomainMaster
-            | BrowserEventKind::Sent(..)
-            | BrowserEventKind::Announced(..)
-            | BrowserEventKind::Contest(..)
-            | BrowserEventKind::Fetched(..) => None,
+        match event_of(&host_event.kind)? {
+            EventKind::Status(Some(status)) => Some(format!("{host} is {}", describe_role(status))),
+            EventKind::Status(None) => Some(format!("{host} is gone")),
+            EventKind::Listed(..) => Some(format!("the list of {host} changes")),
+            _ => None,
         }
     }
 }
 
 impl BrowserOracle {
-    fn on_browser_event(
-        &mut self,
-        at: SimTime,
-        id: BrowserId,
-        event: &BrowserEventKind,
-        world: &World,
-    ) {
+    fn on_browser_event(&mut self, at: SimTime, id: BrowserId, event: &EventKind, world: &World) {
         let (host, plan) = (HostRef(id.0.0), &*self.plan);
         self.masters.on_browser_event(at, id, event, plan, world);
         match *event {
-            BrowserEventKind::Sent(kind, _) => self.sent.add(host, kind, at),
-            BrowserEventKind::Status(ref post) => {
-                self.winners.on_status(at, id, post.as_ref());
+            EventKind::Sent(kind, _) => self.sent.add(host, kind, at),
+            EventKind::Status(ref status) => {
+                self.winners.on_status(at, id, status.as_ref());
                 self.ages.forget(id.0);
             }
-            BrowserEventKind::Contest(_, turn) => {
-                self.found.extend(self.winners.on_election_step(at, id, turn, plan, world));
-                if let Some(post) = browser_status(id, world) {
-                    self.found.extend(self.elections.on_election_step(
-                        at,
-                        (host, &post.electorate),
-                        turn,
-                        plan,
-                    ));
+            EventKind::Contest(_, step) => {
+                self.found.extend(self.winners.on_election_step(at, id, step, plan, world));
+                if let Some(status) = browser_status(id, world) {
+                    let electorate = &status.electorate;
+                    self.found
+                        .extend(self.elections.on_election_step(at, host, electorate, step, plan));
                 }
             }
-            BrowserEventKind::Announced(name, period) => self.ages.announced(at, id, name, period),
-            BrowserEventKind::Listed(ListKind::Servers, ref changes) => {
+            EventKind::Announced(name, period) => self.ages.announced(at, id, name, period),
+            EventKind::Listed(ListKind::Servers, ref changes) => {
                 let gone = changes.iter().filter(|(_, is_new)| !is_new);
                 self.found.extend(gone.filter_map(|it| self.ages.dropped(at, id, it.0, world)));
             }
@@ -143,19 +123,16 @@ impl BrowserOracle {
     }
 
     fn report_violations(&mut self, out: &mut dyn OracleSink) {
-        self.found.sort_by_key(|breach| breach.at);
-        for BrowserViolation { rule, at, host, description: action, is_expected: is_staged } in
-            self.found.drain(..)
-        {
-            if !is_staged {
-                let ((name, title), what) =
-                    (rule.name_and_title(), format!("{} {action}", self.plan.name_of(host)));
-                self.broken
-                    .entry(rule)
-                    .or_insert(ExpectationResult::violated(title, name, at, what));
+        self.found.sort_by_key(|violation| violation.at);
+        for Violation { rule, at, host, description, is_expected } in self.found.drain(..) {
+            if !is_expected {
+                let (name, title) = rule.name_and_title();
+                let detail = format!("{} {description}", self.plan.name_of(host));
+                let result = ExpectationResult::violated(title, name, at, detail);
+                self.broken.entry(rule).or_insert(result);
             }
-            out.emit(host, HostEventKind::from_protocol_event(&BrowserInvariantViolated));
-            out.note(host, action);
+            out.emit(host, HostEventKind::from_protocol_event(&InvariantViolated));
+            out.note(host, description);
         }
     }
 }

@@ -9,9 +9,9 @@
 //! frame for a minute (MS-BRWS 3.3.5.2, Q143153). Having no master is measured but is not a
 //! violation, because real subnets have none for minutes at a time.
 
-use super::violation::{BrowserInvariant, BrowserViolation};
+use super::violation::{Invariant, Violation};
 use crate::model::descriptions::describe_electorate;
-use crate::model::events::{BrowserEventKind, BrowserId, BrowserStatus};
+use crate::model::events::{BrowserId, BrowserStatus, EventKind};
 use crate::model::plan::{BrowserPlanExt, ElectorateFilter};
 use crate::wire::browse::FrameKind;
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,10 +36,10 @@ pub(super) struct RivalMasters {
     /// the deadline by which one of the two must step down.
     met: BTreeMap<[BrowserId; 2], SimTime>,
     /// Pairs of domain masters in which the first has received an election frame from the second.
-    canvassed: BTreeSet<[BrowserId; 2]>,
+    heard: BTreeSet<[BrowserId; 2]>,
     /// Pairs of master browsers that have already been reported for both staying master. Each pair
     /// is reported only once.
-    stayed: BTreeSet<[BrowserId; 2]>,
+    reported: BTreeSet<[BrowserId; 2]>,
 }
 
 impl RivalMasters {
@@ -51,24 +51,24 @@ impl RivalMasters {
         &mut self,
         at: SimTime,
         id: BrowserId,
-        event: &BrowserEventKind,
+        event: &EventKind,
         plan: &Plan,
         world: &World,
     ) {
         match event {
-            BrowserEventKind::Status(Some(post)) if post.is_master() => {
-                _ = self.masters.insert(id, post.clone())
+            EventKind::Status(Some(status)) if status.is_master() => {
+                _ = self.masters.insert(id, status.clone())
             }
-            BrowserEventKind::Status(_) => {
+            EventKind::Status(_) => {
                 self.masters.remove(&id);
                 self.met.retain(|pair, _| !pair.contains(&id));
-                self.canvassed.retain(|pair| !pair.contains(&id));
-                self.stayed.retain(|pair| !pair.contains(&id));
+                self.heard.retain(|pair| !pair.contains(&id));
+                self.reported.retain(|pair| !pair.contains(&id));
             }
-            &BrowserEventKind::Received(kind, from) => {
+            &EventKind::Received(kind, from) => {
                 self.on_rival_frame(at, id, kind, world.net.interface_at(from), plan)
             }
-            BrowserEventKind::Sent(FrameKind::RequestElection, _) => {
+            EventKind::Sent(FrameKind::RequestElection, _) => {
                 let on = world.adapters(id.0).nth(id.1.into()).map(|adapter| adapter.1);
                 for (pair, until) in &mut self.met {
                     if Some(self.masters[&pair[0]].electorate.subnet) == on {
@@ -91,56 +91,46 @@ impl RivalMasters {
         plan: &Plan,
     ) {
         let Some(own) = self.masters.get(&id) else { return };
-        let is_rival = |post: &BrowserStatus| {
-            Some(post.interface) == from && post.electorate == own.electorate
+        let is_rival = |status: &BrowserStatus| {
+            Some(status.interface) == from && status.electorate == own.electorate
         };
-        let Some((&other, rival)) = self.masters.iter().find(|(_, post)| is_rival(post)) else {
+        let Some((&other, rival)) = self.masters.iter().find(|(_, status)| is_rival(status)) else {
             return;
         };
         let have_met = match kind {
             FrameKind::RequestElection if own.is_domain_master && rival.is_domain_master => {
-                self.canvassed.insert([id, other]);
-                self.canvassed.contains(&[other, id])
+                self.heard.insert([id, other]);
+                self.heard.contains(&[other, id])
             }
             _ => kind == FrameKind::LocalMasterAnnouncement && !own.is_domain_master,
         };
         let pair = [id.min(other), id.max(other)];
         let [name, other_name] = pair.map(|id| plan.listed_as(HostRef(id.0.0)));
         // A browser treats frames that carry its own name as an echo.
-        if have_met && name != other_name && !self.stayed.contains(&pair) {
+        if have_met && name != other_name && !self.reported.contains(&pair) {
             self.met.entry(pair).or_insert(at + SETTLED_AFTER);
         }
     }
 
-    pub(super) fn evaluate(
-        &mut self,
-        now: SimTime,
-        plan: &Plan,
-        found: &mut Vec<BrowserViolation>,
-    ) {
+    pub(super) fn evaluate(&mut self, now: SimTime, plan: &Plan, found: &mut Vec<Violation>) {
         if self.met.is_empty() {
             return;
         }
         for (pair, at) in self.met.extract_if(.., |_, until| *until <= now) {
-            self.stayed.insert(pair);
-            let (hosts, there) =
+            self.reported.insert(pair);
+            let (hosts, electorate) =
                 (pair.map(|id| HostRef(id.0.0)), &self.masters[&pair[0]].electorate);
             let wanted = plan.expects.iter().filter(|it| !matches!(it.kind, ExpectKind::Never(_)));
-            let mut staged = wanted.flat_map(|expect| expect.condition.facts.of());
-            let is_staged = staged.any(|SeveralMasters(place)| place.matches(there));
-            let action = format!(
+            let mut expected = wanted.flat_map(|expect| expect.condition.facts.of());
+            let is_expected = expected.any(|SeveralMasters(filter)| filter.matches(electorate));
+            let description = format!(
                 "and {} are both master of {}, though one has announced itself to the other and \
                  no election is going on",
                 plan.name_of(hosts[1]),
-                describe_electorate(plan, there)
+                describe_electorate(plan, electorate)
             );
-            found.push(BrowserViolation {
-                rule: BrowserInvariant::OneMaster,
-                at,
-                host: hosts[0],
-                description: action,
-                is_expected: is_staged,
-            });
+            let violation = Invariant::OneMaster.violated(at, hosts[0], description);
+            found.push(Violation { is_expected, ..violation });
         }
     }
 }

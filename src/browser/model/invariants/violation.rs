@@ -4,7 +4,7 @@ use winstorm_base::SimTime;
 use winstorm_scenario::HostRef;
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum BrowserInvariant {
+pub(super) enum Invariant {
     OneMaster,
     ElectionsEnd,
     NameGoesWithRole,
@@ -12,7 +12,7 @@ pub(super) enum BrowserInvariant {
     AnnouncedServersStay,
 }
 
-/// The short names of the invariants, in the order of the `BrowserInvariant` variants.
+/// The short names of the invariants, in the order of the `Invariant` variants.
 pub(crate) const NAMES: [&str; 5] = [
     "one-master",
     "elections-end",
@@ -21,10 +21,10 @@ pub(crate) const NAMES: [&str; 5] = [
     "announced-servers-stay",
 ];
 
-impl BrowserInvariant {
+impl Invariant {
     /// Returns the invariant's short name and the longer title under which its result is reported.
     pub(super) fn name_and_title(self) -> (&'static str, &'static str) {
-        use BrowserInvariant::*;
+        use Invariant::*;
         let title = match self {
             OneMaster => "one master browser a subnet",
             ElectionsEnd => "a browser election comes to an end",
@@ -34,26 +34,20 @@ impl BrowserInvariant {
         };
         (NAMES[self as usize], title)
     }
+
+    /// Returns a violation of this invariant that the scenario does not expect.
+    pub(super) fn violated(self, at: SimTime, host: HostRef, description: String) -> Violation {
+        Violation { rule: self, at, host, description, is_expected: false }
+    }
 }
 
 #[derive(Debug)]
-pub(super) struct BrowserViolation {
-    pub rule: BrowserInvariant,
+pub(super) struct Violation {
+    pub rule: Invariant,
     pub at: SimTime,
     pub host: HostRef,
     /// A description of the host's behaviour, without the host's name.
     pub description: String,
     /// Whether the scenario expects the violation, which is then counted but does not fail the run.
     pub is_expected: bool,
-}
-
-impl BrowserViolation {
-    pub(super) fn new(
-        rule: BrowserInvariant,
-        at: SimTime,
-        host: HostRef,
-        action: String,
-    ) -> BrowserViolation {
-        BrowserViolation { rule, at, host, description: action, is_expected: false }
-    }
 }

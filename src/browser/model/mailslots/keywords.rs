@@ -1,6 +1,6 @@
 //! The `send_datagram` step and the `received_datagrams` condition.
 
-use super::metrics::{DatagramCollector, DatagramProtocolEvent, describe_destination};
+use super::metrics::{DatagramCollector, DatagramEvent, describe_destination};
 use super::service::MailslotProgram;
 use winstorm_base::Odds;
 use winstorm_netbios::nbt::model::client_config::netbt_hosts;
@@ -100,11 +100,8 @@ fn send(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     }
     let (who, sends) =
         (builder.describer().hosts(&hosts), if hosts.len() == 1 { "sends" } else { "send" });
-    let description = format!(
-        "{who} {sends} a datagram of {} bytes to {}",
-        message.len(),
-        describe_destination(to)
-    );
+    let (bytes, name) = (message.len(), describe_destination(to));
+    let description = format!("{who} {sends} a datagram of {bytes} bytes to {name}");
     Some(Step::at_each(&hosts, description, netbios_unavailable, move |host, context| {
         if netbios_unavailable(host, context.world).is_none() {
             context.world.with(host.id(), context.sched, |program: &mut MailslotProgram, cx| {
@@ -147,7 +144,7 @@ fn received(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let each = PerHostCondition {
         hosts: hosts.clone(),
         at_least: Odds { numerator: 1, denominator: 1 },
-        concerns: |what| what.protocol_event::<DatagramProtocolEvent>().is_some(),
+        concerns: |what| what.protocol_event::<DatagramEvent>().is_some(),
         holds: Box::new(move |host, view| within.holds(count(host, view))),
         found: Box::new(found),
     };

@@ -19,34 +19,31 @@ metrics! {
 
 /// A datagram event on a host.
 #[derive(Copy, Clone, Debug)]
-pub(super) enum DatagramProtocolEvent {
+pub(super) enum DatagramEvent {
     Received { from: NetbiosName, to: NetbiosName, bytes: usize },
     NotSent(NetbiosName, DatagramNotSent),
     Discarded(DatagramDiscarded),
 }
 
-impl DatagramProtocolEvent {
+impl DatagramEvent {
     /// Describes the event as a phrase whose subject is the host.
     pub(super) fn description(self) -> String {
         match self {
-            DatagramProtocolEvent::Received { from, to, bytes } => {
-                format!(
-                    "receives {bytes} bytes that {} sent to {}",
-                    from.text(),
-                    describe_destination(to)
-                )
+            DatagramEvent::Received { from, to, bytes } => {
+                let (from, to) = (from.text(), describe_destination(to));
+                format!("receives {bytes} bytes that {from} sent to {to}")
             }
-            DatagramProtocolEvent::NotSent(to, why) => {
+            DatagramEvent::NotSent(to, why) => {
                 format!("cannot send its datagram to {}: {why}", describe_destination(to))
             }
-            DatagramProtocolEvent::Discarded(why) => {
+            DatagramEvent::Discarded(why) => {
                 format!("throws away what it has received: {why}")
             }
         }
     }
 }
 
-impl ProtocolEvent for DatagramProtocolEvent {}
+impl ProtocolEvent for DatagramEvent {}
 
 #[derive(Default)]
 pub(super) struct DatagramCollector {
@@ -70,13 +67,13 @@ impl DatagramCollector {
 
 impl Collector for DatagramCollector {
     fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String> {
-        let event: &DatagramProtocolEvent = host_event.kind.protocol_event()?;
+        let event: &DatagramEvent = host_event.kind.protocol_event()?;
         match *event {
-            DatagramProtocolEvent::Received { from, to, .. } => {
+            DatagramEvent::Received { from, to, .. } => {
                 self.received.entry(host_event.host).or_default().push((from, to))
             }
-            DatagramProtocolEvent::NotSent(..) => self.not_sent += 1,
-            DatagramProtocolEvent::Discarded(_) => self.discarded += 1,
+            DatagramEvent::NotSent(..) => self.not_sent += 1,
+            DatagramEvent::Discarded(_) => self.discarded += 1,
         }
         Some(event.description())
     }

@@ -52,15 +52,15 @@ impl Setup for MailslotSetup {
         !plan.parts.of::<PlannedDatagram>().is_empty()
     }
 
-    fn install(&self, raw: &mut WorldBuilder<'_>) -> Result<(), NameError> {
-        if raw.plan.parts.of::<PlannedDatagram>().is_empty() {
+    fn install(&self, builder: &mut WorldBuilder<'_>) -> Result<(), NameError> {
+        if builder.plan.parts.of::<PlannedDatagram>().is_empty() {
             return Ok(());
         }
-        super::ports::open_ports(raw.world);
-        for host in raw.plan.host_refs() {
-            let Some(nbt) = raw.plan.nbt_of(host) else { continue };
-            let program = MailslotProgram::new(raw.plan.identity(host)?.computer, &nbt.profile);
-            raw.world.add_service(host.id(), Box::new(program));
+        super::ports::open_ports(builder.world);
+        for host in builder.plan.host_refs() {
+            let Some(nbt) = builder.plan.nbt_of(host) else { continue };
+            let program = MailslotProgram::new(builder.plan.identity(host)?.computer, &nbt.profile);
+            builder.world.add_service(host.id(), Box::new(program));
         }
         Ok(())
     }

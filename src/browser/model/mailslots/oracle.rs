@@ -1,6 +1,6 @@
 //! An oracle that names the datagram that caused a verdict.
 
-use super::metrics::DatagramProtocolEvent;
+use super::metrics::DatagramEvent;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::{Oracle, OracleSink};
@@ -16,9 +16,7 @@ impl Oracle for DatagramOracle {
     }
 
     fn cause(&self, host_event: &HostEvent<'_>, host: &str) -> Option<String> {
-        host_event
-            .kind
-            .protocol_event()
-            .map(|event: &DatagramProtocolEvent| format!("{host} {}", event.description()))
+        let event: &DatagramEvent = host_event.kind.protocol_event()?;
+        Some(format!("{host} {}", event.description()))
     }
 }

@@ -1,7 +1,7 @@
 //! The program that writes to its mailslot on other hosts and reads its own. It has one datagram
 //! service per adapter.
 
-use super::metrics::DatagramProtocolEvent;
+use super::metrics::DatagramEvent;
 use crate::datagram::{
     DatagramInput, DatagramOutput, DatagramProfile, DatagramRoute, DatagramService, NameHolders,
 };
@@ -42,7 +42,7 @@ pub(super) struct MailslotProgram {
     settings: Option<(ScopeId, NodeType)>,
     endpoints: Vec<(Adapter, DatagramService)>,
     /// The message just received, held while NetBT checks that this host owns the destination name.
-    arrived: Option<DatagramProtocolEvent>,
+    arrived: Option<DatagramEvent>,
 }
 
 /// Returns the hosts that should receive a broadcast to port 138, or `None` if the packet is not
@@ -95,6 +95,7 @@ impl MailslotProgram {
     }
 
     fn feed(&mut self, at: usize, input: DatagramInput<'_>, cx: &mut HostContext<'_>) {
+        // A lookup may finish after NetBIOS was switched off.
         let Some((_, service)) = self.endpoints.get_mut(at) else { return };
         let mut out = Outbox::default();
         service.handle(input, cx.now(), &mut out);
@@ -116,7 +117,7 @@ impl MailslotProgram {
                     cx.send(interface, &header(to), out.bytes(bytes));
                 }
                 DatagramOutput::NotSent { to, why } if at == 0 => {
-                    cx.emit_event(DatagramProtocolEvent::NotSent(to, why));
+                    cx.emit_event(DatagramEvent::NotSent(to, why));
                 }
                 // Every adapter broadcasts, but unicasts and failure reports happen once per host.
                 DatagramOutput::Send { .. } | DatagramOutput::NotSent { .. } => {}
@@ -127,12 +128,10 @@ impl MailslotProgram {
                 DatagramOutput::Delivered(message) => {
                     let (from, to, bytes) =
                         (message.from, message.to, out.bytes(message.data).len());
-                    self.arrived = Some(DatagramProtocolEvent::Received { from, to, bytes });
+                    self.arrived = Some(DatagramEvent::Received { from, to, bytes });
                     cx.notify(NameCall::Holds { name: to, adapter });
                 }
-                DatagramOutput::Discarded(why) => {
-                    cx.emit_event(DatagramProtocolEvent::Discarded(why))
-                }
+                DatagramOutput::Discarded(why) => cx.emit_event(DatagramEvent::Discarded(why)),
             }
         }
     }
@@ -200,14 +199,14 @@ impl Service for MailslotProgram {
                 }
             }
             NameReply::Resolved { request, name, ref addresses, group, by_broadcast } => {
+                // Lower IDs belong to other services of the host.
                 let Some(at) = request.checked_sub(FIRST_REQUEST) else { return };
                 let holders = NameHolders { addresses, is_group: group, by_broadcast };
                 self.feed(at as usize, DatagramInput::Resolved { name, holders }, cx);
             }
             NameReply::Holds { name, held } => {
-                if let Some(event) =
-                    self.arrived.take().filter(|_| held || name == NetbiosName::ANY)
-                {
+                let is_for_host = held || name == NetbiosName::ANY;
+                if let Some(event) = self.arrived.take().filter(|_| is_for_host) {
                     cx.emit_event(event);
                 }
             }

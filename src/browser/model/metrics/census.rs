@@ -25,6 +25,7 @@ pub(in crate::model) struct ElectorateState {
 
 #[derive(Debug)]
 pub(in crate::model) struct BrowserCensus {
+    /// The duration of the run.
     run: SimDuration,
     /// The computer names of all hosts that run the browser service, sorted. Elsewhere in the
     /// metrics, a server is identified by its index in this vector.
@@ -75,24 +76,24 @@ impl BrowserCensus {
     }
 
     pub(super) fn status_of(&self, id: BrowserId) -> Option<&BrowserStatus> {
-        self.statuses.get(&id).map(|(post, _)| post)
+        self.statuses.get(&id).map(|(status, _)| status)
     }
 
-    pub(super) fn electorate_mut(&mut self, is: &Electorate) -> &mut ElectorateState {
-        let place = self.electorate_index(is);
-        &mut self.electorates[place]
+    pub(super) fn electorate_mut(&mut self, electorate: &Electorate) -> &mut ElectorateState {
+        let index = self.electorate_index(electorate);
+        &mut self.electorates[index]
     }
 
     /// Records a browser's new status, or that the browser is gone if `new` is `None`. A browser
     /// that moves to another electorate (subnet and workgroup) must first be reported as gone.
     pub(super) fn on_status(&mut self, at: SimTime, id: BrowserId, new: Option<&BrowserStatus>) {
-        let Some(there) = new.or(self.status_of(id)).map(|post| post.electorate.clone()) else {
+        let Some(there) = new.or(self.status_of(id)).map(|status| status.electorate.clone()) else {
             return;
         };
-        let place = self.electorate_index(&there);
-        let old = self.statuses.remove(&id).map(|(post, _)| post);
-        self.statuses.extend(new.map(|post| (id, (post.clone(), place))));
-        let ElectorateState { mastership, lists, .. } = &mut self.electorates[place];
+        let index = self.electorate_index(&there);
+        let old = self.statuses.remove(&id).map(|(status, _)| status);
+        self.statuses.extend(new.map(|status| (id, (status.clone(), index))));
+        let ElectorateState { mastership, lists, .. } = &mut self.electorates[index];
         mastership.members =
             mastership.members + u32::from(new.is_some()) - u32::from(old.is_some());
         mastership.set(at, id, new.is_some_and(BrowserStatus::is_master));
@@ -102,26 +103,26 @@ impl BrowserCensus {
             let gone = lists.close(id);
             self.lingered(at, gone);
         }
-        let is_visible = new.is_some_and(|post| post.is_visible);
-        if is_visible != old.is_some_and(|post| post.is_visible) {
+        let is_visible = new.is_some_and(|status| status.is_visible);
+        if is_visible != old.is_some_and(|status| status.is_visible) {
             self.announced(at, self.server_of[&id.0], &there, is_visible);
         }
-        self.electorates[place].sample(at);
+        self.electorates[index].sample(at);
     }
 
     /// Records that a host is paused or resumed. A paused host does not count as a master.
-    pub(super) fn paused(&mut self, at: SimTime, host: HostId, stands_still: bool) {
-        for (&id, (post, place)) in self.statuses.range((host, 0)..=(host, u8::MAX)) {
-            self.electorates[*place].mastership.set(at, id, post.is_master() && !stands_still);
+    pub(super) fn paused(&mut self, at: SimTime, host: HostId, is_paused: bool) {
+        for (&id, (status, index)) in self.statuses.range((host, 0)..=(host, u8::MAX)) {
+            self.electorates[*index].mastership.set(at, id, status.is_master() && !is_paused);
         }
     }
 
     /// Records that servers were added to or removed from a browser's list.
     pub(super) fn listed(&mut self, at: SimTime, id: BrowserId, changes: &[(NetbiosName, bool)]) {
-        let Some(&(_, place)) = self.statuses.get(&id) else { return };
+        let Some(&(_, index)) = self.statuses.get(&id) else { return };
         let known = |(name, is_in): &_| Some((self.names.binary_search(name).ok()?, *is_in));
-        let gone = self.electorates[place].lists.listed(id, changes.iter().filter_map(known));
-        self.electorates[place].sample(at);
+        let gone = self.electorates[index].lists.listed(id, changes.iter().filter_map(known));
+        self.electorates[index].sample(at);
         self.lingered(at, gone);
     }
 
@@ -144,22 +145,24 @@ impl BrowserCensus {
         self.left_at[server] = (!begins).then_some(at);
     }
 
+    /// Records how long `servers`, which have left, stayed in the lists until `until`.
     fn lingered(&mut self, until: SimTime, servers: Vec<usize>) {
         servers.into_iter().for_each(|it| self.stale_times.record_since(self.left_at[it], until));
     }
 
     /// Returns the index of an electorate (the hosts that elect one master browser). An unknown
     /// electorate is added first, and is told about the servers that are already running.
-    fn electorate_index(&mut self, is: &Electorate) -> usize {
-        self.electorates.iter().position(|known| known.electorate == *is).unwrap_or_else(|| {
+    fn electorate_index(&mut self, electorate: &Electorate) -> usize {
+        let known = self.electorates.iter().position(|known| known.electorate == *electorate);
+        known.unwrap_or_else(|| {
             let mut new = ElectorateState {
-                electorate: is.clone(),
-                spans_subnets: self.domains.contains(&is.group),
+                electorate: electorate.clone(),
+                spans_subnets: self.domains.contains(&electorate.group),
                 mastership: Mastership::default(),
                 lists: ListAudit::new(self.names.len(), self.run),
             };
-            for (id, (post, _)) in self.statuses.iter().filter(|(_, (post, _))| post.is_visible) {
-                new.announced(self.server_of[&id.0], &post.electorate, true);
+            for (id, (status, _)) in self.statuses.iter().filter(|(_, (it, _))| it.is_visible) {
+                new.announced(self.server_of[&id.0], &status.electorate, true);
             }
             self.electorates.push(new);
             self.electorates.len() - 1

@@ -7,40 +7,44 @@ use winstorm_base::{SimDuration, SimTime};
 /// the number that a chart can show.
 const POINTS: u64 = 2_000;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct ShareGauge {
+    /// The width of a time slot in nanoseconds. The series keeps the last change in each slot.
     grain: u64,
-    /// The time at which the percentage last changed, and its current value. The value is `None`
-    /// while the percentage is undefined because its denominator is zero.
-    now: (SimTime, Option<f64>),
-    /// The running totals from which the time-weighted mean is computed, as
-    /// `(sum of percentage × seconds, total seconds)`. The totals cover the time up to the last
-    /// change.
-    sum: (f64, f64),
+    changed_at: SimTime,
+    /// The current percentage, or `None` while its denominator is zero.
+    share: Option<f64>,
+    /// The integral of the percentage over time up to `changed_at`, in percent-seconds.
+    integral: f64,
+    /// The time up to `changed_at` in which the percentage was defined, in seconds.
+    seconds: f64,
+    /// The chart series: seconds since the start, and the percentage from then on.
     pub points: Vec<(f64, f64)>,
 }
 
 impl ShareGauge {
     pub(super) fn new(run: SimDuration) -> ShareGauge {
-        let grain = (run.0 / POINTS).max(1);
-        ShareGauge { grain, now: (SimTime::ZERO, None), sum: (0.0, 0.0), points: Vec::new() }
+        ShareGauge { grain: (run.0 / POINTS).max(1), ..ShareGauge::default() }
     }
 
     pub(super) fn set(&mut self, at: SimTime, part: u64, whole: u64) {
         let share = (whole > 0).then(|| part as f64 * 100.0 / whole as f64);
-        if share == self.now.1 {
+        if share == self.share {
             return;
         }
-        if at.0 / self.grain == self.now.0.0 / self.grain {
+        if at.0 / self.grain == self.changed_at.0 / self.grain {
             self.points.pop();
         }
         self.points.push((at.as_secs_f64(), share.unwrap_or(f64::NAN)));
-        (self.sum, self.now) = (self.sum_until(at), (at, share));
+        (self.integral, self.seconds) = self.sum_until(at);
+        (self.changed_at, self.share) = (at, share);
     }
 
+    /// Returns `integral` and `seconds`, extended to `end`.
     fn sum_until(&self, end: SimTime) -> (f64, f64) {
-        let seconds = end.since(self.now.0).as_secs_f64();
-        self.now.1.map_or(self.sum, |share| (self.sum.0 + share * seconds, self.sum.1 + seconds))
+        let Some(share) = self.share else { return (self.integral, self.seconds) };
+        let seconds = end.since(self.changed_at).as_secs_f64();
+        (self.integral + share * seconds, self.seconds + seconds)
     }
 
     /// Returns the time-weighted mean percentage of all the gauges up to `end`. Periods in which a

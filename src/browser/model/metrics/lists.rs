@@ -9,7 +9,7 @@ use crate::model::events::BrowserId;
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(in crate::model) struct ListAudit {
     /// For each list, whether it contains each server.
     lists: BTreeMap<BrowserId, Vec<bool>>,
@@ -20,7 +20,7 @@ pub(in crate::model) struct ListAudit {
     entries: u64,
     /// The total number of correct entries in all browse lists. An entry is correct if it names a
     /// server that should be listed.
-    right: u64,
+    correct: u64,
     /// The number of entries for servers that are gone.
     stale: u64,
     pub(super) completeness: ShareGauge,
@@ -41,10 +41,10 @@ struct AuditedServer {
 
 impl AuditedServer {
     /// Returns this server's contribution to the totals of its `ListAudit`, as
-    /// `[wanted, entries, right, stale]`.
+    /// `[wanted, entries, correct, stale]`.
     ///
     /// `wanted` is 1 if the server belongs in the browse lists. `entries` is the number of lists
-    /// that contain the server. `right` counts the entries that are correct, and `stale` the
+    /// that contain the server. `correct` counts the entries that are correct, and `stale` the
     /// entries that remain after the server stopped announcing itself.
     fn counts(self) -> [u64; 4] {
         let (copies, wanted) = (u64::from(self.copies), u64::from(self.in_reach > 0));
@@ -55,23 +55,20 @@ impl AuditedServer {
 impl ListAudit {
     pub(super) fn new(servers: usize, run: SimDuration) -> ListAudit {
         ListAudit {
-            lists: BTreeMap::new(),
             servers: vec![AuditedServer::default(); servers],
-            wanted: 0,
-            entries: 0,
-            right: 0,
-            stale: 0,
             completeness: ShareGauge::new(run),
             staleness: ShareGauge::new(run),
+            ..ListAudit::default()
         }
     }
 
     /// Returns the number of entries that are missing, summed over all browse lists. If no browser
     /// keeps a list, each server that should be listed counts as one missing entry.
     pub(crate) fn missing(&self) -> u64 {
-        self.whole() - self.right
+        self.whole() - self.correct
     }
 
+    /// Returns the number of correct entries that complete lists would have.
     fn whole(&self) -> u64 {
         self.wanted * self.lists.len().max(1) as u64
     }
@@ -127,6 +124,7 @@ impl ListAudit {
         changes: impl Iterator<Item = (usize, bool)>,
     ) -> Vec<usize> {
         let mut gone = Vec::new();
+        // A browser that is neither master nor backup has no audited list.
         let Some(mut list) = self.lists.remove(&id) else { return gone };
         for (server, is_in) in changes {
             let step = i32::from(is_in) - i32::from(std::mem::replace(&mut list[server], is_in));
@@ -146,9 +144,9 @@ impl ListAudit {
         let before = self.servers[server].counts();
         change(&mut self.servers[server]);
         let after = self.servers[server].counts();
-        let sums = [&mut self.wanted, &mut self.entries, &mut self.right, &mut self.stale];
-        for (place, sum) in sums.into_iter().enumerate() {
-            *sum = *sum + after[place] - before[place];
+        let sums = [&mut self.wanted, &mut self.entries, &mut self.correct, &mut self.stale];
+        for (index, sum) in sums.into_iter().enumerate() {
+            *sum = *sum + after[index] - before[index];
         }
         matches!((before, after), ([.., stale], [.., 0]) if stale > 0)
     }
@@ -158,7 +156,7 @@ impl ListAudit {
     /// `has_members` says whether any host of the workgroup is running on the subnet. If none is,
     /// completeness is recorded as undefined.
     pub(super) fn sample(&mut self, at: SimTime, has_members: bool) {
-        self.completeness.set(at, self.right, if has_members { self.whole() } else { 0 });
+        self.completeness.set(at, self.correct, if has_members { self.whole() } else { 0 });
         self.staleness.set(at, self.stale, self.entries);
     }
 }

@@ -32,11 +32,11 @@ pub(in crate::model) struct Mastership {
 pub(super) struct Intervals(Vec<(SimTime, Option<SimTime>)>);
 
 impl Intervals {
-    fn set(&mut self, at: SimTime, is_so: bool) {
+    fn set(&mut self, at: SimTime, is_open: bool) {
         match self.0.last_mut() {
-            Some((from, None)) if !is_so && *from == at => _ = self.0.pop(),
-            Some((_, until @ None)) => *until = (!is_so).then_some(at),
-            _ => self.0.extend(is_so.then_some((at, None))),
+            Some((from, None)) if !is_open && *from == at => _ = self.0.pop(),
+            Some((_, until @ None)) => *until = (!is_open).then_some(at),
+            _ => self.0.extend(is_open.then_some((at, None))),
         }
     }
 
@@ -56,14 +56,15 @@ impl Mastership {
     /// Records that the browser `id` is or is not a master from time `at` onwards. The caller must
     /// update `self.members` first.
     pub(super) fn set(&mut self, at: SimTime, id: BrowserId, is_master: bool) {
-        let is_notable = if is_master { self.masters.insert(id) } else { self.masters.remove(&id) };
-        if is_notable {
-            let place =
+        let has_changed =
+            if is_master { self.masters.insert(id) } else { self.masters.remove(&id) };
+        if has_changed {
+            let index =
                 self.terms.iter().position(|(host, _)| *host == id.0).unwrap_or_else(|| {
                     self.terms.push((id.0, Intervals::default()));
                     self.terms.len() - 1
                 });
-            self.terms[place].1.set(at, self.masters.iter().any(|master| master.0 == id.0));
+            self.terms[index].1.set(at, self.masters.iter().any(|master| master.0 == id.0));
         }
         self.vacant.set(at, self.members > 0 && self.masters.is_empty());
         self.contested.set(at, self.masters.len() > 1);

@@ -9,8 +9,7 @@ pub(super) mod requests;
 
 use super::descriptions::{describe_electorate, describe_status_change};
 use super::events::{
-    BrowserEventKind, BrowserId, BrowserInvariantViolated, BrowserProtocolEvent, Electorate,
-    SessionBytes,
+    AdapterEvent, BrowserId, Electorate, EventKind, InvariantViolated, SessionBytes,
 };
 use super::plan::BrowsingHosts;
 use crate::ListKind;
@@ -116,20 +115,18 @@ pub(super) struct BrowserCollector {
 }
 
 impl Collector for BrowserCollector {
-    fn on_event(
-        &mut self,
-        &HostEvent { at, host, kind: ref what }: &HostEvent<'_>,
-    ) -> Option<String> {
-        if let Some(BrowserProtocolEvent(adapter, event)) = what.protocol_event() {
+    fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String> {
+        let &HostEvent { at, host, kind: what } = host_event;
+        if let Some(AdapterEvent(adapter, event)) = what.protocol_event() {
             return self.on_browser_event(at, (host, *adapter), event);
         } else if let Some(event) = what.protocol_event() {
             self.requests.on_event(at, host, event);
         } else if let Some(SessionBytes(bytes)) = what.protocol_event() {
             self.fetch_bytes += *bytes as u64;
-        } else if let Some(BrowserInvariantViolated) = what.protocol_event() {
+        } else if let Some(InvariantViolated) = what.protocol_event() {
             self.violations += 1;
-        } else if let HostEventKind::Paused(stands_still) = *what {
-            self.census.paused(at, host, stands_still);
+        } else if let HostEventKind::Paused(is_paused) = what {
+            self.census.paused(at, host, is_paused);
         }
         None
     }
@@ -146,10 +143,10 @@ impl Collector for BrowserCollector {
             out.labels.insert(BY_CAUSE.named(&[cause]), label);
         }
         self.traffic(out.under(Heading::NETWORK));
-        for there in all.chunk_by(|a, b| a.electorate.subnet == b.electorate.subnet) {
-            let name = &self.plan.subnets[there[0].electorate.subnet.index()].name;
+        for on_subnet in all.chunk_by(|a, b| a.electorate.subnet == b.electorate.subnet) {
+            let name = &self.plan.subnets[on_subnet[0].electorate.subnet.index()].name;
             let metrics = [&COMPLETENESS_ON, &STALENESS_ON, &VACANT_ON];
-            electorate_metrics(metrics, &[name], there, end, out.under(Heading::NETWORK));
+            electorate_metrics(metrics, &[name], on_subnet, end, out.under(Heading::NETWORK));
         }
     }
 }
@@ -159,28 +156,26 @@ impl BrowserCollector {
         &mut self,
         at: SimTime,
         id: BrowserId,
-        event: &BrowserEventKind,
+        event: &EventKind,
     ) -> Option<String> {
         match *event {
-            BrowserEventKind::Status(ref new) => {
+            EventKind::Status(ref new) => {
                 let text =
                     describe_status_change(&self.plan, self.census.status_of(id), new.as_ref());
                 self.census.on_status(at, id, new.as_ref());
                 return text;
             }
-            BrowserEventKind::Election(group, cause) => {
+            EventKind::Election(group, cause) => {
                 let own = self.census.status_of(id)?.electorate.clone();
                 let electorate = self.census.electorate_mut(&Electorate { group, ..own });
                 if electorate.mastership.record_election_activity(at) {
                     *self.elections.entry(keyword_of(cause)).or_default() += 1;
                     let of = describe_electorate(&self.plan, &electorate.electorate);
-                    return Some(format!(
-                        "forces an election of {of}: {}",
-                        describe_election_cause(cause)
-                    ));
+                    let why = describe_election_cause(cause);
+                    return Some(format!("forces an election of {of}: {why}"));
                 }
             }
-            BrowserEventKind::Sent(kind, bytes) => {
+            EventKind::Sent(kind, bytes) => {
                 let sent = self.sent.entry(kind).or_default();
                 *sent = (sent.0 + 1, sent.1 + bytes as u64);
                 if kind == FrameKind::RequestElection {
@@ -188,26 +183,26 @@ impl BrowserCollector {
                     self.census.electorate_mut(&own).mastership.record_election_activity(at);
                 }
             }
-            BrowserEventKind::NoDomainMaster => {
+            EventKind::NoDomainMaster => {
                 let own = self.census.status_of(id)?.electorate.clone();
-                let is_notable = self.census.electorate_mut(&own).spans_subnets
+                let is_first = self.census.electorate_mut(&own).spans_subnets
                     && self.failing.insert((id, own.group));
-                return is_notable.then(|| {
+                return is_first.then(|| {
                     format!("finds no domain master of {}: its list stays local", own.group.text())
                 });
             }
-            BrowserEventKind::Fetched(from, Ok(())) => _ = self.failing.remove(&(id, from)),
-            BrowserEventKind::Fetched(from, Err(why)) => {
+            EventKind::Fetched(from, Ok(())) => _ = self.failing.remove(&(id, from)),
+            EventKind::Fetched(from, Err(why)) => {
                 self.failed_fetches += 1;
-                let is_notable = self.failing.insert((id, from));
-                return is_notable
+                let is_first = self.failing.insert((id, from));
+                return is_first
                     .then(|| format!("cannot fetch the list of {}: {why}", from.text()));
             }
-            BrowserEventKind::Listed(ListKind::Domains, _)
-            | BrowserEventKind::Contest(..)
-            | BrowserEventKind::Announced(..)
-            | BrowserEventKind::Received(..) => {}
-            BrowserEventKind::Listed(ListKind::Servers, ref changes) => {
+            EventKind::Listed(ListKind::Domains, _)
+            | EventKind::Contest(..)
+            | EventKind::Announced(..)
+            | EventKind::Received(..) => {}
+            EventKind::Listed(ListKind::Servers, ref changes) => {
                 self.census.listed(at, id, changes)
             }
         }
@@ -235,33 +230,26 @@ impl BrowserCollector {
         out.extend(sent().map(|(kind, (_, bytes))| BYTES.count(&[kind], *bytes as f64)));
     }
 
+    /// Adds the series of the browser charts.
     fn draw(&self, all: &[&ElectorateState], out: &mut Readings) {
         let [completeness, staleness, masters] = CHARTS.map(|caption| caption.id);
         let is_shared =
             all.windows(2).any(|two| two[0].electorate.subnet == two[1].electorate.subnet);
-        let name = |is: &Electorate| match is_shared {
-            true => describe_electorate(&self.plan, is),
-            false => self.plan.subnets[is.subnet.index()].name.clone(),
+        let name = |electorate: &Electorate| match is_shared {
+            true => describe_electorate(&self.plan, electorate),
+            false => self.plan.subnets[electorate.subnet.index()].name.clone(),
         };
         for it in all {
-            out.steps(
-                completeness,
-                &name(&it.electorate),
-                "%",
-                it.lists.completeness.points.clone(),
-            );
-            out.steps(staleness, &name(&it.electorate), "%", it.lists.staleness.points.clone());
+            let (line, lists) = (name(&it.electorate), &it.lists);
+            out.steps(completeness, &line, "%", lists.completeness.points.clone());
+            out.steps(staleness, &line, "%", lists.staleness.points.clone());
         }
         for it in all {
             let terms = it.mastership.terms.iter();
             let terms = terms.map(|(host, terms)| (self.plan.name_of(HostRef(host.0)), terms));
-            for (who, spells) in terms.chain([(NONE_SERIES_SUFFIX, &it.mastership.vacant)]) {
-                out.steps(
-                    masters,
-                    &format!("{}: {who}", name(&it.electorate)),
-                    YES_OR_NO,
-                    spells.points(),
-                );
+            for (who, intervals) in terms.chain([(NONE_SERIES_SUFFIX, &it.mastership.vacant)]) {
+                let line = format!("{}: {who}", name(&it.electorate));
+                out.steps(masters, &line, YES_OR_NO, intervals.points());
             }
         }
     }

@@ -34,17 +34,30 @@ const ELECTION: f64 = 2.0;
 /// Timer resolution of nmbd's idle loop, in seconds.
 const IDLE: f64 = 10.0;
 
-/// A table that compares simulated values with real measurements. Each row holds a name, the real
-/// measurement and one simulated value per seed.
+/// The rows of a table that compares simulated values with real measurements.
 #[derive(Default)]
-struct Figures(Vec<(String, Reference, Vec<f64>)>);
+struct Figures(Vec<Row>);
+
+struct Row {
+    what: String,
+    real: Reference,
+    /// The simulated values from all seeds.
+    values: Vec<f64>,
+}
 
 impl Figures {
+    /// Records a simulated `value` in the row `what`.
     fn note(&mut self, what: &str, real: Reference, value: f64) {
-        match self.0.iter_mut().find(|row| row.0 == what) {
-            Some(row) => row.2.push(value),
-            None => self.0.push((what.into(), real, vec![value])),
+        match self.0.iter_mut().find(|row| row.what == what) {
+            Some(row) => row.values.push(value),
+            None => self.0.push(Row { what: what.into(), real, values: vec![value] }),
         }
+    }
+
+    /// Records the simulated `value` in the row `what`, for comparison with the single real count
+    /// `real`.
+    fn count(&mut self, what: &str, real: f64, value: usize) {
+        self.note(what, Reference::Between(real, real), value as f64);
     }
 
     /// Records a condition that must hold in every run.
@@ -85,23 +98,15 @@ fn evaluate(real: Reference, values: &mut [f64]) -> (String, bool) {
             (low.to_string(), ("median equal".into(), median == low))
         }
         Reference::Between(low, high) => (format!("{low} to {high}"), inside(low, high)),
-        Reference::Worst(worst) => (
-            format!("{worst} at worst"),
-            (
-                "the worst within 720".into(),
-                most <= worst + IDLE && (!FULL_SIZE || most >= worst - 720.0),
-            ),
-        ),
+        Reference::Worst(worst) => {
+            let holds = most <= worst + IDLE && (!FULL_SIZE || most >= worst - 720.0);
+            (format!("{worst} at worst"), ("the worst within 720".into(), holds))
+        }
         Reference::Share(least, real) => {
-            let so = values.iter().sum::<f64>() as u64 * 100 / values.len() as u64;
-            return (
-                if least == 0 {
-                    format!("{real} | {so} % | only shown")
-                } else {
-                    format!("{real} | {so} % | {least} % or more")
-                },
-                so >= least || !FULL_SIZE && least < 100,
-            );
+            let share = values.iter().sum::<f64>() as u64 * 100 / values.len() as u64;
+            let rule = if least == 0 { "only shown".into() } else { format!("{least} % or more") };
+            let holds = share >= least || !FULL_SIZE && least < 100;
+            return (format!("{real} | {share} % | {rule}"), holds);
         }
     };
     (format!("{real} | {} | {rule}", spread(ours)), holds)
@@ -109,19 +114,19 @@ fn evaluate(real: Reference, values: &mut [f64]) -> (String, bool) {
 
 fn table(laboratories: &[fn(u64, &mut Figures)]) -> String {
     let mut figures = Figures::default();
-    laboratories
-        .iter()
-        .for_each(|laboratory| (1..=SEEDS).for_each(|seed| laboratory(seed, &mut figures)));
+    for laboratory in laboratories {
+        (1..=SEEDS).for_each(|seed| laboratory(seed, &mut figures));
+    }
     let mut text =
         "| figure | real | simulated | rule | holds |\n|---|---|---|---|---|\n".to_string();
-    for (what, real, mut values) in figures.0 {
+    for Row { what, real, mut values } in figures.0 {
         let (cells, holds) = evaluate(real, &mut values);
         let verdict = match real {
             Reference::Share(0, _) => "",
             _ if holds => "yes",
             _ => "**NO**",
         };
-        text += &format!("| {what} | {cells} | {} |\n", verdict);
+        text += &format!("| {what} | {cells} | {verdict} |\n");
     }
     text
 }

@@ -1,12 +1,11 @@
 //! Tests browsers in complete runs: hosts that move, pause and get leases; the browser's keywords,
 //! metrics and invariant; its cost; and the diagnostics for invalid scenarios.
 
-use crate::lab;
-use crate::lab::{count, figure, holds};
+use crate::lab::{self, count, figure, holds};
 use std::sync::Arc;
 use winstorm_explore::RunOptions;
 use winstorm_scenario::metrics::{RunResult, Verdict};
-use winstorm_scenario::{Plan, explain, load, load_file};
+use winstorm_scenario::{Plan, explain, load};
 use winstorm_sim::World;
 
 /// A scenario with a server that becomes master of the north subnet, and a client on the same
@@ -28,15 +27,13 @@ fn texts(sets: &[&str]) -> Vec<String> {
 }
 
 fn office(more: &str, sets: &[&str]) -> Result<Plan, String> {
-    let plan =
-        load(&lab::plugins(), "office.toml", &format!("{OFFICE}{more}"), &texts(sets), &|_| {
-            Err("no file".into())
-        });
-    plan.map_err(|bugs| bugs.to_string())
+    let (text, no_file) = (format!("{OFFICE}{more}"), |_: &str| Err("no file".into()));
+    let plan = load(&lab::plugins(), "office.toml", &text, &texts(sets), &no_file);
+    plan.map_err(|errors| errors.to_string())
 }
 
 fn run(more: &str, sets: &[&str]) -> RunResult {
-    let plan = Arc::new(office(more, sets).unwrap_or_else(|bugs| panic!("{bugs}")));
+    let plan = Arc::new(office(more, sets).unwrap_or_else(|errors| panic!("{errors}")));
     winstorm_explore::run("office", &plan, RunOptions::default()).expect("a world")
 }
 
@@ -59,14 +56,10 @@ fn timeline_has(result: &RunResult, who: &str, what: &str) -> bool {
 
 /// Runs a shipped scenario. Returns the result and the number of times a broadcast woke a host.
 fn shipped(name: &str, sets: &[&str]) -> (RunResult, u64) {
-    let plan = load_file(
-        &lab::plugins(),
-        &winstorm_test_support::root().join(format!("scenarios/browser/{name}.toml")),
-        &texts(sets),
-    );
-    let (plan, mut wake_ups) = (Arc::new(plan.unwrap_or_else(|bugs| panic!("{bugs}"))), 0);
-    let mut look = |world: &World| wake_ups = world.wake_ups();
-    let options = RunOptions { at_end: Some(&mut look), ..RunOptions::default() };
+    let plan = lab::file_plan(format!("scenarios/browser/{name}.toml"), &texts(sets));
+    let (plan, mut wake_ups) = (Arc::new(plan), 0);
+    let mut count_wake_ups = |world: &World| wake_ups = world.wake_ups();
+    let options = RunOptions { at_end: Some(&mut count_wake_ups), ..RunOptions::default() };
     (winstorm_explore::run(name, &plan, options).expect("a world"), wake_ups)
 }
 
@@ -80,13 +73,10 @@ fn registry(service: &str, line: &str) -> String {
 fn a_host_takes_part_only_where_the_scenario_says_so() {
     let ask = r#"step.ask={ at = "10min", browse.host = "files" }"#;
     assert!(timeline_has(&run("", &[ask]), "operator", "files sees 2 servers"));
-    assert!(timeline_has(
-        &run("", &[ask, "host.desk.browser=false"]),
-        "operator",
-        "files sees 1 server"
-    ));
+    let alone = run("", &[ask, "host.desk.browser=false"]);
+    assert!(timeline_has(&alone, "operator", "files sees 1 server"));
     let nobody = run("", &["host.desk.browser=false", "host.files.browser=false"]);
-    assert!(nobody.metrics.iter().all(|measure| !measure.name.starts_with("browse")));
+    assert!(nobody.metrics.iter().all(|metric| !metric.name.starts_with("browse")));
 }
 
 #[test]
@@ -114,7 +104,7 @@ fn each_adapter_has_a_browser_and_a_list_of_its_own() {
 }
 
 #[test]
-fn forwarded_broadcasts_join_subnets_and_scopes_part_one() {
+fn forwarded_broadcasts_join_subnets_and_scopes_split_them() {
     let forwarded = [FAR, "router.gate.forward_broadcasts=true"];
     assert!(is("far", "master", &[FAR]) && !is("far", "master", &forwarded));
     assert!(lists("files", "far", &forwarded));
@@ -135,6 +125,8 @@ fn role_keywords_resolve_to_the_current_holder_when_a_fault_strikes() {
         let fault = format!(r#"fault.it={{ at = "50min", crash = "{who}" }}"#);
         assert_eq!(run("", &[FAR, &fault]).faults[0].hit, hit, "{who}");
     }
+    let fault = r#"fault.it={ at = "50min", crash = "master-browser" }"#;
+    assert!(explain(&office("", &[fault]).unwrap()).contains("whoever is master browser"));
 }
 
 #[test]
@@ -144,11 +136,8 @@ fn administrators_stop_start_and_reset_browsers() {
     let elect = r#"step.elect={ at = "30min", force_election = "desk" }"#;
     assert!(is("files", "non-browser", &[stop]) && lists("desk", "files", &[stop]));
     assert!(is("desk", "master", &[stop, start]) && is("files", "master", &[stop, start, elect]));
-    assert!(timeline_has(
-        &run("", &[start]),
-        "operator",
-        "nothing comes of it: files runs it already"
-    ));
+    let needless = run("", &[start]);
+    assert!(timeline_has(&needless, "operator", "nothing comes of it: files runs it already"));
     let result = run("", &[stop, start, elect]);
     for cause in ["no-master", "master-leaves", "forced"] {
         assert_eq!(figure(&result, &format!("browser.elections.{cause}")), 1.0, "{cause}");
@@ -160,7 +149,7 @@ fn administrators_stop_start_and_reset_browsers() {
 }
 
 #[test]
-fn the_registry_counts_from_the_next_start_and_gives_way_to_keys() {
+fn registry_values_apply_from_the_next_start_and_keys_override_them() {
     let hidden = registry("LanmanServer", r#""Hidden"=dword:00000001"#);
     assert!(!lists("files", "desk", &[&hidden]));
     assert!(lists("files", "desk", &[&hidden, "host.desk.browser.hidden=false"]));
@@ -168,9 +157,8 @@ fn the_registry_counts_from_the_next_start_and_gives_way_to_keys() {
     let never = registry("Browser", r#""MaintainServerList"="No""#);
     let edit = r#"step.edit={ at = "5min", set_registry = { on = "desk", value = "MaintainServerList", data = "Yes", key = 'System\CurrentControlSet\Services\Browser\Parameters' } }"#;
     let start = r#"step.start={ at = "50min", start_browser = "desk" }"#;
-    assert!(
-        is("desk", "non-browser", &[&never, edit]) && is("desk", "backup", &[&never, edit, start])
-    );
+    assert!(is("desk", "non-browser", &[&never, edit]));
+    assert!(is("desk", "backup", &[&never, edit, start]));
 }
 
 #[test]
@@ -180,11 +168,8 @@ fn the_time_without_a_master_is_measured_drawn_and_reported() {
     assert_eq!(count(&result, "browser.time_without_master"), 2, "the start, and the pause");
     let line = result.series.iter().find(|series| series.line == "north: files").expect("a lane");
     assert_eq!(line.points[1..], [(300.0, 0.0), (480.0, 1.0)]);
-    assert!(timeline_has(
-        &result,
-        "files",
-        "forces an election of CORP on north: it finds no master"
-    ));
+    let election = "forces an election of CORP on north: it finds no master";
+    assert!(timeline_has(&result, "files", election));
     assert!(timeline_has(&result, "files", "is master browser of CORP on north"));
     // The frame has 243 bytes on Ethernet; subtract the Ethernet, IP and UDP headers.
     let [frames, bytes] = ["frames", "bytes"].map(|it| format!("browser.{it}.host-announcement"));
@@ -192,13 +177,10 @@ fn the_time_without_a_master_is_measured_drawn_and_reported() {
 }
 
 #[test]
-fn lists_are_as_stale_and_as_incomplete_as_a_count_by_hand_says() {
+fn staleness_and_completeness_match_a_calculation_by_hand() {
     let near = |result: &RunResult, name, wanted: f64| {
-        assert!(
-            (figure(result, name) / wanted - 1.0).abs() < 0.03,
-            "{name}: {}",
-            figure(result, name)
-        );
+        let value = figure(result, name);
+        assert!((value / wanted - 1.0).abs() < 0.03, "{name}: {value}");
     };
     // The client promised its next announcement in four minutes, so one of two entries is stale for
     // twelve of sixty minutes.
@@ -208,10 +190,8 @@ fn lists_are_as_stale_and_as_incomplete_as_a_count_by_hand_says() {
     near(&dead, "browser.list_completeness", 100.0);
     // Without WINS, the south subnet never finds the PDC and lists only one of three servers.
     let apart = run("", &[FAR, "host.files.nbt.role=pdc"]);
-    assert_eq!(
-        apart.notable.iter().filter(|it| it.what.contains("finds no domain master")).count(),
-        1
-    );
+    let reports = apart.notable.iter().filter(|it| it.what.contains("finds no domain master"));
+    assert_eq!(reports.count(), 1);
     near(&apart, "browser.subnet.south.list_completeness", 100.0 / 3.0);
     near(&run("", &[FAR]), "browser.subnet.south.list_completeness", 100.0);
 }
@@ -232,58 +212,44 @@ fn two_masters_violate_the_invariant_only_if_they_persist_after_meeting() {
     let sets = [&*healed, &stubborn[0], &stubborn[1]];
     let broken = run("", &sets);
     assert!(!holds(&broken, RULE) && figure(&broken, "browser.breaches") == 1.0);
-    assert!(
-        broken.expectations[0].detail.contains("files and desk are both master of CORP on north")
-    );
+    let detail = &broken.expectations[0].detail;
+    assert!(detail.contains("files and desk are both master of CORP on north"));
     for harmless in
         ["block = { to = 'files', ports = [42] }", "loss = { on = 'north', odds = '1%' }"]
     {
         let fault = format!("fault.beside={{ at = '1s', {harmless} }}");
         assert!(!holds(&run("", &[sets[0], sets[1], sets[2], &fault]), RULE), "{harmless}");
     }
-    let staged = run("[[expect]]\nreach = \"two\"\nmaster_browsers = { count = 2 }", &sets);
-    assert_eq!((staged.verdict(), figure(&staged, "browser.breaches")), (Verdict::Pass, 1.0));
+    let expected = run("[[expect]]\nreach = \"two\"\nmaster_browsers = { count = 2 }", &sets);
+    assert_eq!((expected.verdict(), figure(&expected, "browser.breaches")), (Verdict::Pass, 1.0));
 }
 
 #[test]
 fn each_sentence_of_q140064_fails_without_its_behaviour() {
     let no_holder = "host.branch-server.browser.maintain_server_list=no";
+    let forwarding = "router.gate.forward_broadcasts=true";
+    let not_preferred = "host.server.browser.preferred_master=false";
+    let old_server = "host.server.browser.knows_domain_master=false";
+    let old_visitor = "host.visitor.browser={ knows_domain_master = false }";
     for (name, without, fails) in [
-        (
-            "1e-elections",
-            "router.gate.forward_broadcasts=true",
-            "the PDC has no vote in the branch",
-        ),
-        (
-            "1e-elections",
-            "host.server.browser.preferred_master=false",
-            "the better browser of the branch is elected",
-        ),
+        ("1e-elections", forwarding, "the PDC has no vote in the branch"),
+        ("1e-elections", not_preferred, "the better browser of the branch is elected"),
         ("1d-master", no_holder, "the branch desk reaches its own master"),
-        ("1d-master", "router.gate.forward_broadcasts=true", "each subnet has its master"),
-        (
-            "1b-domain-master",
-            "host.server.browser.knows_domain_master=false",
-            "the domain master has the list of the branch",
-        ),
-        (
-            "1b-domain-master",
-            "host.visitor.browser={ knows_domain_master = false }",
-            "the visitor sees the domain",
-        ),
+        ("1d-master", forwarding, "each subnet has its master"),
+        ("1b-domain-master", old_server, "the domain master has the list of the branch"),
+        ("1b-domain-master", old_visitor, "the visitor sees the domain"),
         ("domain-list", "host.corp-pdc.nbt.servers=[]", "the old domain lists the new one"),
     ] {
         let name = format!("q140064-{name}");
         assert!(holds(&shipped(&name, &[]).0, fails), "{name}");
         assert!(!holds(&shipped(&name, &[without]).0, fails), "{name} with {without}");
     }
-    let (forwarded, _) =
-        shipped("../datagrams/normal-group", &["router.gate.forward_broadcasts=true"]);
+    let (forwarded, _) = shipped("../datagrams/normal-group", &[forwarding]);
     assert!(!holds(&forwarded, "members behind the router receive nothing"));
 }
 
 #[test]
-fn an_idle_day_of_a_thousand_hosts_costs_its_packets_and_not_its_hours() {
+fn an_idle_day_of_a_thousand_hosts_costs_two_events_per_packet() {
     let rare = r#"host."desk-{1..1000}".browser={ announce = "6h", first_periods = [] }"#;
     let day = |hours: &str| {
         let (result, _) = shipped("idle-day", &[rare, "host.server.browser.backups_max=0", hours]);
@@ -292,10 +258,8 @@ fn an_idle_day_of_a_thousand_hosts_costs_its_packets_and_not_its_hours() {
     let (morning, whole) = (day("duration=1h"), day("duration=24h"));
     let (events, packets) = (whole.0 - morning.0, whole.1 - morning.1);
     // Each packet costs one deadline event and one arrival event.
-    assert!(
-        (3000.0..5000.0).contains(&packets) && events < 2.1 * packets,
-        "{events} for {packets}"
-    );
+    assert!((3000.0..5000.0).contains(&packets), "{packets}");
+    assert!(events < 2.1 * packets, "{events} for {packets}");
 }
 
 #[test]
@@ -304,12 +268,12 @@ fn received_traffic_grows_with_the_number_of_hosts() {
     let dies = [r#"fault.it={ at = "20min", crash = "master-browser" }"#];
     let samba =
         [r#"host."desk-{1..1000}".profile=samba"#, r#"host."desk-{1..1000}".boot=120s..122s"#];
-    for story in [&[][..], &at_once, &dies, &samba] {
+    for overrides in [&[][..], &at_once, &dies, &samba] {
         let [few, many] = [50, 200].map(|hosts| {
             let size = format!(r#"host."desk-{{1..1000}}".count={hosts}"#);
-            shipped("idle-day", &[&[&size, "duration=1h"], story].concat()).1
+            shipped("idle-day", &[&[&size, "duration=1h"], overrides].concat()).1
         });
-        assert!(few > 250 && many < few * 5, "{story:?}: {few} wake-ups, then {many}");
+        assert!(few > 250 && many < few * 5, "{overrides:?}: {few} wake-ups, then {many}");
     }
 }
 
@@ -321,10 +285,8 @@ fn samba_is_domain_master_without_being_a_controller() {
     let master = [&plain[..], &["host.files.browser.domain_master=true"]].concat();
     assert!(!lists("far", "desk", &plain) && in_the_end("browse_lists_complete = true", &master));
     let modern = run("", &[&master[..], &["host.files.browser.smb1=false"]].concat());
-    assert!(
-        timeline_has(&modern, "far", "cannot fetch the list of FILES")
-            && timeline_has(&modern, "far", "SMB1")
-    );
+    assert!(timeline_has(&modern, "far", "cannot fetch the list of FILES"));
+    assert!(timeline_has(&modern, "far", "SMB1"));
 }
 
 #[test]
@@ -332,9 +294,8 @@ fn finding_no_master_of_another_domain_forces_an_election_there() {
     let ask = r#"step.ask={ at = "10min", browse = { host = "desk", domain = "lab" } }"#;
     let result = run("domain.lab = \"LAB\"", &[ask]);
     assert!(timeline_has(&result, "desk", "forces an election of LAB on north"));
-    assert!(
-        timeline_has(&result, "operator", "error 6118") && figure(&result, "browse.success") == 0.0
-    );
+    assert!(timeline_has(&result, "operator", "error 6118"));
+    assert_eq!(figure(&result, "browse.success"), 0.0);
 }
 
 #[test]
@@ -348,28 +309,22 @@ fn random_faults_never_leave_two_masters_or_an_incomplete_list() {
 #[test]
 fn invalid_settings_are_rejected() {
     let (samba, master) = ("host.desk.profile=samba", "host.desk.browser.domain_master=true");
+    let pdc = "host.files.nbt.role=pdc";
+    let browse = r#"step.a={ at = "5min", browse.host = "desk" }"#;
     for (sets, description) in [
-        (
-            &["host.files.nbt.role=pdc", "host.desk.nbt.role=pdc"][..],
-            "`files` and `desk` are both the PDC of CORP",
-        ),
-        (&["host.files.nbt.role=pdc", samba, master], "both the domain master browser of CORP"),
+        (&[pdc, "host.desk.nbt.role=pdc"][..], "`files` and `desk` are both the PDC of CORP"),
+        (&[pdc, samba, master], "both the domain master browser of CORP"),
         (&[samba, master, "host.desk.nbt={}"], "a domain master browser without a domain"),
         (&[&format!("host.desk.browser.comment={}", "x".repeat(256))], "too long"),
         (&[master], "under Windows only the PDC"),
         (&["host.desk.nbt.local_master=true"], "`local_master` beside `browser`"),
         (&["host.desk.nbt=false"], "has no NetBIOS over TCP/IP"),
-        (
-            &["host.desk.browser=false", r#"step.a={ at = "5min", browse.host = "desk" }"#],
-            "takes no part",
-        ),
+        (&["host.desk.browser=false", browse], "takes no part"),
         (&[r#"fault.a={ at = "5min", crash = "master-browser of nrth" }"#], "did you mean `north`"),
     ] {
-        let told = office("", sets).err().unwrap_or_default();
-        assert!(
-            told.contains(description) && told.matches("error:").count() == 1,
-            "{sets:?}: {told}"
-        );
+        let errors = office("", sets).err().unwrap_or_default();
+        assert!(errors.contains(description), "{sets:?}: {errors}");
+        assert_eq!(errors.matches("error:").count(), 1, "{sets:?}: {errors}");
     }
 }
 
@@ -391,11 +346,9 @@ fn ineffective_settings_cause_warnings() {
         (&[&short, plain], "takes no part in browsing"),
         (&[&registry("Browser", r#""IsDomainMasterBrowser"="True""#)], "is not modelled"),
     ] {
-        let notes = office("", sets).unwrap_or_else(|bugs| panic!("{bugs}")).notes;
-        assert!(
-            matches!(&notes[..], [one] if one.rendered.contains(description)),
-            "{sets:?}: {notes:?}"
-        );
+        let notes = office("", sets).unwrap_or_else(|errors| panic!("{errors}")).notes;
+        let [note] = &notes[..] else { panic!("{sets:?}: {notes:?}") };
+        assert!(note.rendered.contains(description), "{sets:?}: {note:?}");
     }
 }
 
@@ -414,10 +367,11 @@ fn any_number_of_equal_nmbd_that_start_together_find_a_master() {
 #[test]
 fn an_error_neither_hides_another_nor_causes_a_false_one() {
     let fault = "[[fault]]\nat = '1min'\npower_cut = 'master-browser of nort'";
-    let said = office(fault, &["host.desk.browser.colour=1"]).map(drop).expect_err("two mistakes");
-    assert!(said.contains("`colour`") && said.contains("`nort`"), "{said}");
+    let errors =
+        office(fault, &["host.desk.browser.colour=1"]).map(drop).expect_err("two mistakes");
+    assert!(errors.contains("`colour`") && errors.contains("`nort`"), "{errors}");
     let people = "workload.people.browsing = { hosts = 'desk', every = '15 mn' }
         [[expect]]\nalways = 'it'\nbrowse_succeeds = { hosts = 'desk' }";
-    let said = office(people, &[]).map(drop).expect_err("one mistake");
-    assert!(said.contains("`15 mn`") && !said.contains("ever asks"), "{said}");
+    let errors = office(people, &[]).map(drop).expect_err("one mistake");
+    assert!(errors.contains("`15 mn`") && !errors.contains("ever asks"), "{errors}");
 }

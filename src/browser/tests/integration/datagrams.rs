@@ -42,7 +42,7 @@ fn a_member_is_reached_where_it_has_moved_to() {
 }
 
 #[test]
-fn a_lost_fragment_takes_the_other_along() {
+fn a_lost_fragment_discards_the_whole_datagram() {
     let lossy = "[[fault]]\nat = '4min'\nloss = { on = 'north', odds = '1/3' }";
     assert_eq!(outcome(lossy, &["to = '*', bytes = 378"; 30])[2], 0.0);
     assert!(outcome(lossy, &["to = '*', bytes = 379"; 30])[2] > 0.0);
@@ -56,7 +56,7 @@ fn counting_datagrams_that_are_never_sent_is_an_error() {
 }
 
 #[test]
-fn of_two_cards_the_near_one_is_sent_to() {
+fn a_multihomed_host_is_reached_at_its_nearest_adapter() {
     let far_first = "profile = 'w2k'
         nbt.lmhosts = ['10.2.0.77 TWO #PRE #MH', '10.1.0.77 TWO #PRE #MH']
         [host.two]

@@ -7,11 +7,13 @@ use super::{
 };
 use crate::wire::datagram;
 use crate::wire::mailslot::{BROWSE, LANMAN, MailslotWrite};
-use winstorm_base::{BinaryFormatError, ByteReader};
+use winstorm_base::{BinaryFormatError, ByteReader, EnumNames};
 use winstorm_wire::NetbiosName;
 
 /// The offset of the signature field in an announcement.
 const SIGNATURE_OFFSET: usize = 30;
+
+type Reader<'a> = ByteReader<'a, BrowseFrameError>;
 
 /// Returns the destination name (ignoring the scope) and the browser frame in a port 138 UDP
 /// payload, or `None` if it holds no complete frame.
@@ -42,52 +44,47 @@ impl<'a> BrowseFrame<'a> {
         bytes: &'a [u8],
     ) -> Result<(BrowseFrame<'a>, &'a [u8]), BrowseFrameError> {
         let kind = kind_of(mailslot, bytes)?;
-        let mut reader = ByteReader::<BrowseFrameError>::new(bytes);
+        let mut reader = Reader::new(bytes);
         reader.u8()?;
         Ok((read_frame(&mut reader, kind)?, reader.rest()))
     }
 
     /// Appends the encoded frame to `out`.
     pub fn encode(&self, out: &mut Vec<u8>) {
+        use BrowseFrame::*;
         out.push(self.kind().opcode());
         match *self {
-            BrowseFrame::HostAnnouncement(announcement)
-            | BrowseFrame::DomainAnnouncement(announcement)
-            | BrowseFrame::LocalMasterAnnouncement(announcement) => announcement.encode(out),
-            BrowseFrame::AnnouncementRequest { unused, name, nul_first: true } => {
+            HostAnnouncement(announcement)
+            | DomainAnnouncement(announcement)
+            | LocalMasterAnnouncement(announcement) => announcement.encode(out),
+            AnnouncementRequest { unused, name, nul_first: true } => {
                 out.extend_from_slice(&[unused, 0]);
                 out.extend_from_slice(name);
             }
-            BrowseFrame::AnnouncementRequest { unused, name, nul_first: false } => {
+            AnnouncementRequest { unused, name, nul_first: false } => {
                 out.push(unused);
                 push_text(name, out);
             }
-            BrowseFrame::RequestElection(request) => {
+            RequestElection(request) => {
                 out.push(request.version);
                 let numbers = [request.criteria.0, request.uptime_ms, request.unused];
                 out.extend_from_slice(numbers.map(u32::to_le_bytes).as_flattened());
                 push_text(request.name, out);
             }
-            BrowseFrame::GetBackupListRequest { count, token } => {
+            GetBackupListRequest { count, token } => {
                 out.push(count);
                 out.extend_from_slice(&token.to_le_bytes());
             }
-            BrowseFrame::GetBackupListResponse { token, names } => {
+            GetBackupListResponse { token, names } => {
                 out.push(names.iter().count() as u8);
                 out.extend_from_slice(&token.to_le_bytes());
                 out.extend_from_slice(names.0);
             }
-            BrowseFrame::BecomeBackup { name } | BrowseFrame::MasterAnnouncement { name } => {
+            BecomeBackup { name } | MasterAnnouncement { name } => {
                 push_text(name, out);
             }
-            BrowseFrame::ResetState { options } => out.push(options),
-            BrowseFrame::LanManAnnouncement {
-                server_type,
-                os_version,
-                period_s,
-                name,
-                comment,
-            } => {
+            ResetState { options } => out.push(options),
+            LanManAnnouncement { server_type, os_version, period_s, name, comment } => {
                 out.push(0);
                 out.extend_from_slice(&server_type.0.to_le_bytes());
                 out.extend_from_slice(&os_version);
@@ -128,7 +125,7 @@ fn kind_of(mailslot: &[u8], bytes: &[u8]) -> Result<FrameKind, BrowseFrameError>
         }
     }
     let opcode = *bytes.first().ok_or(BrowseFrameError::Truncated(0))?;
-    let kind = FrameKind::ALL.into_iter().find(|kind| kind.opcode() == opcode);
+    let kind = FrameKind::VALUES.iter().copied().find(|kind| kind.opcode() == opcode);
     kind.ok_or(BrowseFrameError::UnknownOpcode(opcode))
 }
 
@@ -141,19 +138,16 @@ impl BinaryFormatError for BrowseFrameError {
 
 /// Reads the part of a frame that follows the opcode.
 fn read_frame<'a>(
-    reader: &mut ByteReader<'a, BrowseFrameError>,
+    reader: &mut Reader<'a>,
     kind: FrameKind,
 ) -> Result<BrowseFrame<'a>, BrowseFrameError> {
+    use BrowseFrame::*;
     Ok(match kind {
-        FrameKind::HostAnnouncement => BrowseFrame::HostAnnouncement(read_announcement(reader)?),
-        FrameKind::DomainAnnouncement => {
-            BrowseFrame::DomainAnnouncement(read_announcement(reader)?)
-        }
-        FrameKind::LocalMasterAnnouncement => {
-            BrowseFrame::LocalMasterAnnouncement(read_announcement(reader)?)
-        }
+        FrameKind::HostAnnouncement => HostAnnouncement(read_announcement(reader)?),
+        FrameKind::DomainAnnouncement => DomainAnnouncement(read_announcement(reader)?),
+        FrameKind::LocalMasterAnnouncement => LocalMasterAnnouncement(read_announcement(reader)?),
         FrameKind::AnnouncementRequest => announcement_request(reader)?,
-        FrameKind::RequestElection => BrowseFrame::RequestElection(ElectionRequest {
+        FrameKind::RequestElection => RequestElection(ElectionRequest {
             version: reader.u8()?,
             criteria: Criteria(reader.u32()?),
             uptime_ms: reader.u32()?,
@@ -161,18 +155,16 @@ fn read_frame<'a>(
             name: read_text(reader)?,
         }),
         FrameKind::GetBackupListRequest => {
-            BrowseFrame::GetBackupListRequest { count: reader.u8()?, token: reader.u32()? }
+            GetBackupListRequest { count: reader.u8()?, token: reader.u32()? }
         }
         FrameKind::GetBackupListResponse => backup_list(reader)?,
-        FrameKind::BecomeBackup => BrowseFrame::BecomeBackup { name: read_text(reader)? },
-        FrameKind::MasterAnnouncement => {
-            BrowseFrame::MasterAnnouncement { name: read_text(reader)? }
-        }
-        FrameKind::ResetState => BrowseFrame::ResetState { options: reader.u8()? },
+        FrameKind::BecomeBackup => BecomeBackup { name: read_text(reader)? },
+        FrameKind::MasterAnnouncement => MasterAnnouncement { name: read_text(reader)? },
+        FrameKind::ResetState => ResetState { options: reader.u8()? },
         FrameKind::LanManAnnouncement => {
             // The LAN Manager opcode is two bytes long; skip the second byte.
             reader.u8()?;
-            BrowseFrame::LanManAnnouncement {
+            LanManAnnouncement {
                 server_type: ServerType(reader.u32()?),
                 os_version: reader.array()?,
                 period_s: reader.u16()?,
@@ -184,7 +176,7 @@ fn read_frame<'a>(
 }
 
 fn read_announcement<'a>(
-    reader: &mut ByteReader<'a, BrowseFrameError>,
+    reader: &mut Reader<'a>,
 ) -> Result<ServerAnnouncement<'a>, BrowseFrameError> {
     Ok(ServerAnnouncement {
         update_count: reader.u8()?,
@@ -198,9 +190,7 @@ fn read_announcement<'a>(
     })
 }
 
-fn announcement_request<'a>(
-    reader: &mut ByteReader<'a, BrowseFrameError>,
-) -> Result<BrowseFrame<'a>, BrowseFrameError> {
+fn announcement_request<'a>(reader: &mut Reader<'a>) -> Result<BrowseFrame<'a>, BrowseFrameError> {
     let (unused, name) = (reader.u8()?, read_text(reader)?);
     let behind_nul = before_nul(reader.peek_rest());
     let nul_first = name.is_empty() && !behind_nul.is_empty();
@@ -208,9 +198,7 @@ fn announcement_request<'a>(
     Ok(BrowseFrame::AnnouncementRequest { unused, name, nul_first })
 }
 
-fn backup_list<'a>(
-    reader: &mut ByteReader<'a, BrowseFrameError>,
-) -> Result<BrowseFrame<'a>, BrowseFrameError> {
+fn backup_list<'a>(reader: &mut Reader<'a>) -> Result<BrowseFrame<'a>, BrowseFrameError> {
     let (count, token, all) = (reader.u8()?, reader.u32()?, reader.peek_rest());
     for _ in 0..count {
         read_text(reader)?;
@@ -219,9 +207,7 @@ fn backup_list<'a>(
     Ok(BrowseFrame::GetBackupListResponse { token, names })
 }
 
-fn read_text<'a>(
-    reader: &mut ByteReader<'a, BrowseFrameError>,
-) -> Result<&'a [u8], BrowseFrameError> {
+fn read_text<'a>(reader: &mut Reader<'a>) -> Result<&'a [u8], BrowseFrameError> {
     let text = before_nul(reader.peek_rest());
     reader.take(text.len() + 1).map(|_| text)
 }

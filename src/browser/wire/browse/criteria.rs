@@ -26,20 +26,10 @@ impl Criteria {
 
     /// Creates election criteria from an operating system level, a browser version and role bits.
     /// `browser_version` is `[major, minor]`, as in announcements. For example, version 15.1 makes
-    /// the two middle bytes `0x010F`.
+    /// the two middle bytes `0x010F`. `os_level` is 1 for Windows for Workgroups and 9x, 16 for NT
+    /// Workstation, 32 for NT Server, or Samba's `os level` setting.
     pub const fn new(os_level: u8, browser_version: [u8; 2], roles: u8) -> Criteria {
         Criteria(u32::from_le_bytes([roles, browser_version[0], browser_version[1], os_level]))
-    }
-
-    /// Returns the operating system level: 1 for Windows for Workgroups and 9x, 16 for NT
-    /// Workstation, 32 for NT Server, or Samba's `os level` setting.
-    pub const fn os_level(self) -> u8 {
-        (self.0 >> 24) as u8
-    }
-
-    /// Returns the role bits, such as [`Criteria::PDC`].
-    pub const fn roles(self) -> u8 {
-        self.0 as u8
     }
 }
 

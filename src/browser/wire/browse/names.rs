@@ -63,14 +63,14 @@ impl fmt::Debug for PaddedName {
 }
 
 impl<'a> BackupNames<'a> {
-    /// Builds a list from the first 255 of `names`, using `room` as storage after clearing it.
+    /// Builds a list from the first 255 of `names`, using `buffer` as storage after clearing it.
     pub fn new<'n>(
         names: impl IntoIterator<Item = &'n [u8]>,
-        room: &'a mut Vec<u8>,
+        buffer: &'a mut Vec<u8>,
     ) -> BackupNames<'a> {
-        room.clear();
-        names.into_iter().take(usize::from(u8::MAX)).for_each(|name| push_text(name, room));
-        BackupNames(room)
+        buffer.clear();
+        names.into_iter().take(usize::from(u8::MAX)).for_each(|name| push_text(name, buffer));
+        BackupNames(buffer)
     }
 
     /// Returns the names in order, without their NULs.

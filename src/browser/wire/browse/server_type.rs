@@ -2,55 +2,68 @@
 //! MS-RAP 2.5.5.2.1).
 
 use std::fmt;
-use std::ops::{BitOr, BitOrAssign};
+use std::ops::BitOr;
 
 /// The ServerType bit field. Unknown bits are preserved.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct ServerType(pub u32);
 
-macro_rules! bits {
-    ($($name:ident = $bit:literal $words:literal,)*) => {
-        impl ServerType {
-            $(
-                #[doc = concat!("The bit that says: ", $words, ".")]
-                pub const $name: ServerType = ServerType($bit);
-            )*
-        }
-        const NAMES: &[(ServerType, &str)] = &[$((ServerType::$name, $words)),*];
-    };
-}
-
-bits! {
-    WORKSTATION = 0x0000_0001 "workstation",
-    SERVER = 0x0000_0002 "server",
-    SQL_SERVER = 0x0000_0004 "SQL server",
-    PDC = 0x0000_0008 "primary domain controller",
-    BDC = 0x0000_0010 "backup domain controller",
-    TIME_SOURCE = 0x0000_0020 "time source",
-    AFP = 0x0000_0040 "Apple file server",
-    NOVELL = 0x0000_0080 "Novell server",
-    DOMAIN_MEMBER = 0x0000_0100 "domain member",
-    PRINT_QUEUE = 0x0000_0200 "print server",
-    DIAL_IN = 0x0000_0400 "dial-in server",
-    UNIX = 0x0000_0800 "Unix",
-    NT = 0x0000_1000 "NT",
-    WFW = 0x0000_2000 "Windows for Workgroups",
-    NETWARE_SERVICES = 0x0000_4000 "file services for NetWare",
-    NT_SERVER = 0x0000_8000 "NT server",
-    POTENTIAL_BROWSER = 0x0001_0000 "potential browser",
-    BACKUP_BROWSER = 0x0002_0000 "backup browser",
-    MASTER_BROWSER = 0x0004_0000 "master browser",
-    DOMAIN_MASTER = 0x0008_0000 "domain master browser",
-    OSF = 0x0010_0000 "OSF",
-    VMS = 0x0020_0000 "VMS",
-    WINDOWS_95 = 0x0040_0000 "Windows 95 or later",
-    DFS = 0x0080_0000 "DFS root",
-    TERMINAL_SERVER = 0x0200_0000 "terminal server",
-    LOCAL_LIST_ONLY = 0x4000_0000 "local list only",
-    DOMAIN_ENUM = 0x8000_0000 "domain",
-}
-
 impl ServerType {
+    /// Workstation.
+    pub const WORKSTATION: ServerType = ServerType(0x0000_0001);
+    /// Server.
+    pub const SERVER: ServerType = ServerType(0x0000_0002);
+    /// SQL server.
+    pub const SQL_SERVER: ServerType = ServerType(0x0000_0004);
+    /// Primary domain controller.
+    pub const PDC: ServerType = ServerType(0x0000_0008);
+    /// Backup domain controller.
+    pub const BDC: ServerType = ServerType(0x0000_0010);
+    /// Time source.
+    pub const TIME_SOURCE: ServerType = ServerType(0x0000_0020);
+    /// Apple file server.
+    pub const AFP: ServerType = ServerType(0x0000_0040);
+    /// Novell server.
+    pub const NOVELL: ServerType = ServerType(0x0000_0080);
+    /// Domain member.
+    pub const DOMAIN_MEMBER: ServerType = ServerType(0x0000_0100);
+    /// Print server.
+    pub const PRINT_QUEUE: ServerType = ServerType(0x0000_0200);
+    /// Dial-in server.
+    pub const DIAL_IN: ServerType = ServerType(0x0000_0400);
+    /// Unix.
+    pub const UNIX: ServerType = ServerType(0x0000_0800);
+    /// A system of the NT family.
+    pub const NT: ServerType = ServerType(0x0000_1000);
+    /// Windows for Workgroups.
+    pub const WFW: ServerType = ServerType(0x0000_2000);
+    /// File services for NetWare.
+    pub const NETWARE_SERVICES: ServerType = ServerType(0x0000_4000);
+    /// An NT server that is not a domain controller.
+    pub const NT_SERVER: ServerType = ServerType(0x0000_8000);
+    /// Potential browser.
+    pub const POTENTIAL_BROWSER: ServerType = ServerType(0x0001_0000);
+    /// Backup browser.
+    pub const BACKUP_BROWSER: ServerType = ServerType(0x0002_0000);
+    /// Master browser.
+    pub const MASTER_BROWSER: ServerType = ServerType(0x0004_0000);
+    /// Domain master browser.
+    pub const DOMAIN_MASTER: ServerType = ServerType(0x0008_0000);
+    /// OSF.
+    pub const OSF: ServerType = ServerType(0x0010_0000);
+    /// VMS.
+    pub const VMS: ServerType = ServerType(0x0020_0000);
+    /// Windows 95 or later.
+    pub const WINDOWS_95: ServerType = ServerType(0x0040_0000);
+    /// DFS root.
+    pub const DFS: ServerType = ServerType(0x0080_0000);
+    /// Terminal server.
+    pub const TERMINAL_SERVER: ServerType = ServerType(0x0200_0000);
+    /// In a list request, selects only the entries that were announced on the subnet.
+    pub const LOCAL_LIST_ONLY: ServerType = ServerType(0x4000_0000);
+    /// The entry is a domain. In a list request, selects domains instead of servers.
+    pub const DOMAIN_ENUM: ServerType = ServerType(0x8000_0000);
+
     /// No bits set. In an announcement, this value means that the server is shutting down.
     pub const NONE: ServerType = ServerType(0);
     /// All bits set. In a list request, this value selects all servers.
@@ -75,23 +88,12 @@ impl ServerType {
     pub const fn without(self, bits: ServerType) -> ServerType {
         ServerType(self.0 & !bits.0)
     }
-
-    /// Returns a description of each known bit that is set, lowest bit first.
-    pub fn descriptions(self) -> impl Iterator<Item = &'static str> {
-        NAMES.iter().filter(move |(bit, _)| self.contains(*bit)).map(|(_, words)| *words)
-    }
 }
 
 impl BitOr for ServerType {
     type Output = ServerType;
     fn bitor(self, bits: ServerType) -> ServerType {
         self.with(bits)
-    }
-}
-
-impl BitOrAssign for ServerType {
-    fn bitor_assign(&mut self, bits: ServerType) {
-        *self = self.with(bits);
     }
 }
 

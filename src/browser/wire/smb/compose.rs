@@ -51,13 +51,8 @@ pub(crate) fn negotiate_response(header: SmbHeader, dialect: Option<u16>, out: &
 /// Appends an anonymous session setup request.
 pub(crate) fn session_setup(header: SmbHeader, out: &mut Vec<u8>) {
     // Use virtual circuit 1, because 0 would make Windows drop this host's other sessions.
-    header.encode(
-        &[(
-            &[NO_ANDX_COMMAND, 0, u16::MAX, 2, 1, 0, 0, 0, 0, 0, 0, 0, 0],
-            &[b"\0\0", NATIVE_NAMES],
-        )],
-        out,
-    );
+    let words = [NO_ANDX_COMMAND, 0, u16::MAX, 2, 1, 0, 0, 0, 0, 0, 0, 0, 0];
+    header.encode(&[(&words, &[b"\0\0", NATIVE_NAMES])], out);
 }
 
 const IPC_CONNECTED: (&[u16], &[&[u8]]) = (&[NO_ANDX_COMMAND, 0, 0], &[b"IPC\0\0"]);
@@ -90,13 +85,8 @@ pub(crate) fn logoff_response(header: SmbHeader, out: &mut Vec<u8>) {
 /// Appends a transaction request that carries a Remote Administration Protocol call.
 pub fn transaction(header: SmbHeader, parameters: &[u8], out: &mut Vec<u8>) {
     let (count, at) = (parameters.len() as u16, (data_offset(14) + PIPE.len()) as u16);
-    header.encode(
-        &[(
-            &[count, 0, 8, u16::MAX, 0, 0, 0, 0, 0, count, at, 0, at + count, 0],
-            &[PIPE, parameters],
-        )],
-        out,
-    );
+    let words = [count, 0, 8, u16::MAX, 0, 0, 0, 0, 0, count, at, 0, at + count, 0];
+    header.encode(&[(&words, &[PIPE, parameters])], out);
 }
 
 /// Appends a transaction response, split into messages that fit the client's `buffer` size in
@@ -109,22 +99,13 @@ pub(crate) fn transaction_response(
     out: &mut Vec<u8>,
 ) {
     let at = data_offset(10) as u16 + 1;
-    let room = usize::from(buffer.max(CLIENT_BUFFER_MIN) - at - 8);
-    for done in (0..data.len().max(1)).step_by(room) {
-        let share = &data[done..data.len().min(done + room)];
+    let fragment_max = usize::from(buffer.max(CLIENT_BUFFER_MIN) - at - 8);
+    for done in (0..data.len().max(1)).step_by(fragment_max) {
+        let fragment = &data[done..data.len().min(done + fragment_max)];
         let count = if done == 0 { 8 } else { 0 };
-        let words = [
-            8,
-            data.len() as u16,
-            0,
-            count,
-            at,
-            8 - count,
-            share.len() as u16,
-            at + count,
-            done as u16,
-            0,
-        ];
-        header.encode(&[(&words, &[b"\0", &parameters[..count.into()], share])], out);
+        let (total, len) = (data.len() as u16, fragment.len() as u16);
+        // The two totals, then count, offset and displacement of the parameters and of the data.
+        let words = [8, total, 0, count, at, 8 - count, len, at + count, done as u16, 0];
+        header.encode(&[(&words, &[b"\0", &parameters[..count.into()], fragment])], out);
     }
 }

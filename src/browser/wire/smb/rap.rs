@@ -119,23 +119,16 @@ impl<'a> ServerEnum<'a> {
             if self.has_details {
                 data.extend_from_slice(&entry.os_version);
                 data.extend_from_slice(&entry.server_type.0.to_le_bytes());
-                data.extend_from_slice(
-                    &((fitting.len() * ENTRY_LEN + comments.len()) as u32).to_le_bytes(),
-                );
+                let comment_at = (fitting.len() * ENTRY_LEN + comments.len()) as u32;
+                data.extend_from_slice(&comment_at.to_le_bytes());
                 comments.extend_from_slice(entry.comment);
                 comments.push(0);
             }
         }
         data.append(&mut comments);
         let available = u16::try_from(fitting.len() + left).unwrap_or(u16::MAX);
-        (
-            response_parameters(
-                if left > 0 { MORE_DATA } else { 0 },
-                fitting.len() as u16,
-                available,
-            ),
-            data,
-        )
+        let status = if left > 0 { MORE_DATA } else { 0 };
+        (response_parameters(status, fitting.len() as u16, available), data)
     }
 }
 

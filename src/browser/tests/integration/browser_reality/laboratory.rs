@@ -7,6 +7,7 @@ use std::rc::Rc;
 use winstorm_browser::wire::browse::{BrowseFrame, FrameKind, peek_frame};
 use winstorm_browser::wire::{datagram, session};
 use winstorm_explore::RunOptions;
+use winstorm_scenario::metrics::Series;
 use winstorm_sim::net::{Capture, Frame};
 
 /// A scenario under construction, with subnets a, b and c on one router, and one domain.
@@ -16,30 +17,33 @@ pub(super) struct LabScenario {
     seed: u64,
 }
 
-/// The observations of a run: the packets (time in seconds, sender number, destination port,
-/// payload) and the sampled lists.
+/// The observations of a run: the captured packets and the sampled list sizes.
 pub(super) struct Recording {
     packets: Vec<Packet>,
-    lists: Vec<(String, Vec<(f64, f64)>)>,
+    series: Vec<Series>,
 }
 
-type Packet = (f64, u8, u16, Vec<u8>);
+struct Packet {
+    /// Seconds since the start.
+    time: f64,
+    /// The number of the sending host.
+    from: u8,
+    /// The destination port.
+    port: u16,
+    payload: Vec<u8>,
+}
 
 struct Tap(Rc<RefCell<Vec<Packet>>>);
 
 impl Capture for Tap {
     fn frame(&mut self, frame: &Frame<'_>) {
-        let (time, from) =
-            (frame.time.as_secs_f64(), frame.header.source.ip().octets()[3] - FIRST_ADDRESS);
+        let (time, port) = (frame.time.as_secs_f64(), frame.header.destination.port());
+        let from = frame.header.source.ip().octets()[3] - FIRST_ADDRESS;
         let mut packets = self.0.borrow_mut();
         // A packet that crosses the router is captured on both sides.
-        let is_routed = packets
-            .iter()
-            .rev()
-            .take_while(|seen| time - seen.0 < 0.1)
-            .any(|seen| seen.1 == from && seen.3 == frame.payload);
-        if !is_routed {
-            packets.push((time, from, frame.header.destination.port(), frame.payload.to_vec()));
+        let mut recent = packets.iter().rev().take_while(|it| time - it.time < 0.1);
+        if !recent.any(|it| it.from == from && it.payload == frame.payload) {
+            packets.push(Packet { time, from, port, payload: frame.payload.to_vec() });
         }
     }
 }
@@ -79,6 +83,7 @@ impl LabScenario {
         self
     }
 
+    /// Samples the size of the server list of host `n` every second.
     pub(super) fn watch(mut self, n: u8) -> LabScenario {
         self.text += &format!("[[probe]]\nname = 'list {n}'\nbrowse_list = 'h{n}'\nevery = '1s'\n");
         self
@@ -92,32 +97,26 @@ impl LabScenario {
         let options =
             RunOptions { seed: Some(self.seed), capture: Some(capture), ..RunOptions::default() };
         let series = winstorm_explore::run("laboratory", &plan, options).expect("a world").series;
-        Recording {
-            packets: packets.take(),
-            lists: series.into_iter().map(|line| (line.chart, line.points)).collect(),
-        }
+        Recording { packets: packets.take(), series }
     }
 }
 
 impl Recording {
-    /// Returns the time, sender and contents of each frame of this kind.
+    /// Returns the frames of this kind that host `n` (any host if 0) sent, each with its time.
     pub(super) fn frames(
         &self,
+        n: u8,
         kind: FrameKind,
-    ) -> impl Iterator<Item = (f64, u8, BrowseFrame<'_>)> {
-        let datagrams = self.packets.iter().filter(|seen| seen.2 == datagram::PORT);
-        datagrams
-            .filter_map(|seen| Some((seen.0, seen.1, peek_frame(&seen.3)?.1)))
-            .filter(move |seen| seen.2.kind() == kind)
+    ) -> impl Iterator<Item = (f64, BrowseFrame<'_>)> {
+        let own = self.packets.iter().filter(move |it| n == 0 || it.from == n);
+        let datagrams = own.filter(|it| it.port == datagram::PORT);
+        let frames = datagrams.filter_map(|it| Some((it.time, peek_frame(&it.payload)?.1)));
+        frames.filter(move |(_, frame)| frame.kind() == kind)
     }
 
-    /// Returns the times, starting at `from`, at which host `n` (any host if 0) sent frames of this
-    /// kind.
+    /// Returns the times of the frames that `frames` returns, starting at `from`.
     pub(super) fn times(&self, n: u8, kind: FrameKind, from: f64) -> Vec<f64> {
-        self.frames(kind)
-            .filter(|seen| (n == 0 || seen.1 == n) && seen.0 >= from)
-            .map(|seen| seen.0)
-            .collect()
+        self.frames(n, kind).map(|(time, _)| time).filter(|&time| time >= from).collect()
     }
 
     /// Returns the first result of `times`, or infinity if there is none.
@@ -127,11 +126,8 @@ impl Recording {
 
     /// Returns the times at which host `n` sent a payload matching `fits` to `port`.
     pub(super) fn sent(&self, n: u8, port: u16, fits: impl Fn(&[u8]) -> bool) -> Vec<f64> {
-        self.packets
-            .iter()
-            .filter(|seen| (seen.1, seen.2) == (n, port) && fits(&seen.3))
-            .map(|seen| seen.0)
-            .collect()
+        let sent = self.packets.iter().filter(|it| (it.from, it.port) == (n, port));
+        sent.filter(|it| fits(&it.payload)).map(|it| it.time).collect()
     }
 
     /// Returns the times at which host `n` started fetching lists.
@@ -142,28 +138,20 @@ impl Recording {
     /// Returns the first time, starting at `from`, at which the size of host `n`'s sampled list was
     /// within `servers`. A host without a list has size 0.
     pub(super) fn lists(&self, n: u8, servers: impl std::ops::RangeBounds<u32>, from: f64) -> f64 {
-        let points = &self
-            .lists
-            .iter()
-            .find(|list| list.0 == format!("probe-list {n}"))
-            .expect("it is watched")
-            .1;
-        points
-            .iter()
-            .find(|point| point.0 >= from && servers.contains(&(point.1 as u32)))
-            .map_or(f64::INFINITY, |point| point.0)
+        let chart = format!("probe-list {n}");
+        let series = self.series.iter().find(|it| it.chart == chart).expect("the host is watched");
+        let mut points = series.points.iter().filter(|(time, _)| *time >= from);
+        let found = points.find(|(_, size)| servers.contains(&(*size as u32)));
+        found.map_or(f64::INFINITY, |(time, _)| *time)
     }
 }
 
-/// Returns the time at index `place`, or infinity if the event never happened.
-pub(super) fn nth(times: &[f64], place: usize) -> f64 {
-    times.get(place).copied().unwrap_or(f64::INFINITY)
+/// Returns the time at index `index`, or infinity if the event never happened.
+pub(super) fn nth(times: &[f64], index: usize) -> f64 {
+    times.get(index).copied().unwrap_or(f64::INFINITY)
 }
 
 /// Returns the first time of each burst. Bursts are separated by more than `silence` seconds.
 pub(super) fn bursts(times: Vec<f64>, silence: f64) -> Vec<f64> {
-    (0..times.len())
-        .filter(|&i| i == 0 || times[i] - times[i - 1] > silence)
-        .map(|i| times[i])
-        .collect()
+    times.chunk_by(|a, b| b - a <= silence).map(|burst| burst[0]).collect()
 }
