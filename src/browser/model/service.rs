@@ -222,7 +222,7 @@ impl BrowserService {
     /// Emits the status of an adapter's browser if it has changed, followed by its current server
     /// list.
     fn emit_status(&mut self, adapter: u8, cx: &mut HostContext<'_>) {
-        let Some(machine) = &self.machine else { return };
+        let machine = self.machine.as_ref().expect("only a running browser has a status");
         let BoundAdapter { at: (interface, subnet, _), status: reported, .. } =
             &mut self.adapters[usize::from(adapter)];
         let (config, scope) = (machine.config(), machine.scope().clone());

@@ -154,8 +154,7 @@ impl NameSearch {
             NameSource::Netbios => self.ask_netbios(LookupSources::All, cx),
             NameSource::Wins => self.ask_netbios(LookupSources::Servers, cx),
             NameSource::Broadcast => self.ask_netbios(LookupSources::Broadcast, cx),
-            // The profile has already expanded `Sockets` into its stages.
-            NameSource::Sockets => {}
+            NameSource::Sockets => unreachable!("the profile expands `Sockets` into its stages"),
         }
     }
 

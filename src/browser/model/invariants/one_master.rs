@@ -90,7 +90,7 @@ impl RivalMasters {
         from: Option<InterfaceId>,
         plan: &Plan,
     ) {
-        let Some(own) = self.masters.get(&id) else { return };
+        let own = &self.masters[&id];
         let is_rival = |status: &BrowserStatus| {
             Some(status.interface) == from && status.electorate == own.electorate
         };

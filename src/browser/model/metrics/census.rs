@@ -79,6 +79,11 @@ impl BrowserCensus {
         self.statuses.get(&id).map(|(status, _)| status)
     }
 
+    /// Returns the electorate of a browser that has reported its status.
+    pub(super) fn electorate_of(&self, id: BrowserId) -> Electorate {
+        self.status_of(id).expect("a browser reports its status first").electorate.clone()
+    }
+
     pub(super) fn electorate_mut(&mut self, electorate: &Electorate) -> &mut ElectorateState {
         let index = self.electorate_index(electorate);
         &mut self.electorates[index]
@@ -87,9 +92,7 @@ impl BrowserCensus {
     /// Records a browser's new status, or that the browser is gone if `new` is `None`. A browser
     /// that moves to another electorate (subnet and workgroup) must first be reported as gone.
     pub(super) fn on_status(&mut self, at: SimTime, id: BrowserId, new: Option<&BrowserStatus>) {
-        let Some(there) = new.or(self.status_of(id)).map(|status| status.electorate.clone()) else {
-            return;
-        };
+        let there = new.map_or_else(|| self.electorate_of(id), |status| status.electorate.clone());
         let index = self.electorate_index(&there);
         let old = self.statuses.remove(&id).map(|(status, _)| status);
         self.statuses.extend(new.map(|status| (id, (status.clone(), index))));

@@ -166,7 +166,7 @@ impl BrowserCollector {
                 return text;
             }
             EventKind::Election(group, cause) => {
-                let own = self.census.status_of(id)?.electorate.clone();
+                let own = self.census.electorate_of(id);
                 let electorate = self.census.electorate_mut(&Electorate { group, ..own });
                 if electorate.mastership.record_election_activity(at) {
                     *self.elections.entry(keyword_of(cause)).or_default() += 1;
@@ -179,12 +179,12 @@ impl BrowserCollector {
                 let sent = self.sent.entry(kind).or_default();
                 *sent = (sent.0 + 1, sent.1 + bytes as u64);
                 if kind == FrameKind::RequestElection {
-                    let own = self.census.status_of(id)?.electorate.clone();
+                    let own = self.census.electorate_of(id);
                     self.census.electorate_mut(&own).mastership.record_election_activity(at);
                 }
             }
             EventKind::NoDomainMaster => {
-                let own = self.census.status_of(id)?.electorate.clone();
+                let own = self.census.electorate_of(id);
                 let is_first = self.census.electorate_mut(&own).spans_subnets
                     && self.failing.insert((id, own.group));
                 return is_first.then(|| {
