@@ -16,9 +16,11 @@ pub struct NbtInstall {
     pub identity: Identity,
     /// The host's name servers, primary first.
     pub servers: Arc<[Ipv4Addr]>,
-    /// The configuration and the name servers that would apply if the registry were empty. When a
-    /// registry value is deleted, its setting reverts to the value given here.
-    pub plain: (Arc<NbtConfig>, Arc<[Ipv4Addr]>),
+    /// The configuration that would apply if the registry were empty. When a registry value is
+    /// deleted, its setting reverts to the value given here.
+    pub plain_config: Arc<NbtConfig>,
+    /// The name servers that would apply if the registry were empty.
+    pub plain_servers: Arc<[Ipv4Addr]>,
 }
 
 /// The WINS service as installed on a host.

@@ -48,7 +48,7 @@ const LOOPBACK_PORT: u16 = 0;
 const NO_ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
 
 /// The side effects of the NetBT client and the WINS server. Methods are called in the order in
-/// which the effects occur.
+/// which the effects occur. An environment without a WINS server needs only the required methods.
 pub trait Effects {
     /// Returns reusable output buffers, which are empty between inputs.
     fn scratch(&mut self) -> &mut Scratch;
@@ -56,21 +56,27 @@ pub trait Effects {
     fn send(&mut self, to: SocketAddrV4, bytes: &[u8]);
     /// Handles an output of the NetBT client. Packets addressed to the host's own WINS server are
     /// delivered internally and are not passed to this method.
-    fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>);
+    ///
+    /// The default implementation sends unicast datagrams and ignores all other outputs.
+    fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>) {
+        if let NbtOutput::Send { to, bytes } = *output {
+            self.send(to, out.bytes(bytes));
+        }
+    }
     /// Opens a stream to `to`.
-    fn connect(&mut self, stream: StreamId, to: SocketAddrV4);
+    fn connect(&mut self, _stream: StreamId, _to: SocketAddrV4) {}
     /// Sends bytes on a stream.
-    fn stream_send(&mut self, stream: StreamId, bytes: &[u8]);
+    fn stream_send(&mut self, _stream: StreamId, _bytes: &[u8]) {}
     /// Closes a stream.
-    fn stream_close(&mut self, stream: StreamId);
+    fn stream_close(&mut self, _stream: StreamId) {}
     /// Adds a database change to the next commit. If the change affects the state of a record,
-    /// `turned` gives the old and the new state.
-    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, turned: Option<RecordTransition>);
+    /// the last argument gives the old and the new state.
+    fn store(&mut self, _op: &StoreOp, _out: &Outbox<WinsOutput>, _: Option<RecordTransition>) {}
     /// Receives an operation that would undo the database change in the next call to `store`.
     /// Called only if the server is configured to emit undo operations.
     fn undo(&mut self, _op: &StoreOp, _out: &Outbox<WinsOutput>) {}
     /// Reports an observation for counting or logging.
-    fn observe(&mut self, observation: &Observation);
+    fn observe(&mut self, _observation: &Observation) {}
     /// Multicasts the server's announcement from port 42, so that other WINS servers can discover
     /// it. An environment without multicast can ignore this call.
     fn multicast(&mut self, _to: SocketAddrV4, _ttl: u8, _bytes: &[u8]) {}
@@ -107,6 +113,7 @@ pub struct Scratch {
 /// A buffer of responses that are held back until the same database commit completes.
 #[derive(Debug, Default)]
 struct HeldAnswers {
+    /// The destination of each response, and the offset in `bytes` at which the response ends.
     answers: Vec<(SocketAddrV4, usize)>,
     bytes: Vec<u8>,
 }
@@ -210,7 +217,7 @@ impl NameHost {
         self.server.as_deref().is_some_and(dirty)
     }
 
-    /// Whether a commit is under way.
+    /// Returns whether a commit is in progress.
     pub fn is_committing(&self) -> bool {
         self.server.as_ref().is_some_and(|server| server.in_flight.is_some())
     }
@@ -219,6 +226,13 @@ impl NameHost {
     pub fn answers_waiting(&self) -> usize {
         let waiting = |s: &HostedWins| s.waiting.answers.len() + s.gathering.answers.len();
         self.server.as_deref().map_or(0, waiting)
+    }
+
+    /// Returns the server, for callers that have already checked that it is installed. No input
+    /// removes the server.
+    #[inline]
+    fn server_mut(&mut self) -> &mut HostedWins {
+        self.server.as_mut().expect("the server stays installed while an input is handled")
     }
 
     /// Returns the earliest deadline of the two state machines.
@@ -247,7 +261,7 @@ impl NameHost {
         fx: &mut impl Effects,
     ) -> Option<CpuWork> {
         let for_netbt = || NbtInput::Datagram { from, broadcast: false, bytes };
-        let Some(server) = &self.server else {
+        let Some(server) = &mut self.server else {
             self.handle_netbt(for_netbt(), now, fx);
             return None;
         };
@@ -280,7 +294,7 @@ impl NameHost {
             Addressee::Claim(work, held) => {
                 if let Some(refusal) = refusal(bytes, held, server.address) {
                     fx.host_defended();
-                    self.send_to_network(from, &refusal, fx);
+                    server.send(from, &refusal, fx);
                     return None;
                 }
                 work
@@ -301,7 +315,7 @@ impl NameHost {
         now: Now,
         fx: &mut impl Effects,
     ) -> bool {
-        let Some(server) = &mut self.server else { return false };
+        let server = self.server_mut();
         let profile = &server.wins.core().profile;
         let queue_max = profile.registration_queue_max;
         let (queued, enters) = match server.gate.admit(profile, waiting) {
@@ -315,14 +329,12 @@ impl NameHost {
         // Nothing is stored for an early response, so it need not wait for a commit.
         server.waits = false;
         self.handle_wins(WinsInput::Overflow { from, bytes, queued }, now, fx);
-        if let Some(server) = &mut self.server {
-            server.waits = true;
-        }
+        self.server_mut().waits = true;
         enters
     }
 
-    /// Processes a request that [`NameHost::on_datagram`] deferred, now that the processor has time for
-    /// it.
+    /// Processes a request that [`NameHost::on_datagram`] deferred, now that the processor has time
+    /// for it.
     pub fn serve(&mut self, from: SocketAddrV4, bytes: &[u8], now: Now, fx: &mut impl Effects) {
         self.handle_wins(WinsInput::Datagram { from, bytes }, now, fx);
     }
@@ -374,6 +386,7 @@ impl NameHost {
     /// contain every change stored so far.
     pub fn made_durable(&mut self, next: bool, now: Now, fx: &mut impl Effects) {
         let Some(server) = &mut self.server else { return };
+        // A damaged recording can report the end of a commit that never began.
         let Some(ticket) = server.in_flight.take() else { return };
         server.durable = ticket;
         let mut held = std::mem::replace(&mut server.waiting, std::mem::take(&mut server.spare));
@@ -381,16 +394,14 @@ impl NameHost {
             self.commit();
         }
         self.handle_wins(WinsInput::Durable { ticket }, now, fx);
+        let server = self.server_mut();
         let mut start = 0;
-        for &(to, end) in &held.answers {
-            self.deliver(to, &held.bytes[start..end], fx);
+        for (to, end) in held.answers.drain(..) {
+            server.deliver(to, &held.bytes[start..end], fx);
             start = end;
         }
-        held.answers.clear();
         held.bytes.clear();
-        if let Some(server) = &mut self.server {
-            server.spare = held;
-        }
+        server.spare = held;
         self.drain_loopback(now, fx);
     }
 }
@@ -442,15 +453,15 @@ impl NameHost {
     }
 
     fn wins_outputs(&mut self, out: Box<Outbox<WinsOutput>>, fx: &mut impl Effects) {
+        let server = self.server_mut();
         for (i, item) in out.items.iter().enumerate() {
-            let Some(server) = &mut self.server else { break };
             match *item {
                 WinsOutput::Send { to, bytes, after_commit } => {
                     let bytes = out.bytes(bytes);
                     if after_commit && server.waits && server.submitted > server.durable {
                         server.hold(to, bytes);
                     } else {
-                        self.deliver(to, bytes, fx);
+                        server.deliver(to, bytes, fx);
                     }
                 }
                 WinsOutput::Multicast { to, ttl, bytes } => fx.multicast(to, ttl, out.bytes(bytes)),
@@ -459,13 +470,13 @@ impl NameHost {
                 WinsOutput::Store(ref op) => {
                     server.submitted += 1;
                     server.fold_store(op, &out);
-                    let turned = match out.items.get(i + 1) {
+                    let transition = match out.items.get(i + 1) {
                         Some(WinsOutput::Observe(Observation::State { before, after, .. })) => {
                             Some(RecordTransition { before: *before, after: *after })
                         }
                         _ => None,
                     };
-                    fx.store(op, &out, turned);
+                    fx.store(op, &out, transition);
                 }
                 WinsOutput::Undo(ref op) => fx.undo(op, &out),
                 WinsOutput::Observe(ref observation) => fx.observe(observation),
@@ -487,22 +498,6 @@ impl NameHost {
         fx.scratch().wins.put_back(out);
     }
 
-    /// Delivers a datagram of the server, either to the host's own NetBT or to the network.
-    fn deliver(&mut self, to: SocketAddrV4, bytes: &[u8], fx: &mut impl Effects) {
-        let Some(server) = &mut self.server else { return };
-        if *to.ip() == server.address && (to.port() == LOOPBACK_PORT || is_request(bytes)) {
-            return server.loopback.push(LoopbackPacket::ToHost(bytes.to_vec()));
-        }
-        self.send_to_network(to, bytes, fx);
-    }
-
-    fn send_to_network(&mut self, to: SocketAddrV4, bytes: &[u8], fx: &mut impl Effects) {
-        if let Some(server) = &mut self.server {
-            server.fold(0, 0, to, bytes);
-        }
-        fx.send(to, bytes);
-    }
-
     /// Delivers packets between the host and its own server until none is left.
     #[inline]
     fn drain_loopback(&mut self, now: Now, fx: &mut impl Effects) {
@@ -510,16 +505,16 @@ impl NameHost {
             && !server.loopback.is_empty()
         {
             let address = server.address;
-            for text in std::mem::take(&mut server.loopback) {
-                match text {
+            for packet in std::mem::take(&mut server.loopback) {
+                match packet {
                     LoopbackPacket::ToServer(bytes) => {
                         let from = SocketAddrV4::new(address, LOOPBACK_PORT);
                         self.step_wins(WinsInput::Datagram { from, bytes: &bytes }, now, fx);
                     }
                     LoopbackPacket::ToHost(bytes) => {
                         let from = SocketAddrV4::new(address, PORT);
-                        let text = NbtInput::Datagram { from, broadcast: false, bytes: &bytes };
-                        self.step_netbt(text, now, fx);
+                        let input = NbtInput::Datagram { from, broadcast: false, bytes: &bytes };
+                        self.step_netbt(input, now, fx);
                     }
                 }
             }
@@ -528,25 +523,40 @@ impl NameHost {
 }
 
 impl HostedWins {
+    /// Delivers a datagram of the server, either to the host's own NetBT or to the network.
+    fn deliver(&mut self, to: SocketAddrV4, bytes: &[u8], fx: &mut impl Effects) {
+        if *to.ip() == self.address && (to.port() == LOOPBACK_PORT || is_request(bytes)) {
+            return self.loopback.push(LoopbackPacket::ToHost(bytes.to_vec()));
+        }
+        self.send(to, bytes, fx);
+    }
+
+    fn send(&mut self, to: SocketAddrV4, bytes: &[u8], fx: &mut impl Effects) {
+        self.fold(0, 0, to, bytes);
+        fx.send(to, bytes);
+    }
+
     /// Holds a response until all operations submitted so far are durable.
     fn hold(&mut self, to: SocketAddrV4, bytes: &[u8]) {
-        let taken = self.in_flight.is_some_and(|ticket| self.submitted <= ticket);
-        let held = if taken { &mut self.waiting } else { &mut self.gathering };
+        let is_in_flight = self.in_flight.is_some_and(|ticket| self.submitted <= ticket);
+        let held = if is_in_flight { &mut self.waiting } else { &mut self.gathering };
         held.bytes.extend_from_slice(bytes);
         held.answers.push((to, held.bytes.len()));
     }
 
+    /// Adds an output to the digest, if one is kept. `kind` distinguishes the kinds of output, and
+    /// `number` is a stream ID or an owner.
     #[inline]
-    fn fold(&mut self, what: u64, number: u64, to: SocketAddrV4, bytes: &[u8]) {
+    fn fold(&mut self, kind: u64, number: u64, to: SocketAddrV4, bytes: &[u8]) {
         if let Some(digest) = &mut self.digest {
-            digest.fold(what << 32 | number);
+            digest.fold(kind << 32 | number);
             digest.fold(u64::from(to.ip().to_bits()) << 16 | u64::from(to.port()));
             digest.fold_bytes(bytes);
         }
     }
 
     fn fold_store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
-        let (what, owner, bytes): (u64, u32, &[u8]) = match *op {
+        let (kind, owner, bytes): (u64, u32, &[u8]) = match *op {
             StoreOp::Put { record } => (4, 0, out.bytes(record)),
             StoreOp::Delete { key } => (5, 0, out.bytes(key)),
             StoreOp::OwnerMaximum { owner, version } => {
@@ -555,7 +565,7 @@ impl HostedWins {
             StoreOp::ForgetOwner { owner } => (7, owner.0.into(), &[]),
             StoreOp::ReserveVersions { upto } => (8, 0, &upto.0.to_be_bytes()),
         };
-        self.fold(what, owner.into(), NO_ADDRESS, bytes);
+        self.fold(kind, owner.into(), NO_ADDRESS, bytes);
     }
 }
 

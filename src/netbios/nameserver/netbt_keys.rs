@@ -105,7 +105,7 @@ pub(crate) struct NetBtKeys {
 
 impl NetBtKeys {
     pub(super) fn read(registry: &Registry) -> NetBtKeys {
-        let key = KeyPath::parse(PARAMETERS).expect("a constant of this program");
+        let key = KeyPath::parse(PARAMETERS).expect("the path is valid");
         let number = |name: &&'static str| Some((*name, registry.get(&key, name)?.as_dword()?));
         let numbers = Names::NAMES.iter().filter_map(number).collect();
         let NetBtSettings { servers, scope, .. } = NetBtSettings::read(registry).settings;
@@ -122,7 +122,7 @@ impl NetBtKeys {
         now: &NetBtKeys,
         install: &NbtInstall,
     ) -> (Arc<NbtConfig>, Arc<[Ipv4Addr]>) {
-        let NbtInstall { config, servers, plain: (plain, plain_servers), .. } = install;
+        let NbtInstall { config, servers, plain_config: plain, plain_servers, .. } = install;
         if self == now {
             return (Arc::clone(config), Arc::clone(servers));
         }
@@ -186,12 +186,13 @@ mod tests {
             identity: Identity::new("DESK", "LAB", Role::Workstation, Default::default())
                 .expect("names"),
             servers: Arc::new([SERVERS[1]]),
-            plain: (config(plain, node_type), Arc::new([])),
+            plain_config: config(plain, node_type),
+            plain_servers: Arc::new([]),
         }
     }
 
     #[test]
-    fn what_is_deleted_is_as_if_it_had_never_been_there() {
+    fn deleted_values_revert_to_their_defaults() {
         let was =
             [(Names::SERVER_TIMEOUT, 10_000), (Names::BROADCAST_TRIES, 9), (Names::NODE_TYPE, 2)];
         let was = keys(&was, &SERVERS[1..]);
@@ -199,7 +200,7 @@ mod tests {
         let (config, servers) = was.startup_config(&was, &install);
         assert!(Arc::ptr_eq(&config, &install.config) && Arc::ptr_eq(&servers, &install.servers));
         let (config, servers) = was.startup_config(&keys(&[], &[]), &install);
-        assert_eq!((&config, &servers), (&install.plain.0, &install.plain.1));
+        assert_eq!((&config, &servers), (&install.plain_config, &install.plain_servers));
         // Remaining values still apply, and so do scenario keys.
         let (config, servers) =
             was.startup_config(&keys(&was.numbers[..1], &SERVERS), &installed(None));
@@ -210,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn the_node_type_of_a_dhcp_server_counts_where_the_other_is_missing() {
+    fn the_dhcp_node_type_applies_only_if_none_is_set() {
         let (own, dhcp) = ((Names::NODE_TYPE, 2), (Names::DHCP_NODE_TYPE, 8));
         let install = installed(None);
         let kind = |was: &[_], now: &[_]| {

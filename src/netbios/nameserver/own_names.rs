@@ -50,19 +50,18 @@ impl Addressee {
         let work = match flags.opcode() {
             _ if flags.is_response() => return Addressee::Answer,
             Opcode::Query if asks_status(bytes) => return Addressee::Host,
-            Opcode::Query | Opcode::Wack | Opcode::Unknown(_) => {
-                return Addressee::Server(CpuWork::Query);
-            }
             Opcode::Release => CpuWork::Release,
             Opcode::Registration
             | Opcode::MultihomedRegistration
             | Opcode::Refresh
             | Opcode::RefreshAlternate => CpuWork::Registration,
+            _ => return Addressee::Server(CpuWork::Query),
         };
         let name = peek_name(bytes);
         let held = host.and_then(|host| host.owned_names().find(|own| Some(own.name) == name));
         let held = held.filter(|own| matches!(own.state, NameState::Registered { .. }));
-        let held = held.filter(|_| host.is_some_and(|host| is_in(&host.config().scope, bytes)));
+        let held =
+            held.filter(|_| host.is_some_and(|host| is_in_scope(&host.config().scope, bytes)));
         held.map_or(Addressee::Server(work), |held| Addressee::Claim(work, held))
     }
 }
@@ -79,15 +78,12 @@ fn question(bytes: &[u8]) -> Option<Question> {
 
 fn asks_status(bytes: &[u8]) -> bool {
     match lacks_scope(bytes) {
-        true => {
-            bytes.get(QUESTION_TYPE_OFFSET..QUESTION_TYPE_OFFSET + 2)
-                == Some(&TYPE_NBSTAT.to_be_bytes())
-        }
+        true => bytes[QUESTION_TYPE_OFFSET..].starts_with(&TYPE_NBSTAT.to_be_bytes()),
         false => question(bytes).is_some_and(|question| question.rr_type == TYPE_NBSTAT),
     }
 }
 
-fn is_in(scope: &ScopeId, bytes: &[u8]) -> bool {
+fn is_in_scope(scope: &ScopeId, bytes: &[u8]) -> bool {
     match scope.is_none() {
         true => lacks_scope(bytes),
         false => question(bytes).is_some_and(|question| question.scope == *scope),
@@ -104,7 +100,7 @@ pub(super) fn refusal(bytes: &[u8], held: OwnedName, own: Ipv4Addr) -> Option<Ve
         return None;
     }
     let is_group = held.kind == NameUse::Group;
-    // Every host in the domain sends these, so leave the decoding to the server.
+    // Every host in the domain sends group claims, so avoid decoding them twice.
     if is_group && bytes.len() == CLAIM_LEN && peek_is_group_claim(bytes) {
         return None;
     }

@@ -6,9 +6,10 @@
 //! with [`apply_registry`].
 
 use crate::wins::{
-    BackupSettings, MulticastSettings, Partner, PullPartner as Pull, PushPartner as Push,
-    ReplicationScope, WinsConfig,
+    MulticastSettings, Partner, PullPartner as Pull, PushPartner as Push, ReplicationScope,
+    WinsConfig,
 };
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 use winstorm_registry::services::wins::{
@@ -118,34 +119,34 @@ pub(super) fn write_setup_values(
     config: &WinsConfig,
 ) -> Result<(), RegistryError> {
     let (written, all) = (settings_of(config), all_settings_of(config));
-    let there = WinsSettings::read(registry);
+    let existing = WinsSettings::read(registry);
     // Preserve invalid values: they are harmless, and they are what the scenario's file contains.
     let value_of = |diagnostic: ParameterDiagnostic| {
         let value = registry.get(&diagnostic.path, &diagnostic.name)?.clone();
         Some((diagnostic.path, diagnostic.name, value))
     };
-    let unusable: Vec<_> = there.diagnostics.into_iter().filter_map(value_of).collect();
-    let there = there.settings;
-    let check = there.consistency_check.map(|there| match all.consistency_check {
-        Some(ours) => ours.only(&there).or(there),
-        None => there,
+    let unusable: Vec<_> = existing.diagnostics.into_iter().filter_map(value_of).collect();
+    let existing = existing.settings;
+    let check = existing.consistency_check.map(|existing| match all.consistency_check {
+        Some(ours) => ours.only(&existing).or(existing),
+        None => existing,
     });
     let mut settings = WinsSettings {
         parameters: (written.parameters)
-            .or(all.parameters.only(&there.parameters))
-            .or(there.parameters),
+            .or(all.parameters.only(&existing.parameters))
+            .or(existing.parameters),
         consistency_check: check,
-        partners: all.partners.only(&there.partners).or(there.partners),
-        pull: all.pull.only(&there.pull).or(there.pull),
-        ..there
+        partners: all.partners.only(&existing.partners).or(existing.partners),
+        pull: all.pull.only(&existing.pull).or(existing.pull),
+        ..existing
     };
     for (address, ours) in written.pull_from {
-        let there = settings.pull_from.remove(&address).unwrap_or_default();
-        settings.pull_from.insert(address, ours.or(there));
+        let existing = settings.pull_from.remove(&address).unwrap_or_default();
+        settings.pull_from.insert(address, ours.or(existing));
     }
     for (address, ours) in written.push_to {
-        let there = settings.push_to.remove(&address).unwrap_or_default();
-        settings.push_to.insert(address, ours.or(there));
+        let existing = settings.push_to.remove(&address).unwrap_or_default();
+        settings.push_to.insert(address, ours.or(existing));
     }
     settings.write(registry)?;
     unusable.into_iter().try_for_each(|(path, name, value)| registry.set(&path, &name, value))
@@ -176,9 +177,7 @@ fn apply_parameters(config: &mut WinsConfig, was: &WinsParameters, is: &WinsPara
         (was.tombstone_timeout, is.tombstone_timeout, &mut profile.extinction_timeout),
         (was.verify_interval, is.verify_interval, &mut profile.verification_interval),
     ] {
-        if let Some(seconds) = changed(&was, &is) {
-            *into = time(seconds);
-        }
+        *into = changed(&was, &is).map_or(*into, time);
     }
     let only_configured = &mut profile.only_configured_partners;
     for (was, is, into) in [
@@ -192,9 +191,7 @@ fn apply_parameters(config: &mut WinsConfig, was: &WinsParameters, is: &WinsPara
         (was.prepend_1b_to_1c, is.prepend_1b_to_1c, &mut profile.prepend_1b),
         (was.randomize_1c_list, is.randomize_1c_list, &mut profile.randomize_1c),
     ] {
-        if let Some(yes) = changed(&was, &is) {
-            *into = yes;
-        }
+        *into = changed(&was, &is).unwrap_or(*into);
     }
     if let Some(size) = changed(&was.burst_queue_size, &is.burst_queue_size) {
         profile.burst_queue_size = size;
@@ -209,9 +206,8 @@ fn apply_parameters(config: &mut WinsConfig, was: &WinsParameters, is: &WinsPara
         profile.version_start = start.into();
     }
     // A backup path is both necessary and sufficient to enable backups (Q167806).
-    match (&is.backup_path, profile.backup) {
-        (Some(path), None) if !path.is_empty() => profile.backup = Some(BackupSettings::default()),
-        _ => {}
+    if is.backup_path.as_ref().is_some_and(|path| !path.is_empty()) {
+        profile.backup.get_or_insert_default();
     }
     if let (Some(at_stop), Some(backup)) =
         (changed(&was.backup_on_termination, &is.backup_on_termination), &mut profile.backup)
@@ -261,30 +257,27 @@ fn apply_rules(config: &mut WinsConfig, was: &WinsSettings, is: &WinsSettings) {
 /// Returns the replication partners listed in the registry. If the registry lacks a setting for a
 /// partner, it is taken from the same partner in `installed`, or failing that from the defaults.
 fn partners(settings: &WinsSettings, installed: &[Partner]) -> Vec<Partner> {
-    let mut all: Vec<Ipv4Addr> =
-        settings.pull_from.keys().chain(settings.push_to.keys()).copied().collect();
-    all.sort_unstable();
-    all.dedup();
+    let all = BTreeSet::from_iter(settings.pull_from.keys().chain(settings.push_to.keys()));
     let kind = |own: Option<u32>, all: Option<u32>| own.or(all).unwrap_or(0);
-    let partner = |address: Ipv4Addr| {
+    let partner = |&address: &Ipv4Addr| {
         let old = installed.iter().find(|partner| partner.address == address);
         let (pull, push) = (settings.pull_from.get(&address), settings.push_to.get(&address));
         let pulled = pull.map_or(0, |p| kind(p.replication_type, settings.pull.replication_type));
         let pushed = push.map_or(0, |p| kind(p.replication_type, settings.push.replication_type));
-        let starts = settings.pull.init_time_replication.unwrap_or(true);
-        let tells = settings.push.init_time_replication.unwrap_or(false);
+        let pulls_at_start = settings.pull.init_time_replication.unwrap_or(true);
+        let pushes_at_start = settings.push.init_time_replication.unwrap_or(false);
         let on_change = old.and_then(|old| old.push.as_ref()).is_some_and(|p| p.on_address_change);
         Partner {
             address,
             pull: pull.map(|pull| Pull {
                 interval: pull.time_interval.filter(|&seconds| seconds > 0).map(time),
                 first_at: pull.start_time.map(|at| time(at.seconds())),
-                at_start: pull.init_time_replication.unwrap_or(starts),
+                at_start: pull.init_time_replication.unwrap_or(pulls_at_start),
                 members_first: pull.member_precedence == Some(1),
             }),
             push: push.map(|push| Push {
                 update_count: push.update_count,
-                at_start: push.init_time_replication.unwrap_or(tells),
+                at_start: push.init_time_replication.unwrap_or(pushes_at_start),
                 on_address_change: settings.push.on_address_change.unwrap_or(on_change),
                 only_dynamic: push.only_dynamic_records.unwrap_or(false),
             }),
@@ -302,7 +295,6 @@ fn partners(settings: &WinsSettings, installed: &[Partner]) -> Vec<Partner> {
 mod tests {
     use super::*;
     use crate::wins::{WinsProfile, WinsVersion};
-    use winstorm_registry::Registry;
 
     fn config() -> WinsConfig {
         let mut both = Partner::both_ways(Ipv4Addr::new(10, 0, 0, 9), SimDuration::from_mins(30));
@@ -314,18 +306,22 @@ mod tests {
         }
     }
 
+    /// Returns `config` with the settings in `registry` applied.
+    fn applied(mut config: WinsConfig, registry: &Registry) -> WinsConfig {
+        apply_registry(&mut config, &WinsSettings::read(registry).settings);
+        config
+    }
+
     #[test]
     fn unchanged_values_stay_as_installed_and_changed_values_apply() {
         let (mut registry, installed) = (Registry::with_hives(), config());
         let mut settings = settings_of(&installed);
         settings.write(&mut registry).expect("room for it");
-        let mut read = config();
-        apply_registry(&mut read, &WinsSettings::read(&registry).settings);
-        assert_eq!(read, installed);
+        assert_eq!(applied(config(), &registry), installed);
         settings.parameters.refresh_interval = Some(3600);
         settings.pull_from.clear();
         settings.write(&mut registry).expect("room for it");
-        apply_registry(&mut read, &WinsSettings::read(&registry).settings);
+        let read = applied(config(), &registry);
         assert_eq!(read.profile.renewal_interval, SimDuration::from_hours(1));
         assert_eq!(read.profile.extinction_interval, installed.profile.extinction_interval);
         assert!(read.partners[0].pull.is_none() && read.partners[0].push.is_some());
@@ -342,8 +338,7 @@ mod tests {
         let mut registry = Registry::with_hives();
         registry.import(text).expect("a text");
         let before = registry.clone();
-        let mut read = config();
-        apply_registry(&mut read, &WinsSettings::read(&registry).settings);
+        let read = applied(config(), &registry);
         let profile = &read.profile;
         assert_eq!(profile.renewal_interval, config().profile.renewal_interval);
         assert_eq!((profile.burst_queue_size, profile.backup.is_some()), (0x64, true));
@@ -357,17 +352,13 @@ mod tests {
         }
         assert!(registry.get(&key, "VerifyInterval").is_some());
         // Nothing has changed since.
-        let mut again = read.clone();
-        apply_registry(&mut again, &WinsSettings::read(&registry).settings);
-        assert_eq!(again, read);
+        assert_eq!(applied(read.clone(), &registry), read);
         // A new service gets the same configuration from the registry alone, and deleted values
         // revert to their defaults.
-        let mut anew = WinsConfig { profile: config().profile, ..read.clone() };
-        apply_registry(&mut anew, &WinsSettings::read(&registry).settings);
-        assert_eq!(anew, read);
+        let fresh = WinsConfig { profile: config().profile, ..read.clone() };
+        assert_eq!(applied(fresh.clone(), &registry), read);
         registry.delete_tree(&key).expect("it is there");
-        let mut anew = WinsConfig { profile: config().profile, ..read.clone() };
-        apply_registry(&mut anew, &WinsSettings::read(&registry).settings);
+        let anew = applied(fresh, &registry);
         assert_eq!((anew.profile.burst_queue_size, anew.profile.backup), (500, None));
     }
 }

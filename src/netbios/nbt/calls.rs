@@ -6,15 +6,15 @@ use super::identity::StartupName;
 use super::name_table::ALL_ADAPTERS;
 use super::pending::{CallerClaim, StatusPurpose};
 use super::query::{Query, QueryOwner};
-use super::types::{NameState, NameUse, NbtOutput};
+use super::types::{NameState, NameUse, NbtOut};
 use std::net::Ipv4Addr;
-use winstorm_base::{Outbox, SimTime};
+use winstorm_base::SimTime;
 use winstorm_wire::name_calls::{NameCall, NameReply};
 use winstorm_wire::{NetbiosName, Suffix};
 
 impl NbtClient {
     /// Handles a call from another service.
-    pub(super) fn call(&mut self, call: NameCall, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn call(&mut self, call: NameCall, now: SimTime, out: &mut NbtOut) {
         match call {
             NameCall::Claim { name, group, adapter } => {
                 let kind = if group { NameUse::Group } else { NameUse::Unique };
@@ -26,9 +26,8 @@ impl NbtClient {
                 }
             }
             NameCall::Holds { name, adapter } => {
-                out.push(
-                    NameReply::Holds { name, held: self.holds_on(&name, Some(adapter)) }.into(),
-                );
+                let held = self.holds_on(&name, Some(adapter));
+                out.push(NameReply::Holds { name, held }.into());
             }
             NameCall::Resolve { request, name, adapter } => {
                 let query = Query::new(QueryOwner::Service(request), name, now);
@@ -59,15 +58,14 @@ impl NbtClient {
         wanted: StartupName,
         adapter: u8,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let name = wanted.name;
         if let Some(index) = self.find_on(&name, adapter)
             && self.names[index].state == NameState::Conflict
         {
             // The previous owner may have gone since the conflict, so try again.
-            self.set_state(index, NameState::Registering, out);
-            self.schedule_claim(index, now);
+            self.claim_anew(index, now, out);
         }
         if !self.forget_claim(name, adapter) {
             self.add_name(wanted, adapter_scope(&name, adapter), now, out);
@@ -75,33 +73,25 @@ impl NbtClient {
         let Some(index) = self.find_on(&name, adapter) else {
             return out.push(NameReply::Refused { name, adapter, by: self.address }.into());
         };
-        self.pending.get_or_insert_default().claims.push(CallerClaim {
-            name,
-            adapter,
-            notified: false,
-        });
+        let claim = CallerClaim { name, adapter, notified: false };
+        self.pending.get_or_insert_default().claims.push(claim);
         self.report_if_held(index, out);
     }
 
     /// Removes the calling service's claim to `name` on `adapter`. Returns whether the claim
     /// existed.
     fn forget_claim(&mut self, name: NetbiosName, adapter: u8) -> bool {
+        let Some(pending) = &mut self.pending else { return false };
         let is_it = |claim: &mut CallerClaim| (claim.name, claim.adapter) == (name, adapter);
-        self.pending
-            .as_mut()
-            .is_some_and(|pending| pending.claims.extract_if(.., is_it).count() > 0)
+        pending.claims.extract_if(.., is_it).count() > 0
     }
 
     /// If the local name at `index` is now held, sends `NameReply::Held` for each claim by another
     /// service that was waiting for it.
-    pub(super) fn report_if_held(&mut self, index: usize, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn report_if_held(&mut self, index: usize, out: &mut NbtOut) {
         let (Some(pending), held) = (&mut self.pending, &self.names[index]) else { return };
-        for claim in &mut pending.claims {
-            if !claim.notified
-                && claim.name == held.name
-                && held.is_on(claim.adapter)
-                && held.is_held()
-            {
+        for claim in pending.claims.iter_mut().filter(|claim| !claim.notified) {
+            if claim.name == held.name && held.is_on(claim.adapter) && held.is_held() {
                 claim.notified = true;
                 out.push(NameReply::Held { name: claim.name, adapter: claim.adapter }.into());
             }
@@ -111,12 +101,7 @@ impl NbtClient {
     /// Reports a refused name claim to the local services that requested it. `index` identifies the
     /// name in the name table, and `by` is the address of the host that refused. The name is
     /// removed from the table if no service uses it any longer.
-    pub(super) fn report_refused(
-        &mut self,
-        index: usize,
-        by: Ipv4Addr,
-        out: &mut Outbox<NbtOutput>,
-    ) {
+    pub(super) fn report_refused(&mut self, index: usize, by: Ipv4Addr, out: &mut NbtOut) {
         let (Some(pending), held) = (&mut self.pending, &self.names[index]) else { return };
         let is_lost =
             |claim: &mut CallerClaim| claim.name == held.name && held.is_on(claim.adapter);
@@ -133,12 +118,11 @@ impl NbtClient {
     }
 
     /// Reports the client's settings if a service has asked for them.
-    pub(super) fn report_settings(&self, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn report_settings(&self, out: &mut NbtOut) {
         if self.pending.as_ref().is_some_and(|pending| pending.wants_settings) {
             let (scope, node_type) = (self.config.scope.clone(), self.node_type());
-            out.push(
-                NameReply::Settings { scope, node_type, has_server: self.uses_servers() }.into(),
-            );
+            let has_server = self.uses_servers();
+            out.push(NameReply::Settings { scope, node_type, has_server }.into());
         }
     }
 }

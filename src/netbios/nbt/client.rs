@@ -7,12 +7,11 @@ use super::pending::PendingWork;
 use super::query::{Query, QueryOwner};
 use super::servers::{ServerChoice, nonzero_wait};
 use super::types::{
-    AnswerSource, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar,
-    Resolution,
+    AnswerSource, NameState, NameUse, NbtConfig, NbtInput, NbtOut, NbtOutput, OwnedName, Resolution,
 };
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, SimTime};
+use winstorm_base::{Machine, Now, SimTime};
 use winstorm_wire::name_service::{NamePacket, NodeType, PORT};
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -160,6 +159,11 @@ impl NbtClient {
         self.server_list().get(usize::from(self.choice.current)).copied()
     }
 
+    /// Returns the address of the configured server with this index.
+    pub(super) fn server_address(&self, server: u8) -> Ipv4Addr {
+        self.server_list()[usize::from(server)]
+    }
+
     /// Returns the client's first address.
     pub fn address(&self) -> Ipv4Addr {
         self.address
@@ -234,7 +238,7 @@ impl NbtClient {
     /// longest prefix with `neighbour`.
     pub(super) fn adapter_near(&self, neighbour: Ipv4Addr) -> u8 {
         let apart = |&position: &usize| self.address_at(position).to_bits() ^ neighbour.to_bits();
-        (0..=self.more_addresses.len()).min_by_key(apart).unwrap_or(0) as u8
+        (0..=self.more_addresses.len()).min_by_key(apart).expect("a host has an adapter") as u8
     }
 
     /// Returns how far `address` is from the nearest of the host's own addresses. The distance is
@@ -293,12 +297,7 @@ impl NbtClient {
         id
     }
 
-    pub(super) fn send(
-        &self,
-        to: Ipv4Addr,
-        out: &mut Outbox<NbtOutput>,
-        write: impl FnOnce(&mut Vec<u8>),
-    ) {
+    pub(super) fn send(&self, to: Ipv4Addr, out: &mut NbtOut, write: impl FnOnce(&mut Vec<u8>)) {
         self.reply(SocketAddrV4::new(to, PORT), out, write);
     }
 
@@ -307,23 +306,25 @@ impl NbtClient {
     pub(super) fn reply(
         &self,
         to: SocketAddrV4,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
         write: impl FnOnce(&mut Vec<u8>),
     ) {
         let bytes = out.write(write);
         out.push(NbtOutput::Send { to, bytes });
     }
 
+    /// Broadcasts a datagram on `adapter`, or on every adapter for `ALL_ADAPTERS`. `write` composes
+    /// the datagram for the address of each adapter.
     pub(super) fn broadcast(
         &self,
         adapter: u8,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
         write: impl Fn(Ipv4Addr, &mut Vec<u8>),
     ) {
         // Each adapter broadcasts on its own subnet, with its own address.
-        let speaks =
+        let is_selected =
             |&position: &usize| adapter == ALL_ADAPTERS || position == usize::from(adapter);
-        for position in (0..=self.more_addresses.len()).filter(speaks) {
+        for position in (0..=self.more_addresses.len()).filter(is_selected) {
             let from = self.address_at(position);
             let bytes = out.write(|buffer| write(from, buffer));
             out.push(NbtOutput::Broadcast { from, bytes });
@@ -336,12 +337,7 @@ impl NbtClient {
         more.copied().unwrap_or(self.address)
     }
 
-    pub(super) fn set_state(
-        &mut self,
-        index: usize,
-        state: NameState,
-        out: &mut Outbox<NbtOutput>,
-    ) {
+    pub(super) fn set_state(&mut self, index: usize, state: NameState, out: &mut NbtOut) {
         let held = &mut self.names[index];
         if held.state != state {
             held.state = state;
@@ -351,19 +347,18 @@ impl NbtClient {
     }
 
     /// Switches to `server`, unless it is already in use.
-    pub(super) fn use_server(&mut self, server: u8, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn use_server(&mut self, server: u8, now: SimTime, out: &mut NbtOut) {
         self.choice.down_until = SimTime::ZERO;
         let from = self.choice.current;
         if from == server {
             return;
         }
         self.choice.switch_to(server, self.config.profile.return_rule, now);
-        let list = self.server_list();
-        let (from, to) = (list[usize::from(from)], list[usize::from(server)]);
+        let (from, to) = (self.server_address(from), self.server_address(server));
         out.push(NbtOutput::ServerSwitched { from, to });
     }
 
-    fn boot(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn boot(&mut self, now: SimTime, out: &mut NbtOut) {
         if self.lifecycle != NbtLifecycle::Off {
             return;
         }
@@ -377,7 +372,7 @@ impl NbtClient {
         }
     }
 
-    fn shut_down(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn shut_down(&mut self, now: SimTime, out: &mut NbtOut) {
         if !self.is_running() {
             if self.lifecycle == NbtLifecycle::Off {
                 self.lifecycle = NbtLifecycle::Stopping;
@@ -404,7 +399,7 @@ impl NbtClient {
     fn release_where(
         &mut self,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
         applies: impl Fn(&LocalName) -> bool,
     ) {
         // Backwards, because a release that has nothing to send removes its name at once.
@@ -415,17 +410,17 @@ impl NbtClient {
         }
     }
 
+    /// Adds a user of a name, and starts claiming the name if it is new. Does nothing while the
+    /// client shuts down, or if the name table is full.
     pub(super) fn add_name(
         &mut self,
         startup: StartupName,
         adapter: u8,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
-        if matches!(self.lifecycle, NbtLifecycle::Stopping | NbtLifecycle::Stopped) {
-            return;
-        }
-        if self.server_name_lost && startup.name.suffix() == Suffix::SERVER {
+        let is_stopping = matches!(self.lifecycle, NbtLifecycle::Stopping | NbtLifecycle::Stopped);
+        if is_stopping || self.server_name_lost && startup.name.suffix() == Suffix::SERVER {
             return;
         }
         if let Some(index) = self.find_on(&startup.name, adapter) {
@@ -452,12 +447,13 @@ impl NbtClient {
         self.names.push(held);
     }
 
+    /// Removes a user of a name, and releases the name if that was its last user.
     pub(super) fn remove_name(
         &mut self,
         name: &NetbiosName,
         adapter: u8,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let Some(index) = self.find_on(name, adapter) else { return };
         let held = &mut self.names[index];
@@ -470,7 +466,7 @@ impl NbtClient {
     }
 
     /// Claims all names again under the current address, servers and configuration.
-    fn reclaim_all(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn reclaim_all(&mut self, now: SimTime, out: &mut NbtOut) {
         if !self.is_up() {
             return;
         }
@@ -480,14 +476,13 @@ impl NbtClient {
                 self.restart_release(index, now, out);
             } else {
                 // A name in conflict is tried again too (MS-NBTE 3.1.7).
-                self.set_state(index, NameState::Registering, out);
-                self.schedule_claim(index, now);
+                self.claim_anew(index, now, out);
             }
         }
         self.restart_queries(now, out);
     }
 
-    fn set_servers(&mut self, servers: &[Ipv4Addr], now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn set_servers(&mut self, servers: &[Ipv4Addr], now: SimTime, out: &mut NbtOut) {
         if *self.servers == *servers {
             return;
         }
@@ -497,15 +492,14 @@ impl NbtClient {
         }
         self.report_settings(out);
         for index in (0..self.names.len()).rev() {
-            if self.names[index].is_being_released() {
+            let held = &self.names[index];
+            let waits_for_its_service = held.phase == NamePhase::Idle
+                && held.state == NameState::Registering
+                && held.timer != SimTime::MAX;
+            if held.is_being_released() {
                 self.restart_release(index, now, out);
-            } else if self.names[index].state != NameState::Conflict {
-                let waits_for_its_service = self.names[index].phase == NamePhase::Idle
-                    && self.names[index].state == NameState::Registering
-                    && self.names[index].timer != SimTime::MAX;
-                if !waits_for_its_service {
-                    self.schedule_claim(index, now);
-                }
+            } else if held.state != NameState::Conflict && !waits_for_its_service {
+                self.schedule_claim(index, now);
             }
         }
         self.restart_queries(now, out);
@@ -518,7 +512,8 @@ impl NbtClient {
         self.choice = ServerChoice::new();
     }
 
-    fn release_refresh(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn release_refresh(&mut self, now: SimTime, out: &mut NbtOut) {
+        // Versions before NT 4.0 SP4 have no `nbtstat -RR`.
         let Some(pause) = self.config.profile.release_refresh else { return };
         if !self.is_running() || now < self.release_refresh_at {
             return;
@@ -532,8 +527,7 @@ impl NbtClient {
         self.adapters_forgotten = self.config.profile.reregisters_first_adapter;
         for index in (0..self.names.len()).rev() {
             if self.names[index].state == NameState::Conflict {
-                self.set_state(index, NameState::Registering, out);
-                self.schedule_claim(index, now);
+                self.claim_anew(index, now, out);
             } else if !self.names[index].is_being_released() {
                 self.begin_release(index, AfterRelease::ClaimAgain, now, out);
             }
@@ -567,7 +561,7 @@ impl NbtClient {
 
     /// Handles every timer that has expired. The loop always terminates, because handling a timer
     /// uses up one of a limited number of retries, moves the timer, or removes it.
-    fn run_due_timers(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn run_due_timers(&mut self, now: SimTime, out: &mut NbtOut) {
         self.next_due = SimTime::MAX;
         while let Some((at, due)) = self.first_due() {
             if at > now {
@@ -588,7 +582,7 @@ impl NbtClient {
     }
 
     /// Handles the expiry of the timer of the name at `index`.
-    fn name_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn name_due(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let held = &self.names[index];
         let tries = held.retry_policy().tries(&self.config.profile);
         match held.phase {
@@ -607,20 +601,14 @@ impl NbtClient {
 
     /// Handles the expiry of the timer of the idle name at `index`, by claiming or refreshing the
     /// name as its state requires.
-    fn begin_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn begin_due(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let held = &self.names[index];
         match held.state {
-            NameState::Registered { by: Registrar::Wins(_) } if !held.claim_again => {
-                self.sweep(now, out);
-            }
-            NameState::Registered { by: Registrar::Broadcast } => {
-                self.reclaim_broadcast_names(now, out)
-            }
+            NameState::Conflict | NameState::Released => self.names[index].timer = SimTime::MAX,
+            _ if held.is_at_server() && !held.claim_again => self.sweep(now, out),
+            _ if held.is_by_broadcast() => self.reclaim_broadcast_names(now, out),
             NameState::Registered { .. } | NameState::Registering => {
-                self.begin_claim(index, now, out);
-            }
-            NameState::Conflict | NameState::Released => {
-                self.names[index].timer = SimTime::MAX;
+                self.begin_claim(index, now, out)
             }
         }
     }
@@ -639,7 +627,7 @@ impl Machine for NbtClient {
     type Input<'a> = NbtInput<'a>;
     type Output = NbtOutput;
 
-    fn handle(&mut self, input: NbtInput<'_>, now: Now, out: &mut Outbox<NbtOutput>) {
+    fn handle(&mut self, input: NbtInput<'_>, now: Now, out: &mut NbtOut) {
         let now = now.time;
         match input {
             NbtInput::Boot => self.boot(now, out),
@@ -696,7 +684,7 @@ impl Machine for NbtClient {
         self.run_due_timers(now, out);
     }
 
-    fn on_deadline(&mut self, now: Now, out: &mut Outbox<NbtOutput>) {
+    fn on_deadline(&mut self, now: Now, out: &mut NbtOut) {
         self.run_due_timers(now.time, out);
     }
 

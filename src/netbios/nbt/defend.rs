@@ -12,9 +12,8 @@
 use super::client::NbtClient;
 use super::injected_bugs::NbtInjectedBug;
 use super::name_table::{LocalName, NamePhase};
-use super::types::{NameState, NbtOutput};
+use super::types::{NameState, NbtOut};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::Outbox;
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_service::compose::Responder;
 use winstorm_wire::name_service::{
@@ -33,11 +32,9 @@ impl NbtClient {
         name: &NetbiosName,
         from: SocketAddrV4,
         broadcast: bool,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
-        let Some(question) = &packet.question else {
-            return;
-        };
+        let Some(question) = &packet.question else { return };
         match packet.flags.opcode() {
             Opcode::Query if question.rr_type == TYPE_NBSTAT => {
                 self.answer_node_status(packet.id, name, from, out);
@@ -46,13 +43,12 @@ impl NbtClient {
                 self.answer_query(packet, question, from, broadcast, out);
             }
             Opcode::Registration | Opcode::MultihomedRegistration => {
-                self.refuse_claim(packet, name, from, out);
+                self.defend(packet, name, from, out);
             }
             Opcode::Release => {
-                let entry = packet.additional.as_ref().and_then(|record| record.entries().next());
                 // A group release, or a broadcast release for another address, only withdraws the
                 // sender's own claim.
-                let is_of_another = entry.is_some_and(|entry| {
+                let is_of_another = claimed_entry(packet).is_some_and(|entry| {
                     entry.flags.is_group() || broadcast && !self.has_address(entry.address)
                 });
                 if let Some(index) = self.held_for(name, from)
@@ -81,7 +77,7 @@ impl NbtClient {
         question: &Question,
         from: SocketAddrV4,
         broadcast: bool,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let (asked, name) = ((packet.id, packet.flags), &question.name);
         if let Some(index) = self.held_for(name, from) {
@@ -102,20 +98,15 @@ impl NbtClient {
     }
 
     /// Refuses another host's claim to a name held here.
-    fn refuse_claim(
-        &mut self,
+    fn defend(
+        &self,
         packet: &NamePacket<'_>,
         name: &NetbiosName,
         from: SocketAddrV4,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
-        let Some(claimed) = packet.additional.as_ref().and_then(|record| record.entries().next())
-        else {
-            return;
-        };
-        let Some(index) = self.held_for(name, from) else {
-            return;
-        };
+        let Some(claimed) = claimed_entry(packet) else { return };
+        let Some(index) = self.held_for(name, from) else { return };
         if self.config.profile.planted.contains(&NbtInjectedBug::NoDefence) {
             return;
         }
@@ -137,7 +128,7 @@ impl NbtClient {
         packet: &NamePacket<'_>,
         name: &NetbiosName,
         from: Ipv4Addr,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) -> bool {
         let flags = packet.flags;
         if flags.opcode() != Opcode::Registration || flags.rcode() != Rcode::Conflict {
@@ -148,7 +139,7 @@ impl NbtClient {
         true
     }
 
-    fn obey_demand(&mut self, index: usize, from: Ipv4Addr, out: &mut Outbox<NbtOutput>) {
+    fn obey_demand(&mut self, index: usize, from: Ipv4Addr, out: &mut NbtOut) {
         let foreign = !self.server_list().contains(&from);
         if !self.names[index].is_held() || (foreign && self.config.profile.ignores_foreign_demands)
         {
@@ -159,11 +150,11 @@ impl NbtClient {
 
     /// Answers a node status request with the table of local names (RFC 1002 4.2.18).
     fn answer_node_status(
-        &mut self,
+        &self,
         id: u16,
         name: &NetbiosName,
         from: SocketAddrV4,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         if *name != NetbiosName::ANY && self.find(name).is_none() {
             return;
@@ -200,7 +191,12 @@ impl NbtClient {
         }
     }
 
-    fn flags_of(&self, index: usize) -> NbFlags {
+    pub(super) fn flags_of(&self, index: usize) -> NbFlags {
         NbFlags::new(self.names[index].is_group(), self.node_type())
     }
+}
+
+/// Returns the address entry of a registration, refresh or release request.
+pub(crate) fn claimed_entry(packet: &NamePacket<'_>) -> Option<NbEntry> {
+    packet.additional.as_ref()?.entries().next()
 }

@@ -68,7 +68,7 @@ impl NamedService {
 
 /// A name a host claims at start-up.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct StartupName {
+pub(crate) struct StartupName {
     pub name: NetbiosName,
     /// Whether the name is unique or a group.
     pub kind: NameUse,
@@ -157,13 +157,12 @@ impl Identity {
                 start(&[domain(Suffix::BROWSER_ELECTIONS, Group)], false);
             }
         }
+        let controllers = domain(Suffix::DOMAIN_CONTROLLERS, Group);
+        let master = domain(Suffix::DOMAIN_MASTER, Unique);
         match self.role {
             Role::Minimal | Role::Workstation | Role::Server => {}
-            Role::BackupController => start(&[domain(Suffix::DOMAIN_CONTROLLERS, Group)], false),
-            Role::PrimaryController => start(
-                &[domain(Suffix::DOMAIN_CONTROLLERS, Group), domain(Suffix::DOMAIN_MASTER, Unique)],
-                false,
-            ),
+            Role::BackupController => start(&[controllers], false),
+            Role::PrimaryController => start(&[controllers, master], false),
         }
         if self.local_master {
             start(&[domain(Suffix::LOCAL_MASTER, Unique), (NetbiosName::MSBROWSE, Group)], false);

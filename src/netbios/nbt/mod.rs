@@ -52,11 +52,10 @@ pub use address_selection::OwnSubnet;
 pub(crate) use address_selection::choose_address;
 pub use cache::ADDRESSES_MAX;
 pub use client::{NAMES_MAX, NbtClient};
-pub use identity::{Identity, NamedService, Role, StartupName};
+pub use identity::{Identity, NamedService, Role};
 pub use injected_bugs::NbtInjectedBug;
 pub use lmhosts::{Lmhosts, LmhostsFile, LmhostsLineError};
 pub use profile::{NbtProfile, ReturnRule};
-pub use resolve::QUERIES_MAX;
 pub use retry::NameDaemon;
 pub use types::{
     AnswerSource, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar,

@@ -167,8 +167,8 @@ pub struct NbtProfile {
     pub release_refresh: Option<SimDuration>,
     /// Whether refreshes use opcode 9 instead of 8 (RefreshOpCode).
     pub refresh_opcode_9: bool,
-    /// Whether an address change sends releases for the old address before the names are claimed again
-    /// (MS-NBTE 3.1.7).
+    /// Whether an address change sends releases for the old address before the names are claimed
+    /// again (MS-NBTE 3.1.7).
     pub releases_on_address_change: bool,
     /// Whether release and conflict demands are ignored unless they come from a configured server
     /// (NoNameReleaseOnDemand, Q269239).
@@ -221,20 +221,14 @@ pub struct NbtProfile {
 }
 
 impl NbtProfile {
-    /// Returns the profile of Windows NT 3.5.
+    /// Returns the profile of Windows NT 3.5, which, like Windows 95, lacks the bugs of NT 3.51.
     pub fn nt35() -> NbtProfile {
         NbtProfile {
             label: "nt35",
             domain_lines_max: 5,
-            skips_multihomed_refresh: false,
-            releases_first_adapter: false,
             asks_next_on_negative: false,
-            return_rule: ReturnRule::Never,
-            releases_all_at_shutdown: true,
-            failure_refreshes_all: false,
-            swaps_at_refresh: false,
-            forgets_server_name: false,
-            ..NbtProfile::nt351()
+            typed_servers_make_h: false,
+            ..NbtProfile::w95()
         }
     }
 
@@ -254,9 +248,10 @@ impl NbtProfile {
             forgets_server_name: true,
             pings_addresses: false,
             ands_subnets: true,
+            negative_wait: SimDuration::ZERO,
+            release_refresh: None,
             ..NbtProfile::nt40(4)
         }
-        .without_negative_wait()
     }
 
     /// Returns the profile of Windows NT 4.0 with the given service pack (0 for none).
@@ -302,11 +297,7 @@ impl NbtProfile {
             overwrite_demand: true,
             repeats_broadcast_claim: true,
             asks_next_on_negative: service_pack >= 3,
-            negative_wait: if service_pack >= 5 {
-                SimDuration::ZERO
-            } else {
-                SimDuration::from_millis(1500)
-            },
+            negative_wait: SimDuration::from_millis(if service_pack >= 5 { 0 } else { 1500 }),
             servers_max: 2,
             return_rule: ReturnRule::Probe { interval: SimDuration::from_mins(10), tries: 6 },
             refreshes_all_on_return: true,
@@ -467,14 +458,5 @@ impl NbtProfile {
     /// time to live since startup. Otherwise, the delay is an eighth of `initial_refresh`.
     pub(crate) fn retry_wait(&self, granted: bool) -> SimDuration {
         if granted { self.sweep } else { self.initial_refresh / 8 }
-    }
-
-    fn without_negative_wait(self) -> NbtProfile {
-        NbtProfile {
-            negative_wait: SimDuration::ZERO,
-            asks_next_on_negative: true,
-            release_refresh: None,
-            ..self
-        }
     }
 }

@@ -6,10 +6,11 @@
 
 use super::address_selection::OwnSubnet;
 use super::client::NbtClient;
+use super::defend::claimed_entry;
 use super::query::{Query, QueryOwner};
-use super::types::NbtOutput;
+use super::types::NbtOut;
 use std::net::SocketAddrV4;
-use winstorm_base::{Outbox, SimTime};
+use winstorm_base::SimTime;
 use winstorm_wire::name_service::compose::Responder;
 use winstorm_wire::name_service::{
     NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode, TYPE_NB, compose,
@@ -29,11 +30,9 @@ impl NbtClient {
         subnet: OwnSubnet,
         packet: &NamePacket<'_>,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
-        let Some(question) =
-            packet.question.as_ref().filter(|question| question.rr_type == TYPE_NB)
-        else {
+        let Some(question) = packet.question.as_ref().filter(|it| it.rr_type == TYPE_NB) else {
             return;
         };
         let (name, scope) = (&question.name, &question.scope);
@@ -43,8 +42,7 @@ impl NbtClient {
         {
             return;
         }
-        let claimed = packet.additional.as_ref().and_then(|record| record.entries().next());
-        match (packet.flags.opcode(), claimed) {
+        match (packet.opcode(), claimed_entry(packet)) {
             (Opcode::Query, _) => {
                 let known = self.proxy_lookup(*name, now, out);
                 // Neighbours answer for themselves.
@@ -65,16 +63,9 @@ impl NbtClient {
                 if let Some(&holder) = known.first()
                     && known.iter().all(|entry| entry.address != claimed.address)
                 {
+                    let (id, code) = (packet.id, Rcode::Active);
                     self.reply(from, out, |to| {
-                        compose::registration_response(
-                            packet.id,
-                            Rcode::Active,
-                            name,
-                            scope,
-                            0,
-                            holder,
-                            to,
-                        )
+                        compose::registration_response(id, code, name, scope, 0, holder, to)
                     });
                 }
             }
@@ -85,23 +76,15 @@ impl NbtClient {
 
     /// Returns the cached entries for `name`. On a cache miss, starts a server query and returns an
     /// empty list.
-    fn proxy_lookup(
-        &mut self,
-        name: NetbiosName,
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) -> Vec<NbEntry> {
+    fn proxy_lookup(&mut self, name: NetbiosName, now: SimTime, out: &mut NbtOut) -> Vec<NbEntry> {
         if let Some(entry) = self.preloaded(name).as_ref().or(self.cache.get(&name, now)) {
             let flags = NbFlags::new(entry.group, NodeType::P);
-            return [&entry.first]
-                .into_iter()
-                .chain(&entry.more)
-                .map(|&address| NbEntry { flags, address })
-                .collect();
+            let addresses = std::iter::once(&entry.first).chain(&entry.more);
+            return addresses.map(|&address| NbEntry { flags, address }).collect();
         }
         let query = Query::new(QueryOwner::Proxy, name, now);
         let has_room = self.queries.len() < PROXY_QUERIES_MAX;
-        if has_room && !self.queries.iter().any(|other| other.shares_answer_with(&query)) {
+        if has_room && self.find_query(&query).is_none() {
             self.resolve(query, now, out);
         }
         Vec::new()

@@ -53,6 +53,7 @@ pub(super) struct Query {
     /// Whether the query has been sent to a server.
     pub asked: bool,
     pub id: u16,
+    /// The index of the server to which the request was sent.
     pub server: u8,
     /// Number of servers that were tried before the current one.
     pub servers_tried: u8,
@@ -63,9 +64,9 @@ pub(super) struct Query {
 
 impl Query {
     /// Creates a query that has not been sent yet.
-    pub(super) fn new(asker: QueryOwner, name: NetbiosName, now: SimTime) -> Query {
+    pub(super) fn new(owner: QueryOwner, name: NetbiosName, now: SimTime) -> Query {
         Query {
-            owner: asker,
+            owner,
             adapter: ALL_ADAPTERS,
             name,
             phase: QueryPhase::Follow,
@@ -101,13 +102,13 @@ impl Query {
         self.name == other.name
             && self.adapter == other.adapter
             && self.is_for_servers() == other.is_for_servers()
-            && self.part() == other.part()
+            && self.sources() == other.sources()
     }
 
     /// Returns the sources that the query may consult.
-    pub(super) fn part(&self) -> LookupSources {
+    pub(super) fn sources(&self) -> LookupSources {
         match self.owner {
-            QueryOwner::Resolver(_, part) => part,
+            QueryOwner::Resolver(_, sources) => sources,
             _ if self.is_for_servers() => LookupSources::Servers,
             _ => LookupSources::All,
         }

@@ -7,9 +7,9 @@ use super::client::NbtClient;
 use super::injected_bugs::NbtInjectedBug;
 use super::name_table::NamePhase;
 use super::query::QueryPhase;
-use super::types::NbtOutput;
+use super::types::NbtOut;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Outbox, SimTime};
+use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_service::{NamePacket, Opcode, PORT, Rcode, TYPE_NB};
 
@@ -21,7 +21,7 @@ impl NbtClient {
         broadcast: bool,
         packet: &NamePacket<'_>,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let from = *source.ip();
         if !self.is_up() {
@@ -41,16 +41,12 @@ impl NbtClient {
             }
             return;
         }
-        let Some((&name, scope)) = packet.name() else {
-            // A packet without a name is dropped, even a broadcast, because it concerns no
-            // identifiable host.
-            return;
-        };
+        let Some((&name, scope)) = packet.name() else { return };
         if *scope != self.config.scope || (broadcast && !self.wants_broadcast_for(&name)) {
             return;
         }
         if packet.flags.is_response() && !packet.is_about(&name, scope) {
-            self.stray_responses += 1;
+            self.stray_responses = self.stray_responses.saturating_add(1);
             return;
         }
         if !packet.flags.is_response() {
@@ -63,7 +59,7 @@ impl NbtClient {
         } else if !self.receive_answer(packet, &name, from, now, out)
             && !self.receive_demand(packet, &name, from, out)
         {
-            self.stray_responses += 1;
+            self.stray_responses = self.stray_responses.saturating_add(1);
         }
     }
 
@@ -74,7 +70,7 @@ impl NbtClient {
         name: &NetbiosName,
         from: Ipv4Addr,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) -> bool {
         match packet.flags.opcode() {
             Opcode::Query => {
@@ -97,7 +93,7 @@ impl NbtClient {
         name: &NetbiosName,
         from: Ipv4Addr,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) -> bool {
         let Some(index) = self.outstanding_name(packet.id, name, from) else { return false };
         let rcode = packet.flags.rcode();
@@ -105,9 +101,9 @@ impl NbtClient {
         if releases != (packet.flags.opcode() == Opcode::Release) {
             return false;
         }
-        let is_deaf = self.names[index].phase == NamePhase::Claim
+        let ignores_refusal = self.names[index].phase == NamePhase::Claim
             && self.config.profile.planted.contains(&NbtInjectedBug::IgnoresRefusal);
-        let accepted = rcode == Rcode::Ok || is_deaf;
+        let accepted = rcode == Rcode::Ok || ignores_refusal;
         if releases {
             self.release_answered(index, accepted, now, out);
         } else if !accepted {
@@ -127,11 +123,8 @@ impl NbtClient {
     fn outstanding_name(&self, id: u16, name: &NetbiosName, from: Ipv4Addr) -> Option<usize> {
         let index = self.names.iter().position(|held| held.id == id && held.name == *name)?;
         let held = &self.names[index];
-        let may_answer = if held.awaits_server() {
-            self.server_list()[usize::from(held.server)] == from
-        } else {
-            held.is_claimed_by_broadcast()
-        };
+        let may_answer = held.is_claimed_by_broadcast()
+            || held.awaits_server() && self.server_address(held.server) == from;
         may_answer.then_some(index)
     }
 
@@ -140,7 +133,7 @@ impl NbtClient {
     fn outstanding_query(&self, id: u16, name: &NetbiosName, from: Ipv4Addr) -> Option<usize> {
         self.queries.iter().position(|query| {
             let may_answer = match query.phase {
-                QueryPhase::Ask => self.server_list()[usize::from(query.server)] == from,
+                QueryPhase::Ask => self.server_address(query.server) == from,
                 QueryPhase::Broadcast => true,
                 QueryPhase::File | QueryPhase::Wait | QueryPhase::Follow => false,
             };
@@ -154,7 +147,7 @@ impl NbtClient {
         name: &NetbiosName,
         from: Ipv4Addr,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) -> bool {
         let Some(index) = self.outstanding_query(packet.id, name, from) else { return false };
         let by_server = self.queries[index].phase == QueryPhase::Ask;

@@ -9,8 +9,8 @@ use super::client::NbtClient;
 use super::name_table::{LocalName, NamePhase, TTL_FOREVER};
 use super::profile::ReturnRule;
 use super::servers::nonzero_wait;
-use super::types::{NameState, NbtOutput};
-use winstorm_base::{Outbox, SimDuration, SimTime};
+use super::types::{NameState, NbtOut};
+use winstorm_base::{SimDuration, SimTime};
 
 impl NbtClient {
     /// Returns the smallest time to live of any name, or `None` if no name expires.
@@ -68,7 +68,7 @@ impl NbtClient {
     }
 
     /// Refreshes all names that are due, or soon will be.
-    pub(super) fn sweep(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn sweep(&mut self, now: SimTime, out: &mut NbtOut) {
         let sweep = self.config.profile.sweep;
         let until = now + self.lowest_ttl().map_or(sweep, |ttl| sweep.min(ttl / 8));
         let rule = self.config.profile.return_rule;
@@ -86,8 +86,7 @@ impl NbtClient {
                 continue;
             }
             if self.has_expired(index, now) {
-                self.set_state(index, NameState::Registering, out);
-                self.schedule_claim(index, now);
+                self.claim_anew(index, now, out);
             } else if can_ask {
                 let server = servers[usize::from(held.failed)];
                 self.names[index].address = 0;
@@ -102,16 +101,9 @@ impl NbtClient {
     ///
     /// The name stays registered, except that Windows 2000 gives it up when its time to live
     /// expires and claims it again.
-    pub(super) fn refresh_failed(
-        &mut self,
-        index: usize,
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) {
+    pub(super) fn refresh_failed(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         if self.has_expired(index, now) {
-            self.set_state(index, NameState::Registering, out);
-            self.schedule_claim(index, now);
-            return;
+            return self.claim_anew(index, now, out);
         }
         let profile = &self.config.profile;
         let wait = match profile.return_rule {
@@ -139,7 +131,7 @@ impl NbtClient {
     }
 
     /// Checks whether the configured primary is back by refreshing one name there.
-    pub(super) fn probe_due(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn probe_due(&mut self, now: SimTime, out: &mut NbtOut) {
         if let ReturnRule::After(_) = self.config.profile.return_rule {
             return self.use_server(0, now, out);
         }
@@ -147,11 +139,8 @@ impl NbtClient {
         if !self.can_use_servers_now(now) {
             return;
         }
-        let idle = |index: &usize| {
-            let held = &self.names[*index];
-            held.phase == NamePhase::Idle && held.is_at_server()
-        };
-        if let Some(index) = (0..self.names.len()).find(idle) {
+        let is_idle = |held: &LocalName| held.phase == NamePhase::Idle && held.is_at_server();
+        if let Some(index) = self.names.iter().position(is_idle) {
             self.names[index].address = 0;
             self.ask_server(index, NamePhase::Probe, 0, now, out);
         }

@@ -7,14 +7,14 @@
 
 use super::client::NbtClient;
 use super::injected_bugs::NbtInjectedBug;
-use super::name_table::{NamePhase, TTL_FOREVER};
+use super::name_table::{LocalName, NamePhase, TTL_FOREVER};
 use super::profile::ReturnRule;
 use super::servers::FailbackState;
-use super::types::{NameState, NbtOutput, Registrar};
+use super::types::{NameState, NbtOut, NbtOutput, Registrar};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Outbox, SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::name_service::compose::Claim;
-use winstorm_wire::name_service::{NbFlags, NodeType, PORT, Rcode, compose};
+use winstorm_wire::name_service::{NodeType, PORT, Rcode, compose};
 
 /// The event log ID for a duplicate name detected during a claim (Q120752).
 const EVENT_DUPLICATE: u16 = 4319;
@@ -29,9 +29,15 @@ impl NbtClient {
         held.failed = false;
     }
 
+    /// Marks the name at `index` as not registered, and schedules an immediate claim.
+    pub(super) fn claim_anew(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
+        self.set_state(index, NameState::Registering, out);
+        self.schedule_claim(index, now);
+    }
+
     /// Starts registering the name at `index`. The node type determines whether the registration is
     /// broadcast or sent to a name server.
-    pub(super) fn begin_claim(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn begin_claim(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let can_ask = self.can_use_servers_now(now);
         let held = &mut self.names[index];
         held.claim_again = false;
@@ -49,7 +55,7 @@ impl NbtClient {
 
     /// Claims again, in one batch, all names that are registered only by broadcast and are due or
     /// nearly due.
-    pub(super) fn reclaim_broadcast_names(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn reclaim_broadcast_names(&mut self, now: SimTime, out: &mut NbtOut) {
         let until = now + self.config.profile.retry_wait(self.granted) / 2;
         for index in 0..self.names.len() {
             let held = &self.names[index];
@@ -62,7 +68,7 @@ impl NbtClient {
     /// Handles an H-node's name claim that no server answered. Claims the name by broadcast
     /// instead, or schedules a retry if the name is already held by broadcast and the profile does
     /// not repeat such claims.
-    fn claim_without_server(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn claim_without_server(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         if self.names[index].is_by_broadcast() && !self.config.profile.repeats_broadcast_claim {
             self.retry_later(index, now);
         } else {
@@ -77,7 +83,7 @@ impl NbtClient {
         phase: NamePhase,
         server: u8,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let held = &mut self.names[index];
         held.servers_tried = 0;
@@ -91,7 +97,7 @@ impl NbtClient {
         index: usize,
         server: u8,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let id = self.new_id();
         let held = &mut self.names[index];
@@ -102,7 +108,7 @@ impl NbtClient {
     }
 
     /// Sends or resends the request for the name's current phase.
-    pub(super) fn send_request(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn send_request(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let (held, profile) = (&mut self.names[index], &self.config.profile);
         held.tries += 1;
         held.timer = now + held.retry_policy().wait_after(held.tries, profile);
@@ -122,7 +128,7 @@ impl NbtClient {
         if held.awaits_server() {
             let position = held.only_adapter().unwrap_or(held.address);
             let claim = self.claim_of(index, self.address_at(position.into()), false);
-            let server = self.server_list()[usize::from(held.server)];
+            let server = self.server_address(held.server);
             let (to, bytes) = (SocketAddrV4::new(server, PORT), out.write(|to| write(&claim, to)));
             out.push(match multihomed && held.is_being_released() && !self.has_address(server) {
                 true => NbtOutput::SendFrom { from: claim.address, to, bytes },
@@ -141,7 +147,7 @@ impl NbtClient {
         index: usize,
         phase: NamePhase,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         self.names[index].address = 0;
         self.names[index].phase = phase;
@@ -155,7 +161,7 @@ impl NbtClient {
             id: held.id,
             name: &held.name,
             scope: &self.config.scope,
-            nb_flags: NbFlags::new(held.is_group(), self.node_type()),
+            nb_flags: self.flags_of(index),
             address,
             ttl: if broadcast { profile.broadcast_ttl } else { profile.name_ttl },
             broadcast,
@@ -163,22 +169,17 @@ impl NbtClient {
     }
 
     /// Handles a server that did not respond to the name's request or could not process it.
-    pub(super) fn server_failed(
-        &mut self,
-        index: usize,
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) {
+    pub(super) fn server_failed(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let count = self.server_count();
         let swaps = self.config.profile.swaps_for_each_name && self.node_type() == NodeType::M;
-        let turns = !self.config.profile.planted.contains(&NbtInjectedBug::NoSecondary);
+        let may_fail_over = !self.config.profile.planted.contains(&NbtInjectedBug::NoSecondary);
         let one_server_only = matches!(self.config.profile.return_rule, ReturnRule::Cycle { .. });
         let held = &mut self.names[index];
         match held.phase {
             NamePhase::Probe => self.set_refresh_timer(index),
             NamePhase::Release => self.release_answered(index, false, now, out),
             NamePhase::Refresh if one_server_only => self.refresh_failed(index, now, out),
-            _ if held.servers_tried + 1 < count && turns => {
+            _ if held.servers_tried + 1 < count && may_fail_over => {
                 held.servers_tried += 1;
                 let mut next = (held.server + 1) % count;
                 if swaps {
@@ -192,11 +193,10 @@ impl NbtClient {
         }
     }
 
-    fn all_servers_failed(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn all_servers_failed(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         self.choice.mark_all_down(now, self.config.profile.wins_down);
         if self.names[index].phase == NamePhase::Refresh {
-            self.refresh_failed(index, now, out);
-            return;
+            return self.refresh_failed(index, now, out);
         }
         if self.config.profile.single_server_stays_b && self.server_count() == 1 {
             self.choice.given_up = true;
@@ -209,12 +209,7 @@ impl NbtClient {
 
     /// Continues a broadcast claim to which no host objected. Sends an overwrite demand if this
     /// Windows version uses one, and otherwise completes the claim.
-    pub(super) fn claim_unopposed(
-        &mut self,
-        index: usize,
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) {
+    pub(super) fn claim_unopposed(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         if !self.config.profile.overwrite_demand {
             return self.claimed_by_broadcast(index, now, out);
         }
@@ -223,12 +218,7 @@ impl NbtClient {
     }
 
     /// Completes a successful broadcast claim.
-    pub(super) fn claimed_by_broadcast(
-        &mut self,
-        index: usize,
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) {
+    pub(super) fn claimed_by_broadcast(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         self.set_state(index, NameState::Registered { by: Registrar::Broadcast }, out);
         self.set_refresh_timers();
         if self.claims_as(index) == NodeType::M && self.can_use_servers_now(now) {
@@ -239,16 +229,11 @@ impl NbtClient {
     }
 
     /// Handles a positive response to a claim, refresh or probe.
-    pub(super) fn on_granted(
-        &mut self,
-        index: usize,
-        ttl: u32,
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) {
+    pub(super) fn on_granted(&mut self, index: usize, ttl: u32, now: SimTime, out: &mut NbtOut) {
         let more = if self.adapters_forgotten { 0 } else { self.addresses_of(index).1.len() };
+        let LocalName { server, phase, .. } = self.names[index];
+        let state = NameState::Registered { by: Registrar::Wins(self.server_address(server)) };
         let held = &mut self.names[index];
-        let (server, phase) = (held.server, held.phase);
         // RFC 1002 4.2.5: a time to live of zero means infinite.
         let ttl_min = self.config.profile.ttl_min.secs().min(u64::from(u32::MAX)) as u32;
         held.ttl = if ttl == 0 { TTL_FOREVER } else { ttl.max(ttl_min) };
@@ -257,17 +242,14 @@ impl NbtClient {
             // The name must count as held after its first address, because the server queries that
             // address to check that the next one belongs to the same host.
             held.address += 1;
-            let by = Registrar::Wins(self.server_list()[usize::from(server)]);
-            self.set_state(index, NameState::Registered { by }, out);
-            self.restart_request(index, server, now, out);
-            return;
+            self.set_state(index, state, out);
+            return self.restart_request(index, server, now, out);
         }
         held.phase = NamePhase::Idle;
         held.address = 0;
         held.failed = false;
         held.claim_again = false;
-        let by = Registrar::Wins(self.server_list()[usize::from(server)]);
-        self.set_state(index, NameState::Registered { by }, out);
+        self.set_state(index, state, out);
         self.granted = true;
         self.choice.attempts = 0;
         self.answered_registration(phase, server, now, out);
@@ -280,7 +262,7 @@ impl NbtClient {
         phase: NamePhase,
         server: u8,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let rule = self.config.profile.return_rule;
         if server == self.choice.current {
@@ -291,9 +273,9 @@ impl NbtClient {
             }
             return;
         }
-        let back = server == 0 && self.choice.failback != FailbackState::Primary;
+        let is_failback = server == 0 && self.choice.failback != FailbackState::Primary;
         self.use_server(server, now, out);
-        if back && self.config.profile.refreshes_all_on_return {
+        if is_failback && self.config.profile.refreshes_all_on_return {
             let primary = NameState::Registered { by: Registrar::Wins(self.server_list()[0]) };
             for held in &mut self.names {
                 if held.phase == NamePhase::Idle && held.is_at_server() && held.state != primary {
@@ -311,7 +293,7 @@ impl NbtClient {
         rcode: Rcode,
         from: Ipv4Addr,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let phase = self.names[index].phase;
         let from_server = self.names[index].awaits_server();
@@ -333,13 +315,7 @@ impl NbtClient {
 
     /// Marks the name as in conflict, after which it is not used, defended or retried
     /// automatically.
-    pub(super) fn lose_name(
-        &mut self,
-        index: usize,
-        event: u16,
-        from: Ipv4Addr,
-        out: &mut Outbox<NbtOutput>,
-    ) {
+    pub(super) fn lose_name(&mut self, index: usize, event: u16, from: Ipv4Addr, out: &mut NbtOut) {
         let held = &mut self.names[index];
         held.phase = NamePhase::Idle;
         held.timer = SimTime::MAX;

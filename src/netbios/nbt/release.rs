@@ -6,8 +6,8 @@
 use super::client::NbtClient;
 use super::name_table::{AfterRelease, NamePhase};
 use super::register::release;
-use super::types::{NameState, NbtOutput, Registrar};
-use winstorm_base::{Outbox, SimTime};
+use super::types::{NameState, NbtOut, Registrar};
+use winstorm_base::SimTime;
 use winstorm_wire::name_service::NodeType;
 
 impl NbtClient {
@@ -18,7 +18,7 @@ impl NbtClient {
         index: usize,
         after: AfterRelease,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let held = &mut self.names[index];
         held.after_release = after;
@@ -39,12 +39,7 @@ impl NbtClient {
 
     /// Starts releasing the name at `index` from the beginning. The node type determines whether
     /// the release is broadcast, sent to a name server, or both.
-    pub(super) fn restart_release(
-        &mut self,
-        index: usize,
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) {
+    pub(super) fn restart_release(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let can_ask = self.can_use_servers_now(now) && self.claims_as(index) != NodeType::B;
         // `nbtstat -RR` releases at every server, beginning with the configured primary (Q247559).
         let server = match self.names[index].after_release {
@@ -86,7 +81,7 @@ impl NbtClient {
         index: usize,
         accepted: bool,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let (count, more) = (self.server_count(), self.addresses_of(index).1.len());
         let skips_others = self.config.profile.releases_first_adapter && !self.is_running();
@@ -109,12 +104,7 @@ impl NbtClient {
     }
 
     /// Completes a release by removing the name or claiming it again.
-    pub(super) fn finish_release(
-        &mut self,
-        index: usize,
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) {
+    pub(super) fn finish_release(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         match self.names[index].after_release {
             AfterRelease::Remove => {
                 self.set_state(index, NameState::Released, out);
@@ -123,26 +113,22 @@ impl NbtClient {
             }
             AfterRelease::ClaimAgain => {
                 self.names[index].after_release = AfterRelease::Remove;
-                self.set_state(index, NameState::Registering, out);
-                self.schedule_claim(index, now);
+                self.claim_anew(index, now, out);
             }
         }
     }
 
     /// Releases the current address of every registered name at its server, with one request each
     /// and without waiting for responses.
-    pub(super) fn release_old_address(&mut self, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn release_old_address(&mut self, out: &mut NbtOut) {
         for index in 0..self.names.len() {
-            let held = &self.names[index];
-            let NameState::Registered { by: Registrar::Wins(server) } = held.state else {
-                continue;
-            };
-            if held.is_being_released() {
-                continue;
+            if let NameState::Registered { by: Registrar::Wins(server) } = self.names[index].state
+                && !self.names[index].is_being_released()
+            {
+                self.names[index].id = self.new_id();
+                let claim = self.claim_of(index, self.address, false);
+                self.send(server, out, |buffer| release(&claim, buffer));
             }
-            self.names[index].id = self.new_id();
-            let claim = self.claim_of(index, self.address, false);
-            self.send(server, out, |buffer| release(&claim, buffer));
         }
     }
 }

@@ -5,28 +5,31 @@ use super::cache::{ADDRESSES_MAX, CacheEntry};
 use super::client::NbtClient;
 use super::query::{Query, QueryOwner, QueryPhase};
 use super::servers::FailbackState;
-use super::types::{AnswerSource, NbtOutput, Resolution};
+use super::types::{AnswerSource, NbtOut, NbtOutput, Resolution};
 use std::net::Ipv4Addr;
-use winstorm_base::{Outbox, SimTime};
+use winstorm_base::SimTime;
 use winstorm_wire::name_calls::{LookupSources, NameReply};
 use winstorm_wire::name_service::{ENTRIES_MAX, NodeType, ResourceRecord, compose};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Maximum number of outstanding lookups. Chosen: the programs of one host wait for far fewer at a
-/// time.
-pub const QUERIES_MAX: usize = 256;
+/// Maximum number of outstanding lookups. The value has no published source; the programs of one
+/// host wait for far fewer at a time.
+pub(super) const QUERIES_MAX: usize = 256;
 
 impl NbtClient {
     /// Starts a lookup, and completes it immediately if no packet is needed.
-    pub(super) fn resolve(&mut self, mut query: Query, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let nobody = (Resolution::NotFound, AnswerSource::NotAsked);
-        let known =
-            if self.is_running() { self.resolve_locally(&query, now, out) } else { Some(nobody) };
+    pub(super) fn resolve(&mut self, mut query: Query, now: SimTime, out: &mut NbtOut) {
+        let not_asked = (Resolution::NotFound, AnswerSource::NotAsked);
+        let known = if self.is_running() {
+            self.resolve_locally(&query, now, out)
+        } else {
+            Some(not_asked)
+        };
         let is_full = self.queries.len() >= QUERIES_MAX;
-        if let Some((resolution, source)) = known.or(is_full.then_some(nobody)) {
+        if let Some((resolution, source)) = known.or(is_full.then_some(not_asked)) {
             return self.answer(&query, resolution, source, now, out);
         }
-        let leads = !self.queries.iter().any(|other| other.shares_answer_with(&query));
+        let leads = self.find_query(&query).is_none();
         if leads {
             query.id = self.new_id();
         }
@@ -41,26 +44,28 @@ impl NbtClient {
         &mut self,
         Query { name, adapter, .. }: &Query,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) -> Option<(Resolution, AnswerSource)> {
         let own = |index: &usize| self.names[*index].is_held() && !self.names[*index].is_group();
         if let Some(index) = self.find_on(name, *adapter).filter(own) {
             let (first, more) = self.addresses_of(index);
             return Some((found(first, more, false, out), AnswerSource::Local));
         }
-        if let Some(entry) = self.preloaded(*name) {
-            return Some((
-                found(entry.first, &entry.more, entry.group, out),
-                AnswerSource::Lmhosts,
-            ));
-        }
-        let entry = self.cache.get(name, now)?;
-        Some((found(entry.first, &entry.more, entry.group, out), AnswerSource::Cache))
+        let preloaded = self.preloaded(*name);
+        let source = if preloaded.is_some() { AnswerSource::Lmhosts } else { AnswerSource::Cache };
+        let entry = preloaded.as_ref().or_else(|| self.cache.get(name, now))?;
+        Some((found(entry.first, &entry.more, entry.group, out), source))
     }
 
+    /// Returns the index of the first outstanding query that shares its answer with `query`.
+    pub(super) fn find_query(&self, query: &Query) -> Option<usize> {
+        self.queries.iter().position(|other| other.shares_answer_with(query))
+    }
+
+    /// Returns the node type whose lookup procedure the query at `index` follows.
     fn procedure_of(&self, index: usize) -> NodeType {
         let query = &self.queries[index];
-        match query.part() {
+        match query.sources() {
             LookupSources::All => self.resolves_as(&query.name),
             LookupSources::Servers => NodeType::P,
             LookupSources::Broadcast => NodeType::B,
@@ -68,14 +73,14 @@ impl NbtClient {
     }
 
     /// Starts a query at the first step of its resolution procedure.
-    fn start_query(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn start_query(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         match self.procedure_of(index) {
             NodeType::B | NodeType::M => self.ask(index, None, now, out),
             NodeType::P | NodeType::H => self.query_servers(index, now, out),
         }
     }
 
-    fn query_servers(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn query_servers(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let pauses = self.queries[index].is_from_program() && self.choice.is_paused(now);
         if self.can_use_servers_now(now) && !pauses {
             self.queries[index].servers_tried = 0;
@@ -87,7 +92,7 @@ impl NbtClient {
     }
 
     /// Starts a request to `server`, or a broadcast if `server` is `None`.
-    fn ask(&mut self, index: usize, server: Option<u8>, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn ask(&mut self, index: usize, server: Option<u8>, now: SimTime, out: &mut NbtOut) {
         let id = self.new_id();
         let query = &mut self.queries[index];
         query.phase = server.map_or(QueryPhase::Broadcast, |_| QueryPhase::Ask);
@@ -97,21 +102,21 @@ impl NbtClient {
         self.send_query(index, now, out);
     }
 
-    fn send_query(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn send_query(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let (query, config) = (&mut self.queries[index], &self.config);
-        let to_all = query.phase == QueryPhase::Broadcast;
+        let is_broadcast = query.phase == QueryPhase::Broadcast;
         query.tries += 1;
         query.timer = now + query.retry_policy().wait_after(query.tries, &config.profile);
         let Query { id, name, server, adapter, .. } = *query;
-        let write = |buffer: &mut _| compose::query(id, &name, &config.scope, to_all, buffer);
-        match to_all {
+        let write = |buffer: &mut _| compose::query(id, &name, &config.scope, is_broadcast, buffer);
+        match is_broadcast {
             true => self.broadcast(adapter, out, |_, buffer| write(buffer)),
-            false => self.send(self.server_list()[usize::from(server)], out, write),
+            false => self.send(self.server_address(server), out, write),
         }
     }
 
     /// Handles the expiry of a query's timer.
-    pub(super) fn query_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn query_due(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let query = &self.queries[index];
         let tries = query.retry_policy().tries(&self.config.profile);
         let asks_one = self.config.profile.daemon.is_some() && !query.is_from_program();
@@ -131,7 +136,7 @@ impl NbtClient {
     }
 
     /// Handles a server that answered none of a query's tries.
-    fn query_unanswered(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn query_unanswered(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let count = self.server_count();
         let query = &mut self.queries[index];
         if query.server == self.choice.current {
@@ -149,14 +154,13 @@ impl NbtClient {
 
     /// Sends the query at `index` to the next name server. If all servers have been tried, an H
     /// node falls back to a broadcast, and other node types treat the name as not found.
-    fn query_next(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn query_next(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let count = self.server_count();
         let query = &mut self.queries[index];
         if query.servers_tried + 1 < count {
             query.servers_tried += 1;
             let next = (query.server + 1) % count;
-            self.ask(index, Some(next), now, out);
-            return;
+            return self.ask(index, Some(next), now, out);
         }
         if !query.server_responded {
             self.choice.mark_all_down(now, self.config.profile.wins_down);
@@ -164,7 +168,7 @@ impl NbtClient {
         self.servers_exhausted(index, now, out);
     }
 
-    fn servers_exhausted(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn servers_exhausted(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         if self.procedure_of(index) == NodeType::H {
             self.ask(index, None, now, out);
         } else {
@@ -172,14 +176,14 @@ impl NbtClient {
         }
     }
 
-    fn not_found(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn not_found(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         if !self.queries[index].is_for_servers() && self.consult_file(index, now, out) {
             return;
         }
         let query = &self.queries[index];
         let source = match query.phase {
             QueryPhase::Broadcast => AnswerSource::Broadcast,
-            _ if query.asked => AnswerSource::Wins(self.server_list()[usize::from(query.server)]),
+            _ if query.asked => AnswerSource::Wins(self.server_address(query.server)),
             _ => AnswerSource::NotAsked,
         };
         self.finish(index, Resolution::NotFound, source, now, out);
@@ -192,7 +196,7 @@ impl NbtClient {
         entry: CacheEntry,
         source: AnswerSource,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let resolution = found(entry.first, &entry.more, entry.group, out);
         self.remember(entry, now);
@@ -206,17 +210,15 @@ impl NbtClient {
         resolution: Resolution,
         source: AnswerSource,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let ended = self.queries[index];
-        while let Some(index) =
-            self.queries.iter().position(|query| query.shares_answer_with(&ended))
-        {
+        while let Some(index) = self.find_query(&ended) {
             let query = self.queries.remove(index);
             self.answer(&query, resolution, source, now, out);
         }
         if self.queries.is_empty() {
-            self.queries = Vec::new(); // a client at rest is small
+            self.queries = Vec::new(); // Free the memory, so that an idle client stays small.
         }
     }
 
@@ -227,12 +229,12 @@ impl NbtClient {
         resolution: Resolution,
         source: AnswerSource,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let Query { name, started, .. } = *query;
         match query.owner {
             QueryOwner::Program(request) => {
-                out.push(NbtOutput::Resolved { request, name, resolution, source, started })
+                out.push(NbtOutput::Resolved { request, resolution, source, started })
             }
             QueryOwner::Service(request) => {
                 let mut addresses = Vec::from_iter(resolution.addresses(out));
@@ -254,7 +256,7 @@ impl NbtClient {
             }
             QueryOwner::Resolver(request, _) => {
                 let (addresses, way) =
-                    (resolution.addresses(out).collect(), source.way(resolution));
+                    (resolution.addresses(out).collect(), source.outcome(resolution));
                 out.push(NameReply::LookedUp { request, addresses, way }.into());
             }
             QueryOwner::Proxy => {}
@@ -277,15 +279,12 @@ impl NbtClient {
     }
 
     /// Restarts all outstanding queries after the servers have changed.
-    pub(super) fn restart_queries(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn restart_queries(&mut self, now: SimTime, out: &mut NbtOut) {
         // Find each query again instead of keeping its index: a query with no source to consult
         // completes immediately and removes its followers.
         let leads = self.queries.iter().filter(|query| query.phase != QueryPhase::Follow);
         for lead in Vec::from_iter(leads.copied()) {
-            let Some(index) = self.queries.iter().position(|query| query.shares_answer_with(&lead))
-            else {
-                continue;
-            };
+            let Some(index) = self.find_query(&lead) else { continue };
             let query = &mut self.queries[index];
             (query.current_failed, query.server_responded, query.asked) = (false, false, false);
             self.start_query(index, now, out);
@@ -299,16 +298,15 @@ impl NbtClient {
         record: &ResourceRecord<'_>,
         from: Ipv4Addr,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let by_server = self.queries[index].phase == QueryPhase::Ask;
         let name = self.queries[index].name;
-        let most =
+        let limit =
             if name == NetbiosName::ALL_DOMAIN_MASTERS { ENTRIES_MAX } else { ADDRESSES_MAX };
-        let mut entries = record.entries().take(most);
-        let Some(first) = entries.next() else {
-            return;
-        };
+        let mut entries = record.entries().take(limit);
+        // A response without an address is ignored, and the query continues.
+        let Some(first) = entries.next() else { return };
         if by_server {
             self.note_server_response(index, now, out);
         }
@@ -321,22 +319,15 @@ impl NbtClient {
     }
 
     /// Handles a server's negative response to a query.
-    pub(super) fn query_negative(
-        &mut self,
-        index: usize,
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) {
+    pub(super) fn query_negative(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         self.note_server_response(index, now, out);
         let profile = &self.config.profile;
         let more_than_one = self.server_count() > 1;
         if !profile.asks_next_on_negative {
             self.servers_exhausted(index, now, out);
         } else if !profile.negative_wait.is_zero() && more_than_one {
-            let wait = profile.negative_wait;
-            let query = &mut self.queries[index];
-            query.phase = QueryPhase::Wait;
-            query.timer = now + wait;
+            self.queries[index].phase = QueryPhase::Wait;
+            self.queries[index].timer = now + profile.negative_wait;
         } else {
             self.query_next(index, now, out);
         }
@@ -344,7 +335,7 @@ impl NbtClient {
 
     /// Records that a name server answered the query at `index`. If the client's current server had
     /// failed to answer this query, the client may switch to the server that did.
-    fn note_server_response(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn note_server_response(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let query = &mut self.queries[index];
         query.server_responded = true;
         let (failed, server) = (std::mem::take(&mut query.current_failed), query.server);
@@ -356,13 +347,9 @@ impl NbtClient {
     }
 }
 
-fn found(
-    first: Ipv4Addr,
-    more: &[Ipv4Addr],
-    group: bool,
-    out: &mut Outbox<NbtOutput>,
-) -> Resolution {
+/// Writes the addresses of a positive answer to `out` and returns the resolution.
+fn found(first: Ipv4Addr, more: &[Ipv4Addr], group: bool, out: &mut NbtOut) -> Resolution {
     let all = std::iter::once(&first).chain(more).take(ENTRIES_MAX);
     let addresses = out.write(|buffer| all.for_each(|one| buffer.extend_from_slice(&one.octets())));
-    Resolution::Found { first, count: (1 + more.len()).min(ENTRIES_MAX) as u8, addresses, group }
+    Resolution::Found { first, addresses, group }
 }

@@ -8,9 +8,9 @@ use super::client::NbtClient;
 use super::pending::{StatusPurpose, StatusRequest};
 use super::resolve::QUERIES_MAX;
 use super::retry::RetryPolicy;
-use super::types::NbtOutput;
+use super::types::NbtOut;
 use std::net::Ipv4Addr;
-use winstorm_base::{Outbox, SimTime};
+use winstorm_base::SimTime;
 use winstorm_wire::name_calls::{FoundDomainMaster, NameReply};
 use winstorm_wire::name_service::{NamePacket, NodeStatusName, TYPE_NBSTAT, compose};
 use winstorm_wire::{NetbiosName, Suffix};
@@ -40,7 +40,7 @@ impl NbtClient {
         request: u32,
         masters: &[Ipv4Addr],
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         for &address in masters {
             self.ask_status(StatusPurpose::DomainList(request), NetbiosName::ANY, address, now);
@@ -49,7 +49,7 @@ impl NbtClient {
     }
 
     /// Sends or resends the node status request at `index`, or abandons it after the last try.
-    pub(super) fn status_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn status_due(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let pending = self.pending.as_mut().expect("a node status request is outstanding");
         let (status, profile) = (&mut pending.statuses[index], &self.config.profile);
         if status.tries >= RetryPolicy::ServiceQuery.tries(profile) {
@@ -75,7 +75,7 @@ impl NbtClient {
         packet: &NamePacket<'_>,
         name: &NetbiosName,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) -> bool {
         let is_it = |status: &StatusRequest| status.id == packet.id && status.name == *name;
         let index =
@@ -89,7 +89,7 @@ impl NbtClient {
     }
 
     /// Abandons all outstanding node status requests.
-    pub(super) fn give_up_statuses(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn give_up_statuses(&mut self, now: SimTime, out: &mut NbtOut) {
         while self.pending.as_ref().is_some_and(|pending| !pending.statuses.is_empty()) {
             self.end_status(0, Vec::new(), now, out);
         }
@@ -100,7 +100,7 @@ impl NbtClient {
         index: usize,
         names: Vec<NodeStatusName>,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
         let pending = self.pending.as_mut().expect("a node status request is outstanding");
         let StatusRequest { purpose, name, address, .. } = pending.statuses.remove(index);
@@ -108,12 +108,10 @@ impl NbtClient {
             StatusPurpose::Call(request) => {
                 return out.push(NameReply::NodeStatus { request, address, names }.into());
             }
-            StatusPurpose::File(mut reading) => {
-                reading.tried.push((
-                    (name, address),
-                    self.has_address(address) || names.iter().any(|own| own.name == name),
-                ));
-                return self.continue_lmhosts_scan(reading, now, out);
+            StatusPurpose::File(mut scan) => {
+                let answered = self.has_address(address) || names.iter().any(|it| it.name == name);
+                scan.tried.push(((name, address), answered));
+                return self.continue_lmhosts_scan(scan, now, out);
             }
             StatusPurpose::DomainList(request) => request,
         };
@@ -129,13 +127,10 @@ impl NbtClient {
         self.report_list_if_complete(request, out);
     }
 
-    fn report_list_if_complete(&mut self, request: u32, out: &mut Outbox<NbtOutput>) {
+    fn report_list_if_complete(&mut self, request: u32, out: &mut NbtOut) {
         let pending = self.pending.get_or_insert_default();
-        if pending
-            .statuses
-            .iter()
-            .any(|status| status.purpose == StatusPurpose::DomainList(request))
-        {
+        let purpose = StatusPurpose::DomainList(request);
+        if pending.statuses.iter().any(|status| status.purpose == purpose) {
             return;
         }
         let found = pending.masters.extract_if(.., |(list, _)| *list == request);

@@ -99,7 +99,7 @@ pub enum NbtInput<'a> {
     },
     /// A service stops using a name. The name is released when its last user stops.
     RemoveName { name: NetbiosName },
-    /// A request from the browser service. The client answers it with [`NbtOutput::Reply`].
+    /// A request from another service on the host, which is answered with [`NbtOutput::Reply`].
     Call(NameCall),
     /// A user logs on, and the client claims the user's `<03>` name.
     LogOn {
@@ -179,7 +179,7 @@ pub enum AnswerSource {
 impl AnswerSource {
     /// Returns the protocol-independent `LookupOutcome` for a lookup that got the result
     /// `resolution` from this source.
-    pub fn way(self, resolution: Resolution) -> LookupOutcome {
+    pub fn outcome(self, resolution: Resolution) -> LookupOutcome {
         match self {
             _ if resolution == Resolution::NotFound => LookupOutcome::DnsNotAsked,
             AnswerSource::NotAsked => LookupOutcome::DnsNotAsked,
@@ -200,8 +200,6 @@ pub enum Resolution {
         /// The first address of the answer, or 255.255.255.255 for a group whose members are not
         /// listed.
         first: Ipv4Addr,
-        /// Number of addresses in `addresses`.
-        count: u8,
         /// All addresses, four bytes each in network order, in the order of the answer.
         addresses: ByteRange,
         /// Whether the name is a group name.
@@ -254,8 +252,6 @@ pub enum NbtOutput {
     Resolved {
         /// The identifier given with the request.
         request: u32,
-        /// The name that was looked up.
-        name: NetbiosName,
         /// The outcome.
         resolution: Resolution,
         /// The source that answered, or that was consulted last.
@@ -295,6 +291,9 @@ pub enum NbtOutput {
     /// The shutdown is complete: nothing more will be sent.
     Stopped,
 }
+
+/// The buffer that receives the client's outputs.
+pub(super) type NbtOut = Outbox<NbtOutput>;
 
 impl From<NameReply> for NbtOutput {
     fn from(reply: NameReply) -> NbtOutput {

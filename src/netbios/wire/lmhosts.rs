@@ -134,7 +134,7 @@ impl LmhostsSkip {
     /// Returns the error message without the line number.
     pub fn reason(&self) -> String {
         match self {
-            LmhostsSkip::Name { error: why, .. } => why.to_string(),
+            LmhostsSkip::Name { error, .. } => error.to_string(),
             LmhostsSkip::Address { word, .. } => format!("`{word}` is no address"),
             LmhostsSkip::Other(error) => error.kind.to_string(),
         }
@@ -170,8 +170,7 @@ pub fn read_lines(text: &[u8], page: CodePage) -> Result<Vec<NumberedLine>, Lmho
     Ok(lines)
 }
 
-/// Decodes the contents of a file as UTF-16, UTF-8 or `page`, detecting the
-/// encoding.
+/// Decodes the contents of a file as UTF-16, UTF-8 or `page`, detecting the encoding.
 pub fn decode_text(bytes: &[u8], page: CodePage) -> Cow<'_, str> {
     let wide = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
         // Ignore an odd trailing byte.
@@ -223,25 +222,19 @@ fn parse_mapping(
     rest: &str,
     page: CodePage,
 ) -> Result<LmhostsMapping, LmhostsSkip> {
-    let other = |error| LmhostsSkip::Other(LmhostsError { line, kind: error });
+    let other = |kind| LmhostsSkip::Other(LmhostsError { line, kind });
     let address = word.parse().ok().filter(|&address| winstorm_wire::is_host_address(address));
     let address = address.ok_or_else(|| LmhostsSkip::Address { line, word: word.to_string() })?;
     let (name, rest) = split_name(rest).map_err(other)?;
     let keywords = parse_keywords(rest, page).map_err(other)?;
-    let written =
-        ParsedName::parse_in(&expand_short_escapes(name), page).map_err(|why| match why {
-            NameError::TooLong(..) | NameError::NotInPage(..) => {
-                LmhostsSkip::Name { line, error: why }
-            }
-            why => other(LmhostsErrorKind::Name(why)),
-        })?;
-    let exact = written.suffix().is_some();
-    Ok(LmhostsMapping {
-        name: written.with_default_suffix(Suffix::SERVER),
-        exact,
-        address,
-        keywords,
-    })
+    let parsed = ParsedName::parse_in(&expand_short_escapes(name), page);
+    let parsed = parsed.map_err(|error| match error {
+        NameError::TooLong(..) | NameError::NotInPage(..) => LmhostsSkip::Name { line, error },
+        error => other(LmhostsErrorKind::Name(error)),
+    })?;
+    let exact = parsed.suffix().is_some();
+    let name = parsed.with_default_suffix(Suffix::SERVER);
+    Ok(LmhostsMapping { name, exact, address, keywords })
 }
 
 /// Rewrites short escapes such as `\1b` to the equivalent `\0x1b` (Q104576).

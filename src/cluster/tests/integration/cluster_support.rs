@@ -134,8 +134,8 @@ fn net_bt(
 ) -> NbtInstall {
     let config = NbtConfig::new(NbtProfile::w2k(), kind);
     let (config, servers): (Arc<_>, Arc<[_]>) = (config.into(), servers.into());
-    let plain = (config.clone(), servers.clone());
-    NbtInstall { config, identity: who.expect("names"), servers, plain }
+    let (plain_config, plain_servers) = (config.clone(), servers.clone());
+    NbtInstall { config, identity: who.expect("names"), servers, plain_config, plain_servers }
 }
 
 /// Returns the hardware on which a node serves requests.

@@ -20,7 +20,8 @@ pub(super) struct SimulatedEffects<'a, 'd> {
     /// The additional address that these effects act for, given as its number and its interface.
     /// `None` stands for the host's own address.
     pub(super) extra_address: Option<(u16, InterfaceId)>,
-    /// The WINS service, if it runs at this address.
+    /// The WINS service, if it runs at this address. A fault can move a cluster's address away from
+    /// a running server, whose effects are then dropped.
     pub(super) wins: Option<&'a mut WinsPart>,
     pub(super) after: FollowUps,
 }
@@ -53,9 +54,8 @@ impl SimulatedEffects<'_, '_> {
         })
     }
 
-    fn send_from(&mut self, way: Adapter, to: SocketAddrV4, bytes: &[u8]) {
-        let header = PacketHeader::udp(SocketAddrV4::new(way.2, PORT), to);
-        self.cx.send(way.0, &header, bytes);
+    fn send_from(&mut self, (interface, _, from): Adapter, to: SocketAddrV4, bytes: &[u8]) {
+        self.cx.send(interface, &PacketHeader::udp(SocketAddrV4::new(from, PORT), to), bytes);
     }
 }
 
@@ -68,11 +68,8 @@ impl Effects for SimulatedEffects<'_, '_> {
     fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>) {
         match *output {
             NbtOutput::Send { to, bytes } => {
-                self.send_from(
-                    self.outgoing_adapter(|cx| cx.adapter_toward(*to.ip())),
-                    to,
-                    out.bytes(bytes),
-                );
+                let way = self.outgoing_adapter(|cx| cx.adapter_toward(*to.ip()));
+                self.send_from(way, to, out.bytes(bytes));
             }
             NbtOutput::SendFrom { from, to, bytes } => {
                 self.send_from(self.adapter_with_address(from), to, out.bytes(bytes))
@@ -82,14 +79,10 @@ impl Effects for SimulatedEffects<'_, '_> {
                 let to = SocketAddrV4::new(self.cx.broadcast_of(way.1), PORT);
                 self.send_from(way, to, out.bytes(bytes));
             }
-            NbtOutput::Resolved { request, resolution, started, source, .. } => {
+            NbtOutput::Resolved { request, resolution, started, source } => {
                 let addresses = self.cx.store_addresses(resolution.addresses(out));
-                self.cx.emit_event(NbtProtocolEvent::Resolved {
-                    request,
-                    started,
-                    addresses,
-                    way: source.way(resolution),
-                });
+                let way = source.outcome(resolution);
+                self.cx.emit_event(NbtProtocolEvent::Resolved { request, started, addresses, way });
             }
             NbtOutput::Reply(ref reply) => self.cx.notify(*reply.clone()),
             NbtOutput::NameState { name, kind, state, adapter } => {
@@ -122,13 +115,9 @@ impl Effects for SimulatedEffects<'_, '_> {
             }
             NbtOutput::Event { id, name, from } => {
                 let entry = EVENTS.into_iter().find(|entry| entry.id == id);
-                let (name, peer, entry) = (Some(name), Some(from), entry.expect("all are listed"));
-                self.cx.emit(HostEventKind::Logged(LogEntry {
-                    name,
-                    peer,
-                    is_rare: true,
-                    ..entry
-                }));
+                let entry = entry.expect("EVENTS lists every event that NetBT logs");
+                let entry = LogEntry { name: Some(name), peer: Some(from), is_rare: true, ..entry };
+                self.cx.emit(HostEventKind::Logged(entry));
             }
             NbtOutput::Stopped => self.after.stopped = self.extra_address.is_none(),
         }
@@ -143,22 +132,22 @@ impl Effects for SimulatedEffects<'_, '_> {
         // Simulated routers do not support multicast, so the packet is broadcast on the local
         // subnet.
         let way = self.outgoing_adapter(|cx| cx.adapter());
-        let everybody = SocketAddrV4::new(self.cx.broadcast_of(way.1), to.port());
-        let header = PacketHeader::udp(SocketAddrV4::new(way.2, to.port()), everybody);
+        let broadcast = SocketAddrV4::new(self.cx.broadcast_of(way.1), to.port());
+        let header = PacketHeader::udp(SocketAddrV4::new(way.2, to.port()), broadcast);
         self.cx.send(way.0, &PacketHeader { ttl, ..header }, bytes);
     }
 
     fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<RecordTransition>) {
         if let Some(wins) = &mut self.wins {
             wins.store.apply(op, out);
-            wins.prints.follow(op, out);
+            wins.fingerprint.follow(op, out);
         }
     }
 
     fn undo(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         if let Some(wins) = &mut self.wins {
             wins.store.note_undo(op, out);
-            wins.prints.follow(op, out);
+            wins.fingerprint.follow(op, out);
         }
     }
 
@@ -183,7 +172,7 @@ impl Effects for SimulatedEffects<'_, '_> {
 
     fn stream_send(&mut self, stream: StreamId, bytes: &[u8]) {
         let Some(wins) = &mut self.wins else { return };
-        let Some(tcp) = wins.tcp_number(stream) else { return };
+        let Some(tcp) = wins.tcp_id(stream) else { return };
         if !self.cx.stream_send(tcp, bytes) {
             // The peer has gone or accepts no more data, so treat the stream as closed.
             wins.outgoing.remove(&stream);
@@ -193,7 +182,7 @@ impl Effects for SimulatedEffects<'_, '_> {
 
     fn stream_close(&mut self, stream: StreamId) {
         let Some(wins) = &mut self.wins else { return };
-        if let Some(tcp) = wins.tcp_number(stream) {
+        if let Some(tcp) = wins.tcp_id(stream) {
             wins.outgoing.remove(&stream);
             self.cx.stream_close(tcp);
         }

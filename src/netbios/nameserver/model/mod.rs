@@ -16,9 +16,6 @@ mod wins;
 pub use operations::{install_clustered_wins, install_names};
 pub use ports::open_ports;
 pub use store::SimulatedStore;
-pub use table_store::TableStore;
-pub use wins::DATABASE_FILE;
-pub(crate) use wins::ServiceStop;
 
 use super::netbt_keys::NetBtKeys;
 use super::{NameHost, NbtInstall};
@@ -46,13 +43,20 @@ pub(crate) struct NetbiosNameService {
     install: Option<Box<NbtInstall>>,
     /// NetBT's registry values at the time the host was set up.
     keys: Option<Box<NetBtKeys>>,
-    /// The name servers, node type and scope from the host's DHCP lease. Each applies only if the
-    /// host has no such setting of its own.
-    from_lease: Option<Box<(Arc<[Ipv4Addr]>, Option<NodeType>, ScopeId)>>,
+    lease: Option<Box<LeaseOptions>>,
     switch: switching::NetbiosSwitch,
     own: NameHost,
     extra_addresses: Vec<ExtraAddress>,
     wins: Option<Box<WinsPart>>,
+}
+
+/// The NetBIOS options of a host's DHCP lease. Each applies only if the host has no such setting of
+/// its own.
+#[derive(Debug)]
+struct LeaseOptions {
+    name_servers: Arc<[Ipv4Addr]>,
+    node_type: Option<NodeType>,
+    scope: ScopeId,
 }
 
 /// A cache that lets hosts with the same DHCP options share one NetBT configuration. Each entry
@@ -87,11 +91,6 @@ impl NetbiosNameService {
         self.wins_name_host().wins()
     }
 
-    /// Returns the reason why WINS is stopped, if its host is up and the service is not.
-    pub(crate) fn wins_stopped(&self) -> Option<&ServiceStop> {
-        self.wins.as_ref().and_then(|part| part.stopped.as_ref())
-    }
-
     /// Returns whether the WINS server belongs to a cluster.
     pub(crate) fn is_clustered(&self) -> bool {
         self.wins.as_ref().is_some_and(|part| part.install.clustered)
@@ -117,9 +116,13 @@ impl NetbiosNameService {
     #[inline]
     fn wins_slot(&self) -> AddressSlot {
         let place = self.wins.as_ref().and_then(|part| part.place.as_ref());
-        let seat = place
-            .and_then(|p| self.extra_addresses.iter().position(|f| f.interface == p.interface));
-        seat.map_or(AddressSlot::Own, AddressSlot::Extra)
+        place.map_or(AddressSlot::Own, |it| self.slot_where(|e| e.interface == it.interface))
+    }
+
+    /// Returns the first additional address that `matches`, or else the host's own address.
+    #[inline]
+    fn slot_where(&self, matches: impl Fn(&ExtraAddress) -> bool) -> AddressSlot {
+        self.extra_addresses.iter().position(matches).map_or(AddressSlot::Own, AddressSlot::Extra)
     }
 
     /// Runs the closure `input` on the NetBT client and WINS server of the address `at`, and then
@@ -133,23 +136,22 @@ impl NetbiosNameService {
     ) {
         let now = cx.now();
         let has_wins = self.wins.is_some() && at == self.wins_slot();
-        let (host, further) = match at {
+        let (host, extra_address) = match at {
             AddressSlot::Own => (&mut self.own, None),
-            AddressSlot::Extra(place) => match self.extra_addresses.get_mut(place) {
-                Some(further) => (&mut further.host, Some((further.number, further.interface))),
-                None => return,
-            },
+            AddressSlot::Extra(index) => {
+                let extra = &mut self.extra_addresses[index];
+                (&mut extra.host, Some((extra.number, extra.interface)))
+            }
         };
         let wins = self.wins.as_deref_mut().filter(|_| has_wins);
-        let mut fx =
-            SimulatedEffects { cx, extra_address: further, wins, after: Default::default() };
+        let mut fx = SimulatedEffects { cx, extra_address, wins, after: Default::default() };
         input(host, now, &mut fx);
         let after = fx.after;
         if !after.inputs.is_empty() {
             after.inputs.into_iter().for_each(|input| self.handle_wins(input, cx));
         }
         if after.failed {
-            return self.wins_crashed(ServiceStop::Fault, cx);
+            return self.wins_crashed(cx);
         }
         if has_wins {
             self.after_wins(cx);
@@ -181,43 +183,47 @@ impl NetbiosNameService {
         }
     }
 
-    /// Returns the manually configured name servers `set`. If `set` is empty, returns the name
+    /// Returns the manually configured name servers `configured`. If `configured` is empty, returns the name
     /// servers from the DHCP lease.
-    fn servers(&self, set: &Arc<[Ipv4Addr]>) -> Arc<[Ipv4Addr]> {
-        let learnt = self.from_lease.as_ref().filter(|_| set.is_empty());
-        learnt.map_or_else(|| set.clone(), |learnt| learnt.0.clone())
+    fn servers(&self, configured: &Arc<[Ipv4Addr]>) -> Arc<[Ipv4Addr]> {
+        let lease = self.lease.as_ref().filter(|_| configured.is_empty());
+        lease.map_or(configured, |lease| &lease.name_servers).clone()
     }
 
     /// Returns the NetBT configuration that results from applying the DHCP lease's node type and
-    /// scope to `set`. A node type or scope that is configured on the host takes precedence over
+    /// scope to `configured`. A node type or scope that is configured on the host takes precedence over
     /// the lease.
-    fn config(&self, set: Arc<NbtConfig>, cx: &mut HostContext<'_>) -> Arc<NbtConfig> {
-        let Some((_, node_type, scope)) = self.from_lease.as_deref() else { return set };
-        let node_type = if set.keeps_node_type { set.node_type } else { *node_type };
-        let scope = if set.keeps_scope { &set.scope } else { scope };
-        if (node_type, scope) == (set.node_type, &set.scope) {
-            return set;
-        }
-        let known = &mut cx.shared::<LeaseConfigCache>().0;
-        let fits = |(of, made): &&(Arc<NbtConfig>, Arc<NbtConfig>)| {
-            Arc::ptr_eq(of, &set) && made.node_type == node_type && made.scope == *scope
+    fn config(&self, configured: Arc<NbtConfig>, cx: &mut HostContext<'_>) -> Arc<NbtConfig> {
+        let Some(LeaseOptions { node_type, scope, .. }) = self.lease.as_deref() else {
+            return configured;
         };
-        if let Some((_, made)) = known.iter().find(fits) {
-            return made.clone();
+        let node_type = if configured.keeps_node_type { configured.node_type } else { *node_type };
+        let scope = if configured.keeps_scope { &configured.scope } else { scope };
+        if (node_type, scope) == (configured.node_type, &configured.scope) {
+            return configured;
         }
-        let made =
-            Arc::new(NbtConfig { node_type, scope: scope.clone(), ..NbtConfig::clone(&set) });
-        known.push((set, made.clone()));
-        made
+        let cache = &mut cx.shared::<LeaseConfigCache>().0;
+        let fits = |(of, derived): &&(Arc<NbtConfig>, Arc<NbtConfig>)| {
+            Arc::ptr_eq(of, &configured)
+                && derived.node_type == node_type
+                && derived.scope == *scope
+        };
+        if let Some((_, derived)) = cache.iter().find(fits) {
+            return derived.clone();
+        }
+        let derived = Arc::new(NbtConfig {
+            node_type,
+            scope: scope.clone(),
+            ..NbtConfig::clone(&configured)
+        });
+        cache.push((configured, derived.clone()));
+        derived
     }
 
     /// Passes the currently effective servers, node type and scope to NetBT.
     fn apply_settings(&mut self, cx: &mut HostContext<'_>) {
-        let (Some(install), Some(netbt)) =
-            (&self.install, self.netbt().filter(|_| !self.switch.is_stopping))
-        else {
-            return;
-        };
+        let netbt = self.netbt().filter(|_| !self.switch.is_stopping);
+        let (Some(install), Some(netbt)) = (&self.install, netbt) else { return };
         let (servers, from) = (self.servers(&install.servers), netbt.current_server());
         let config = self.config(netbt.config().clone(), cx);
         if !Arc::ptr_eq(&config, netbt.config()) {
@@ -255,7 +261,7 @@ impl NetbiosNameService {
 
     /// Returns the index of the additional address with this number.
     fn extra_address_index(&self, number: u16) -> Option<usize> {
-        self.extra_addresses.iter().position(|further| further.number == number)
+        self.extra_addresses.iter().position(|extra| extra.number == number)
     }
 }
 
@@ -300,12 +306,7 @@ impl Service for NetbiosNameService {
             }
             return None;
         }
-        let is_at = |further: &ExtraAddress| cx.adapter_of(further.interface).2 == to;
-        let at = self
-            .extra_addresses
-            .iter()
-            .position(is_at)
-            .map_or(AddressSlot::Own, AddressSlot::Extra);
+        let at = self.slot_where(|extra| cx.adapter_of(extra.interface).2 == to);
         let (first, runs) = (cx.adapter().2, at == self.wins_slot() && self.wins().is_some());
         let Some(part) = self.wins.as_mut().filter(|part| runs && part.listens_at(to, first))
         else {
@@ -327,11 +328,8 @@ impl Service for NetbiosNameService {
         let Some((_, on, address)) = cx.receiving_adapter(received) else { return };
         let mask = cx.netmask_of(on);
         let subnet = OwnSubnet { network: address & mask, mask };
-        self.handle_netbt(
-            AddressSlot::Own,
-            NbtInput::Sniffed { from: received.from, subnet, bytes: received.bytes },
-            cx,
-        );
+        let input = NbtInput::Sniffed { from: received.from, subnet, bytes: received.bytes };
+        self.handle_netbt(AddressSlot::Own, input, cx);
     }
 
     fn on_served(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>) {
@@ -353,7 +351,7 @@ impl Service for NetbiosNameService {
     ) {
         use StreamEvent::*;
         let Some(part) = &mut self.wins else { return };
-        let stream = part.number_of(stream, event.is_last());
+        let stream = part.stream_id(stream, event.is_last());
         let input = match event {
             Connected => WinsInput::StreamConnected { stream },
             Refused => WinsInput::StreamRefused { stream },
@@ -367,8 +365,8 @@ impl Service for NetbiosNameService {
     fn next_deadline(&self) -> Option<SimTime> {
         let wins = self.wins.as_ref().map(|part| part.next_deadline());
         let mut next = earliest(&[self.own.next_deadline(), wins]);
-        for further in &self.extra_addresses {
-            next = earliest(&[next, further.host.next_deadline()]);
+        for extra in &self.extra_addresses {
+            next = earliest(&[next, extra.host.next_deadline()]);
         }
         next
     }
@@ -437,8 +435,8 @@ impl Service for NetbiosNameService {
         if let Some(part) = &mut self.wins {
             part.place = None;
         }
-        for further in std::mem::take(&mut self.extra_addresses) {
-            listen(&further.host, cx.adapter_of(further.interface).1, false, cx);
+        for extra in std::mem::take(&mut self.extra_addresses) {
+            listen(&extra.host, cx.adapter_of(extra.interface).1, false, cx);
         }
         self.own = NameHost::default();
     }
@@ -448,7 +446,7 @@ impl Service for NetbiosNameService {
     }
 
     fn disk_has_room(&mut self, cx: &mut HostContext<'_>) {
-        if self.wins_stopped().is_some() {
+        if self.wins.as_ref().is_some_and(|part| part.has_failed) {
             self.start_wins(cx);
         }
     }
@@ -477,7 +475,7 @@ impl Service for NetbiosNameService {
             self.handle_netbt(AddressSlot::Extra(place), input, cx);
         } else if let Some(settings) = notice.downcast_ref::<NetworkSettings>() {
             let NetworkSettings { name_servers, node_type, scope, .. } = settings.clone();
-            self.from_lease = Some(Box::new((name_servers, node_type, scope)));
+            self.lease = Some(Box::new(LeaseOptions { name_servers, node_type, scope }));
             self.switch.by_lease = settings.netbios_off;
             self.follow_switch(cx);
             self.apply_settings(cx);
@@ -491,16 +489,9 @@ impl Service for NetbiosNameService {
                 let ids = ids.wrapping_add((cx.time().0 >> 20) as u16);
                 let own = self.own.netbt().filter(|_| has_names);
                 let netbt = own.map(|own| own.for_address(cx.adapter_of(interface).2, ids));
-                self.extra_addresses.push(ExtraAddress {
-                    number,
-                    interface,
-                    host: NameHost::new(netbt),
-                });
-                self.handle_netbt(
-                    AddressSlot::Extra(self.extra_addresses.len() - 1),
-                    NbtInput::Boot,
-                    cx,
-                );
+                let (slot, host) = (self.extra_addresses.len(), NameHost::new(netbt));
+                self.extra_addresses.push(ExtraAddress { number, interface, host });
+                self.handle_netbt(AddressSlot::Extra(slot), NbtInput::Boot, cx);
             }
             HostNotice::AddressDown { number, .. } => {
                 let Some(place) = self.extra_address_index(number) else { return };

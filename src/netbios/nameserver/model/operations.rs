@@ -30,10 +30,7 @@ pub fn install_names(
         WinsPart::new(install, path)
     });
     let install = netbt.map(Box::new);
-    world.add_service(
-        id,
-        Box::new(NetbiosNameService { install, wins, ..NetbiosNameService::default() }),
-    );
+    world.add_service(id, Box::new(NetbiosNameService { install, wins, ..Default::default() }));
 }
 
 /// Installs a cluster's WINS server on a node, where it starts as a resource. Must be called before
@@ -117,26 +114,21 @@ pub trait NetbiosWorldExt {
 
 impl NetbiosWorldExt for World {
     fn send_netbt_input(&mut self, id: HostId, input: NbtInput<'_>, sched: &mut Kernel) {
-        at_names(self, id, sched, |names, cx| match input {
+        with_names(self, id, sched, |names, cx| match input {
             // A host without an address has no NetBT, so every lookup fails.
             NbtInput::Resolve { request, .. } if names.netbt().is_none() => {
-                let (started, addresses) = (cx.time(), (0, 0));
-                cx.emit_event(NbtProtocolEvent::Resolved {
-                    request,
-                    started,
-                    addresses,
-                    way: LookupOutcome::DnsNotAsked,
-                });
+                let (started, addresses, way) = (cx.time(), (0, 0), LookupOutcome::DnsNotAsked);
+                cx.emit_event(NbtProtocolEvent::Resolved { request, started, addresses, way });
             }
             input => names.handle_netbt(AddressSlot::Own, input, cx),
         });
     }
 
     fn set_wins_servers(&mut self, id: HostId, servers: &Arc<[Ipv4Addr]>, sched: &mut Kernel) {
-        at_names(self, id, sched, |names, cx| {
+        with_names(self, id, sched, |names, cx| {
             let Some(install) = &mut names.install else { return };
-            (install.servers, install.plain.1) = (servers.clone(), servers.clone());
-            if install.plain.0.node_type.is_none() && !install.config.keeps_node_type {
+            (install.servers, install.plain_servers) = (servers.clone(), servers.clone());
+            if install.plain_config.node_type.is_none() && !install.config.keeps_node_type {
                 // The node type was H or B only by default, so derive it again from the new
                 // servers.
                 Arc::make_mut(&mut install.config).node_type = None;
@@ -148,21 +140,20 @@ impl NetbiosWorldExt for World {
     }
 
     fn switch_netbios_off(&mut self, id: HostId, sched: &mut Kernel) {
-        at_names(self, id, sched, |names, cx| {
+        with_names(self, id, sched, |names, cx| {
             names.switch.manually = true;
             names.follow_switch(cx);
         });
     }
 
     fn set_primary_controller(&mut self, id: HostId, primary: bool, sched: &mut Kernel) {
-        at_names(self, id, sched, |names, cx| {
+        with_names(self, id, sched, |names, cx| {
             let Some(install) = &mut names.install else { return };
             let name = install.identity.domain.with_suffix(Suffix::DOMAIN_MASTER);
-            let (role, input) = match primary {
-                true => {
-                    (Role::PrimaryController, NbtInput::AddName { name, kind: NameUse::Unique })
-                }
-                false => (Role::BackupController, NbtInput::RemoveName { name }),
+            let role = if primary { Role::PrimaryController } else { Role::BackupController };
+            let input = match primary {
+                true => NbtInput::AddName { name, kind: NameUse::Unique },
+                false => NbtInput::RemoveName { name },
             };
             if std::mem::replace(&mut install.identity.role, role) != role {
                 names.handle_netbt(AddressSlot::Own, input, cx);
@@ -190,19 +181,20 @@ impl NetbiosWorldExt for World {
                 self.edit_registry(id, change, sched);
             }
         }
-        at_names(self, id, sched, |names, cx| names.handle_wins(WinsInput::Operator(action), cx));
+        with_names(self, id, sched, |names, cx| names.handle_wins(WinsInput::Operator(action), cx));
     }
 
     fn stop_service(&mut self, id: HostId, sched: &mut Kernel) {
-        at_names(self, id, sched, NetbiosNameService::stop_wins);
+        with_names(self, id, sched, NetbiosNameService::stop_wins);
     }
 
     fn start_service(&mut self, id: HostId, sched: &mut Kernel) {
-        at_names(self, id, sched, NetbiosNameService::start_wins);
+        with_names(self, id, sched, NetbiosNameService::start_wins);
     }
 }
 
-fn at_names(
+/// Runs `act` on the name service of a host, if the host is running.
+fn with_names(
     world: &mut World,
     id: HostId,
     sched: &mut Kernel,

@@ -35,12 +35,8 @@ pub(super) fn listen(
 
 /// Starts or stops the subscription of the host's WINS server to announcements.
 pub(super) fn listen_for_servers(cx: &mut HostContext<'_>, on: SubnetId, listens: bool) {
-    cx.listen(
-        on,
-        DISCOVERY_PORT,
-        SERVERS,
-        if listens { Subscription::Exclusive } else { Subscription::Unsubscribed },
-    );
+    let subscription = if listens { Subscription::Exclusive } else { Subscription::Unsubscribed };
+    cx.listen(on, DISCOVERY_PORT, SERVERS, subscription);
 }
 
 /// Returns the recipients of a name service broadcast, based on the name that it refers to.

@@ -26,7 +26,6 @@ use winstorm_scenario::Reported;
 use winstorm_scenario::document::{Span, Table, text_node};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, key};
-
 use winstorm_scenario::{
     Describer, EntityKind, ExplainSections, HostRef, IdleService, KeywordMatch, Keywords, Plan,
     PlanBuilder, Plugin, Port, ReadPass, RegistryValues, Setup, WorldBuilder, WorldPlan, host_row,
@@ -209,13 +208,13 @@ impl Setup for NameSetup {
         Some(domain.map(|domain| builder.plan.members_of(domain).collect()).ok_or(Reported))
     }
 
-    fn may_refer_to(&self, text: &str, sort: EntityKind) -> bool {
-        SERVERS.contains(&text) && matches!(sort, EntityKind::Host | EntityKind::HostComposite)
+    fn may_refer_to(&self, text: &str, kind: EntityKind) -> bool {
+        SERVERS.contains(&text) && matches!(kind, EntityKind::Host | EntityKind::HostComposite)
     }
 
     fn check_workload_hosts(&self, builder: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) {
-        if let Some(&mute) = hosts.iter().find(|&&host| !builder.plan.can_resolve_names(host)) {
-            needs_netbt(builder, mute, span);
+        if let Some(&host) = hosts.iter().find(|&&host| !builder.plan.can_resolve_names(host)) {
+            needs_netbt(builder, host, span);
         }
     }
 
@@ -264,11 +263,9 @@ impl Setup for NameSetup {
         let (describer, mut servers) = (&Describer { plan }, Vec::new());
         for (host, hosts) in plan.by_group() {
             if let Some(wins) = plan.own_wins(host) {
-                let lines = [
-                    server_lines(describer, wins),
-                    client_lines(describer, host, "its client has"),
-                ];
-                servers.push(host_row(plan, host, lines.concat()));
+                let mut lines = server_lines(describer, wins);
+                lines.extend(client_lines(describer, host, "its client has"));
+                servers.push(host_row(plan, host, lines));
             } else {
                 let lines = text.host_lines.entry(hosts[0].group).or_default();
                 lines.extend(client_lines(describer, host, ""));
@@ -279,9 +276,9 @@ impl Setup for NameSetup {
         text.needs_code_page |= plan.has_non_ascii_names();
     }
 
-    fn install(&self, raw: &mut WorldBuilder<'_>) -> Result<(), NameError> {
-        let plan = raw.plan;
-        open_ports(raw.world);
+    fn install(&self, builder: &mut WorldBuilder<'_>) -> Result<(), NameError> {
+        let plan = builder.plan;
+        open_ports(builder.world);
         for (first, hosts) in plan.by_group() {
             let shared = plan.nbt_of(first).map(shared_client);
             for (host, own) in (first.0..).map(HostRef).zip(hosts) {
@@ -290,7 +287,7 @@ impl Setup for NameSetup {
                 let wins = plan.own_wins(host).map(|wins| wins_install(plan, wins, own.address));
                 let wins = wins.map(|wins| (wins, plan.group_of(host).hardware()));
                 let path = format!("host/{}", own.name);
-                install_names(raw.world, host.id(), &path, nbt, wins, raw.sched);
+                install_names(builder.world, host.id(), &path, nbt, wins, builder.sched);
             }
         }
         Ok(())
@@ -300,10 +297,11 @@ impl Setup for NameSetup {
 /// Returns a function that creates the NetBT installation for one host of a host group, given the
 /// host's identity. All installations that it creates share their configuration and name servers.
 fn shared_client(nbt: &NbtPlan) -> impl Fn(Identity) -> NbtInstall {
-    let plain = (Arc::new(nbt.plain_config()), Arc::<[_]>::from(&nbt.plain.servers[..]));
-    let set_up = (Arc::new(nbt.config()), Arc::<[_]>::from(&nbt.server_addresses[..]));
+    let (config, servers) = (Arc::new(nbt.config()), Arc::from(&nbt.server_addresses[..]));
+    let plain = (Arc::new(nbt.plain_config()), Arc::from(&nbt.plain.servers[..]));
     move |identity| {
-        let (config, servers) = set_up.clone();
-        NbtInstall { config, identity, servers, plain: plain.clone() }
+        let (config, servers) = (Arc::clone(&config), Arc::clone(&servers));
+        let (plain_config, plain_servers) = plain.clone();
+        NbtInstall { config, identity, servers, plain_config, plain_servers }
     }
 }

@@ -32,9 +32,9 @@ impl NetbiosNameService {
         match (self.is_switched_off(), self.netbt()) {
             _ if self.switch.is_stopping || cx.host_state() != HostState::On => {}
             (true, Some(netbt)) => {
-                netbt.owned_names().for_each(|own| {
-                    cx.emit_event(NbtProtocolEvent::Name(own.name, NameState::Released))
-                });
+                for own in netbt.owned_names() {
+                    cx.emit_event(NbtProtocolEvent::Name(own.name, NameState::Released));
+                }
                 self.cancel_subscriptions(cx);
                 self.switch.is_stopping = true;
                 cx.notify(NetbiosSwitched(false));
@@ -67,12 +67,8 @@ impl NetbiosNameService {
     pub(super) fn handle_call(&mut self, call: NameCall, cx: &mut HostContext<'_>) {
         match call {
             NameCall::LookUp { request, .. } if self.netbt().is_none() => {
-                let nothing = NameReply::LookedUp {
-                    request,
-                    addresses: Vec::new(),
-                    way: LookupOutcome::DnsNotAsked,
-                };
-                cx.notify(nothing);
+                let way = LookupOutcome::DnsNotAsked;
+                cx.notify(NameReply::LookedUp { request, addresses: Vec::new(), way });
             }
             NameCall::Settings if self.is_switched_off() => cx.notify(NetbiosSwitched(false)),
             _ => self.handle_netbt(AddressSlot::Own, NbtInput::Call(call), cx),

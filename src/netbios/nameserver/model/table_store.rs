@@ -55,7 +55,8 @@ impl TableStore {
     ///
     /// Returns an error if the disk is full or has failed.
     pub fn open(&mut self, file: DiskFile) -> Result<LoadedStore, StoreError> {
-        let mut counted = 0;
+        // The number of the last commit that reached all marked pages.
+        let mut survived = 0;
         if file.len()? == 0 {
             *self = TableStore::default();
             file.set_len(FileShape::BYTES_AT_CREATION)?;
@@ -66,7 +67,7 @@ impl TableStore {
                 file.read(mark * PAGE_BYTES as u64, &mut number)
                     .map(|()| u64::from_be_bytes(number))
             });
-            counted = numbers.collect::<Result<Vec<_>, _>>()?.into_iter().min().unwrap_or(0);
+            survived = numbers.collect::<Result<Vec<_>, _>>()?.into_iter().min().unwrap_or(0);
             file.charge_page_io(FileShape(self.records).read_at_start(), 0)?;
         }
         (0..FileShape::SYNCS_AT_START).try_for_each(|_| file.sync_data())?;
@@ -74,7 +75,7 @@ impl TableStore {
         self.rewritten.clear();
         let open = std::mem::take(&mut self.undo);
         self.roll_back(&open, &mut table);
-        while self.commits > counted
+        while self.commits > survived
             && let Some(commit) = self.in_flight.pop()
         {
             self.roll_back(&commit, &mut table);
@@ -92,11 +93,11 @@ impl TableStore {
         for op in undo.items.iter().rev() {
             match *op {
                 StoreOp::Put { record } => {
-                    table.put(NameRecord::decode(undo.bytes(record)).expect("it was one"));
+                    table.put(NameRecord::decode(undo.bytes(record)).expect("a valid record"));
                 }
                 StoreOp::Delete { key } => {
                     let (name, scope) =
-                        NameRecord::decode_key(undo.bytes(key)).expect("it was one");
+                        NameRecord::decode_key(undo.bytes(key)).expect("a valid key");
                     table.remove(&name, &scope);
                 }
                 _ => _ = self.apply_metadata(op),
@@ -116,10 +117,8 @@ impl TableStore {
             StoreOp::OwnerMaximum { owner, version } => (owner, self.maxima.insert(owner, version)),
             StoreOp::ForgetOwner { owner } => (owner, self.maxima.remove(&owner)),
         };
-        Some(old.map_or(StoreOp::ForgetOwner { owner }, |version| StoreOp::OwnerMaximum {
-            owner,
-            version,
-        }))
+        let restore = |version| StoreOp::OwnerMaximum { owner, version };
+        Some(old.map_or(StoreOp::ForgetOwner { owner }, restore))
     }
 
     /// Records a [`WinsOutput::Store`].
@@ -139,7 +138,7 @@ impl TableStore {
             StoreOp::Put { record } => {
                 // Each new member rewrites its group's record, which is on the same page every
                 // time.
-                let name = out.bytes(record).first_chunk().copied().unwrap_or_default();
+                let name = *out.bytes(record).first_chunk().expect("a record has a name");
                 if !self.rewritten.contains(&name) {
                     self.changed += 1;
                     self.rewritten.truncate(REWRITTEN_MAX - 1);

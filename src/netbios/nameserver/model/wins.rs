@@ -27,16 +27,7 @@ use winstorm_sim::{
 use winstorm_wire::NetbiosName;
 
 /// The path of the database on the host's disk, with the same file name as on Windows.
-pub const DATABASE_FILE: &str = "wins/wins.mdb";
-
-/// The reason why the WINS service is not running on a host that is up.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum ServiceStop {
-    /// The database could not be opened or written.
-    Database(String),
-    /// The service crashed (Q155701).
-    Fault,
-}
+const DATABASE_FILE: &str = "wins/wins.mdb";
 
 /// The state of a host's WINS service other than the server process itself, such as its
 /// installation, database, timers and connections.
@@ -46,7 +37,9 @@ pub(super) struct WinsPart {
     /// The prefix of the service's RNG stream names.
     path: String,
     pub(super) store: SimulatedStore,
-    pub(super) stopped: Option<ServiceStop>,
+    /// Whether the service is down because it crashed (Q155701) or because its database could not
+    /// be opened or written.
+    pub(super) has_failed: bool,
     /// The cluster resources on which the WINS service runs. `None` unless the service is clustered
     /// and this node currently owns it.
     pub(super) place: Option<ServicePlacement>,
@@ -62,7 +55,8 @@ pub(super) struct WinsPart {
     /// Maps a client to the local address that received its last request. Only clients that used an
     /// adapter other than the first have an entry.
     reply_adapters: BTreeMap<SocketAddrV4, Ipv4Addr>,
-    pub(super) prints: FingerprintTracker,
+    /// Tracks changes to the fingerprint by which observers compare the databases of servers.
+    pub(super) fingerprint: FingerprintTracker,
     /// The names whose records may have changed, each with whether the record is new.
     touched: Vec<(NetbiosName, bool)>,
     /// Whether the last observation was a record's change of state.
@@ -76,14 +70,14 @@ impl WinsPart {
         Box::new(WinsPart {
             path: format!("{host_path}/wins"),
             store: SimulatedStore::new(install.clustered || install.has_file),
-            stopped: None,
+            has_failed: false,
             place: None,
             written_at: SimTime::MAX,
             commit_at: SimTime::MAX,
             start_at: SimTime::MAX,
             outgoing: BTreeMap::new(),
             reply_adapters: BTreeMap::new(),
-            prints: FingerprintTracker::default(),
+            fingerprint: FingerprintTracker::default(),
             touched: Vec::new(),
             last_was_state_change: false,
             profile: install.config.profile.clone(),
@@ -130,7 +124,7 @@ impl WinsPart {
 
     /// Maps a TCP stream ID to the server's stream ID, and forgets the mapping if the stream has
     /// ended.
-    pub(super) fn number_of(&mut self, stream: TcpStreamId, has_ended: bool) -> StreamId {
+    pub(super) fn stream_id(&mut self, stream: TcpStreamId, has_ended: bool) -> StreamId {
         let outgoing = self.outgoing.iter().find(|&(_, &tcp)| tcp == stream).map(|(&n, _)| n);
         if let Some(number) = outgoing.filter(|_| has_ended) {
             self.outgoing.remove(&number);
@@ -139,20 +133,23 @@ impl WinsPart {
     }
 
     /// Maps the server's stream ID to the TCP stream ID.
-    pub(super) fn tcp_number(&self, stream: StreamId) -> Option<TcpStreamId> {
+    pub(super) fn tcp_id(&self, stream: StreamId) -> Option<TcpStreamId> {
         match stream.is_outgoing() {
             true => self.outgoing.get(&stream).copied(),
             false => Some(TcpStreamId(stream.0)),
         }
     }
 
+    /// Notes the name of each record that `observation` reports as changed, and writes logged
+    /// events to the host's event log.
     pub(super) fn observed(&mut self, observation: &Observation, cx: &mut HostContext<'_>) {
-        let turns = matches!(observation, Observation::State { .. });
-        let has_turned = std::mem::replace(&mut self.last_was_state_change, turns);
+        let is_state_change = matches!(observation, Observation::State { .. });
+        let follows_state_change =
+            std::mem::replace(&mut self.last_was_state_change, is_state_change);
         let is_last = |name| self.touched.last().is_some_and(|last| last.0 == name);
         match *observation {
             // Both observations describe the same change.
-            Observation::ReplicaApplied { name, .. } if has_turned && is_last(name) => {}
+            Observation::ReplicaApplied { name, .. } if follows_state_change && is_last(name) => {}
             Observation::State { name, .. }
             | Observation::MembersChanged { name }
             | Observation::VersionAssigned { name, .. }
@@ -170,11 +167,8 @@ impl WinsPart {
     fn log(&self, event: WinsEvent, about: EventSubject, cx: &mut HostContext<'_>) {
         if let Some(id) = event.number(self.profile.version) {
             let EventSubject { name, peer } = about;
-            cx.emit(HostEventKind::Logged(LogEntry {
-                name,
-                peer,
-                ..LogEntry::new(id, event.message())
-            }));
+            let entry = LogEntry { name, peer, ..LogEntry::new(id, event.message()) };
+            cx.emit(HostEventKind::Logged(entry));
         }
     }
 
@@ -209,10 +203,15 @@ impl WinsPart {
 
 /// Database handling.
 impl NetbiosNameService {
+    /// Returns the WINS service, for callers that run only on a host that has one.
+    fn part(&mut self) -> &mut WinsPart {
+        self.wins.as_mut().expect("WINS is installed on this host")
+    }
+
     /// Reports the records that the server has just changed, and schedules a commit.
     pub(super) fn after_wins(&mut self, cx: &mut HostContext<'_>) {
-        let Some(part) = &mut self.wins else { return };
-        if let Some(difference) = part.prints.take_difference() {
+        let part = self.part();
+        if let Some(difference) = part.fingerprint.take_difference() {
             cx.emit_event(WinsProtocolEvent::Changed(difference));
         }
         for (name, is_new) in part.touched.drain(..) {
@@ -234,17 +233,15 @@ impl NetbiosNameService {
         let core = wins.core();
         if core.profile.commit == CommitMode::Strict || core.versions_available() == 0 {
             self.commit(cx);
-        } else if let Some(part) = &mut self.wins
-            && part.commit_at == SimTime::MAX
-        {
-            part.commit_at = cx.time() + LAZY_COMMIT_INTERVAL;
+        } else if self.part().commit_at == SimTime::MAX {
+            self.part().commit_at = cx.time() + LAZY_COMMIT_INTERVAL;
         }
     }
 
     fn commit(&mut self, cx: &mut HostContext<'_>) {
-        let Some(part) = &mut self.wins else { return };
-        if let Err(error) = part.store.commit() {
-            return self.wins_failed(&error.to_string(), cx);
+        let part = self.part();
+        if part.store.commit().is_err() {
+            return self.wins_failed(cx);
         }
         part.written_at = part.submit(cx).unwrap_or(cx.time());
         self.wins_name_host_mut().commit();
@@ -263,27 +260,23 @@ impl NetbiosNameService {
             cx.emit_event(WinsProtocolEvent::Committed);
             self.act(self.wins_slot(), cx, |host, now, fx| host.made_durable(false, now, fx));
         }
-        let Some(part) = &mut self.wins else { return };
-        if part.commit_at <= now {
-            part.commit_at = SimTime::MAX;
+        if self.part().commit_at <= now {
+            self.part().commit_at = SimTime::MAX;
             let host = self.wins_name_host_mut();
             host.reset_burst_gate();
             if host.is_dirty() && !host.is_committing() {
                 self.commit(cx);
             }
         }
-        let Some(part) = &mut self.wins else { return };
-        if part.start_at <= now {
+        if self.part().start_at <= now {
             self.start_wins(cx);
         }
     }
 
     /// Stops the service because its database cannot be written (Q134958). The host stays up.
-    fn wins_failed(&mut self, why: &str, cx: &mut HostContext<'_>) {
-        if let Some(part) = &self.wins {
-            part.log(WinsEvent::DatabaseError, EventSubject::SERVER, cx);
-        }
-        self.wins_crashed(ServiceStop::Database(why.to_string()), cx);
+    fn wins_failed(&mut self, cx: &mut HostContext<'_>) {
+        self.part().log(WinsEvent::DatabaseError, EventSubject::SERVER, cx);
+        self.wins_crashed(cx);
     }
 }
 
@@ -301,24 +294,21 @@ impl NetbiosNameService {
 
     /// Starts the service, unless it is already running or is clustered and not owned by this node.
     pub(super) fn start_wins(&mut self, cx: &mut HostContext<'_>) {
-        let (seat, runs) = (self.wins_slot(), self.wins().is_some());
+        let (slot, runs) = (self.wins_slot(), self.wins().is_some());
         let Some(part) = &mut self.wins else { return };
         part.start_at = SimTime::MAX;
         if runs || part.install.clustered && part.place.is_none() {
             return;
         }
-        let address = match seat {
+        let address = match slot {
             AddressSlot::Own => cx.adapter().2,
             AddressSlot::Extra(place) => cx.adapter_of(self.extra_addresses[place].interface).2,
         };
-        part.stopped = None;
+        part.has_failed = false;
         let Some(file) = part.drive(cx).map(Drive::open) else { return };
-        let loaded = match part.store.open(file) {
-            Ok(loaded) => loaded,
-            Err(error) => {
-                part.stopped = Some(ServiceStop::Database(error.to_string()));
-                return;
-            }
+        let Ok(loaded) = part.store.open(file) else {
+            part.has_failed = true;
+            return;
         };
         // Queue the writes made while opening (a new file, a repair) before any that the service
         // makes.
@@ -352,23 +342,19 @@ impl NetbiosNameService {
             return;
         }
         self.handle_wins(WinsInput::Stop, cx);
-        let Some(part) = &mut self.wins else { return };
-        if let Err(error) = part.store.commit() {
-            return self.wins_failed(&error.to_string(), cx);
+        if self.part().store.commit().is_err() {
+            return self.wins_failed(cx);
         }
         self.discard_wins(cx);
-        if let Some(part) = &self.wins {
-            part.submit(cx);
-            part.drive(cx).into_iter().for_each(Drive::close);
-        }
+        self.part().submit(cx);
+        self.part().drive(cx).into_iter().for_each(Drive::close);
     }
 
     /// Handles an unexpected exit of the service. The host stays up.
-    pub(super) fn wins_crashed(&mut self, why: ServiceStop, cx: &mut HostContext<'_>) {
+    pub(super) fn wins_crashed(&mut self, cx: &mut HostContext<'_>) {
         self.discard_wins(cx);
-        let Some(part) = &mut self.wins else { return };
-        part.stopped = Some(why);
-        if part.place.is_some() {
+        self.part().has_failed = true;
+        if self.part().place.is_some() {
             cx.notify(HostNotice::NotRunning(WINS.into()));
         }
     }
@@ -377,7 +363,7 @@ impl NetbiosNameService {
     pub(super) fn discard_wins(&mut self, cx: &mut HostContext<'_>) {
         let server = self.wins_name_host_mut().remove_server();
         let Some(part) = &mut self.wins else { return };
-        (part.prints, part.touched) = Default::default();
+        (part.fingerprint, part.touched) = Default::default();
         part.outgoing.clear();
         part.reply_adapters.clear();
         (part.written_at, part.commit_at) = (SimTime::MAX, SimTime::MAX);
@@ -392,8 +378,7 @@ impl NetbiosNameService {
 
     /// Starts a cluster's server on this node.
     pub(super) fn run_wins(&mut self, place: ServicePlacement, cx: &mut HostContext<'_>) {
-        let Some(part) = &mut self.wins else { return };
-        part.place = Some(place);
+        self.part().place = Some(place);
         self.start_wins(cx);
         cx.notify(match self.wins().is_some() {
             true => HostNotice::Running(WINS.into()),
@@ -408,13 +393,9 @@ impl NetbiosNameService {
             cx.notify(HostNotice::NotRunning(WINS.into()));
         } else if self.wins().is_some() {
             // Close the drive so that no further write reaches the database.
-            if let Some(part) = &self.wins {
-                part.drive(cx).into_iter().for_each(Drive::close);
-            }
+            self.part().drive(cx).into_iter().for_each(Drive::close);
             self.discard_wins(cx);
         }
-        if let Some(part) = &mut self.wins {
-            part.place = None;
-        }
+        self.part().place = None;
     }
 }

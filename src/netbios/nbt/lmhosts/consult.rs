@@ -9,8 +9,8 @@ use crate::nbt::cache::CacheEntry;
 use crate::nbt::client::NbtClient;
 use crate::nbt::pending::{LmhostsScan, StatusPurpose};
 use crate::nbt::query::QueryPhase;
-use crate::nbt::types::{AnswerSource, NbtOutput, Resolution};
-use winstorm_base::{Outbox, SimTime};
+use crate::nbt::types::{AnswerSource, NbtOut, Resolution};
+use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;
 
 impl NbtClient {
@@ -20,13 +20,8 @@ impl NbtClient {
 
     /// Returns the entry that the `#PRE` lines give for `name`.
     pub(in crate::nbt) fn preloaded(&self, name: NetbiosName) -> Option<CacheEntry> {
-        let was_read = |server| {
-            Some(
-                self.pending
-                    .as_ref()
-                    .is_some_and(|errands| errands.preloaded_from.contains(&(server, true))),
-            )
-        };
+        let tried = self.pending.as_ref().map_or(&[][..], |pending| &pending.preloaded_from);
+        let was_read = |server| Some(tried.contains(&(server, true)));
         self.lmhosts()?.preloaded(name, &self.config.profile, &was_read)
     }
 
@@ -35,14 +30,14 @@ impl NbtClient {
     /// answered.
     pub(in crate::nbt) fn preload(&mut self, tried: Vec<(FileServer, bool)>, now: SimTime) {
         let Some(file) = self.lmhosts() else { return };
-        let reading = LmhostsScan { query: None, tried };
+        let scan = LmhostsScan { query: None, tried };
         let next =
-            file.first_untried_server(&self.config.profile, &|server| reading.is_reachable(server));
-        if let Some(errands) = &mut self.pending {
-            errands.preloaded_from.clone_from(&reading.tried);
+            file.first_untried_server(&self.config.profile, &|server| scan.is_reachable(server));
+        if let Some(pending) = &mut self.pending {
+            pending.preloaded_from.clone_from(&scan.tried);
         }
         if let Some((name, address)) = next {
-            self.ask_status(StatusPurpose::File(reading), name, address, now);
+            self.ask_status(StatusPurpose::File(scan), name, address, now);
         }
     }
 
@@ -52,7 +47,7 @@ impl NbtClient {
         &mut self,
         index: usize,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) -> bool {
         if self.lmhosts().is_none() {
             return false;
@@ -70,21 +65,21 @@ impl NbtClient {
     /// server of an included file that has not been tried yet.
     pub(in crate::nbt) fn continue_lmhosts_scan(
         &mut self,
-        reading: LmhostsScan,
+        scan: LmhostsScan,
         now: SimTime,
-        out: &mut Outbox<NbtOutput>,
+        out: &mut NbtOut,
     ) {
-        let Some(id) = reading.query else { return self.preload(reading.tried, now) };
+        let Some(id) = scan.query else { return self.preload(scan.tried, now) };
         let index =
             self.queries.iter().position(|query| query.phase == QueryPhase::File && query.id == id);
+        // The query may have timed out, or the file been disabled, while a server was contacted.
         let Some((index, file)) = index.zip(self.lmhosts()) else { return };
-        match file.search(self.queries[index].name, &self.config.profile, &|server| {
-            reading.is_reachable(server)
-        }) {
+        let is_reachable = |server| scan.is_reachable(server);
+        match file.search(self.queries[index].name, &self.config.profile, &is_reachable) {
             Ok(Some(entry)) => self.finish_with(index, entry, AnswerSource::Lmhosts, now, out),
             Ok(None) => self.finish(index, Resolution::NotFound, AnswerSource::Lmhosts, now, out),
             Err((name, address)) => {
-                _ = self.ask_status(StatusPurpose::File(reading), name, address, now)
+                _ = self.ask_status(StatusPurpose::File(scan), name, address, now)
             }
         }
     }

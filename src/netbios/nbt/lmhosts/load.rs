@@ -50,9 +50,9 @@ impl Lmhosts {
             files: 1,
             lines: 0,
             preloaded: BTreeMap::new(),
-            flaws: Vec::new(),
+            errors: Vec::new(),
         };
-        (loader.table(file), loader.flaws)
+        (loader.table(file), loader.errors)
     }
 }
 
@@ -66,14 +66,14 @@ struct LmhostsLoader<F> {
     lines: usize,
     /// The `#PRE` mappings read so far.
     preloaded: BTreeMap<NetbiosName, Ipv4Addr>,
-    flaws: Vec<LmhostsLineError>,
+    errors: Vec<LmhostsLineError>,
 }
 
 impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
     fn table(&mut self, file: &LmhostsFile) -> Lmhosts {
-        let flaw = |line, what| LmhostsLineError { file: file.name.clone(), line, message: what };
+        let error_at = |line, message| LmhostsLineError { file: file.name.clone(), line, message };
         let lines = read_lines(&file.text, self.page).unwrap_or_else(|error| {
-            self.flaws.push(flaw(error.line, error.kind.to_string()));
+            self.errors.push(error_at(error.line, error.kind.to_string()));
             Vec::new()
         });
         self.lines += lines.len();
@@ -81,11 +81,13 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
         let (mut parts, mut block) = (Vec::new(), None);
         for (line, read) in lines {
             let read = read.map_err(|skip| skip.reason());
-            if let Err(what) = read.and_then(|read| self.add(line, read, &mut parts, &mut block)) {
-                self.flaws.push(flaw(line, what));
+            if let Err(message) = read.and_then(|read| self.add(line, read, &mut parts, &mut block))
+            {
+                self.errors.push(error_at(line, message));
             }
         }
-        self.flaws.extend(block.map(|(line, _)| flaw(line, "no #END_ALTERNATE follows".into())));
+        self.errors
+            .extend(block.map(|(line, _)| error_at(line, "no #END_ALTERNATE follows".into())));
         self.include_stack.pop();
         Lmhosts(parts)
     }
@@ -147,8 +149,8 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
         self.files += 1;
         let file = (self.open)(path)?;
         if let Some(first) = self.include_stack.iter().position(|name| *name == file.name) {
-            let round = self.include_stack[first..].join("` includes `");
-            return Err(format!("the includes loop: `{round}` includes `{}`", file.name));
+            let cycle = self.include_stack[first..].join("` includes `");
+            return Err(format!("the includes loop: `{cycle}` includes `{}`", file.name));
         }
         Ok(self.table(&file))
     }

@@ -20,9 +20,8 @@ pub(super) struct MappingRun {
 
 impl MappingRun {
     pub(super) fn push(&mut self, line: LmhostsMapping) {
-        for name in
-            [Some(line.name), line.keywords.domain, line.keywords.group].into_iter().flatten()
-        {
+        let names = [Some(line.name), line.keywords.domain, line.keywords.group];
+        for name in names.into_iter().flatten() {
             self.index.insert((name.with_suffix(Suffix::SERVER), self.lines.len()));
         }
         self.lines.push((line, self.preloads));

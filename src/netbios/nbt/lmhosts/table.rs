@@ -5,8 +5,7 @@ use crate::nbt::cache::{ADDRESSES_MAX, CacheEntry};
 use crate::nbt::profile::NbtProfile;
 use crate::wire::lmhosts::LmhostsMapping;
 use std::net::Ipv4Addr;
-use std::ops::ControlFlow;
-use std::ops::ControlFlow::{Break, Continue};
+use std::ops::ControlFlow::{self, Break, Continue};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// An LMHOSTS file with everything that it includes.

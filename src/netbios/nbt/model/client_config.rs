@@ -9,8 +9,7 @@ use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::model::server_config::check_server;
 use std::net::Ipv4Addr;
 use winstorm_registry::Value;
-use winstorm_registry::services::netbt;
-use winstorm_registry::services::netbt::{NetBtParameters, NetBtSettings};
+use winstorm_registry::services::netbt::{self, NetBtParameters, NetBtSettings};
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::parameters::{Setting, set_parameters};
@@ -23,10 +22,8 @@ use winstorm_wire::{ParsedName, ScopeId, Suffix};
 
 pub(crate) fn read_domains(builder: &mut PlanBuilder<'_>) {
     for entry in builder.named("domain") {
-        let netbios = netbios_uppercase(
-            entry.node.or_key("name").and_then(Item::text).unwrap_or(""),
-            builder.plan.code_page,
-        );
+        let text = entry.node.or_key("name").and_then(Item::text).unwrap_or("");
+        let netbios = netbios_uppercase(text, builder.plan.code_page);
         let (name, workgroup) = (entry.key.clone(), entry.node.keys().is_on("workgroup"));
         builder.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup });
     }
@@ -101,8 +98,8 @@ pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &
     nbt.plain.servers.clone_from(&nbt.server_addresses);
     if table.get("servers").is_none() {
         nbt.plain.servers.extend(runs_wins.then_some(own));
-        let text = if registry_servers.is_empty() { &nbt.plain.servers } else { &registry_servers };
-        for &address in text.iter().take(limit) {
+        let list = if registry_servers.is_empty() { &nbt.plain.servers } else { &registry_servers };
+        for &address in list.iter().take(limit) {
             nbt.server_addresses.push(address);
             nbt.server_hosts.push(builder.plan.server_at(address));
         }
@@ -138,18 +135,18 @@ pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &
 
 /// Applies the timeouts, retry counts and switches in the host's registry files to `plan`. Returns
 /// the node type and the servers that the registry sets, if any.
-pub(super) fn client_from_registry(
+fn client_from_registry(
     builder: &mut PlanBuilder<'_>,
     host: HostRef,
     plan: &mut NbtPlan,
     table: &Table,
 ) -> (Option<NodeType>, Vec<Ipv4Addr>) {
-    let text = builder.service_values(host, netbt::SERVICE);
-    let registry = &text.registry;
+    let values = builder.service_values(host, netbt::SERVICE);
+    let registry = &values.registry;
     let key = known_key(netbt::PARAMETERS);
     let reading = NetBtSettings::read(registry);
     builder.warn_unusable_values(RegistryOrigin::Host(host), &reading.diagnostics);
-    builder.warn_unread_values(&text, &netbt::READS);
+    builder.warn_unread_values(&values, &netbt::READS);
     let NetBtSettings { parameters, servers, scope } = reading.settings;
     (plan.scope, plan.registry_sets_type) = (scope, parameters.node_type.is_some());
     for name in NetBtParameters::NAMES {
@@ -180,22 +177,19 @@ pub(super) fn client_from_registry(
 pub(crate) fn check_client_edit(
     builder: &mut PlanBuilder<'_>,
     hosts: &[HostRef],
-    text: &RegistryValues<'_>,
+    values: &RegistryValues<'_>,
 ) {
-    let (origin, written) = (text.origin, &text.registry);
-    if let Some(nbt) = hosts.iter().find_map(|&host| builder.plan.nbt_of(host).cloned()) {
-        builder.warn_unusable_values(origin, &NetBtSettings::read(written).diagnostics);
-        builder.warn_unread_values(text, &netbt::READS);
-        let key = known_key(netbt::PARAMETERS);
-        for name in NetBtParameters::NAMES {
-            let Some(number) = written.get(&key, name).and_then(Value::as_dword) else {
-                continue;
-            };
-            let Err(allowed) = set_netbt(&mut nbt.profile.clone(), name, number) else {
-                continue;
-            };
-            let warning =
-                builder.registry_diagnostic(origin, &key, name, format!("`{name}` is {number}"));
+    let (origin, written) = (values.origin, &values.registry);
+    let Some(nbt) = hosts.iter().find_map(|&host| builder.plan.nbt_of(host)) else { return };
+    let (mut profile, key) = (nbt.profile.clone(), known_key(netbt::PARAMETERS));
+    builder.warn_unusable_values(origin, &NetBtSettings::read(written).diagnostics);
+    builder.warn_unread_values(values, &netbt::READS);
+    for name in NetBtParameters::NAMES {
+        if let Some(number) = written.get(&key, name).and_then(Value::as_dword)
+            && let Err(allowed) = set_netbt(&mut profile, name, number)
+        {
+            let message = format!("`{name}` is {number}");
+            let warning = builder.registry_diagnostic(origin, &key, name, message);
             builder.out.warn(warning.hint(allowed).note(KEEPS_OLD_VALUE));
         }
     }
@@ -205,11 +199,8 @@ fn read_suffix(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Suffix> {
     let text = node.text()?;
     let suffix = Suffix::from_hex(text);
     if suffix.is_none() {
-        builder.out.refuse(
-            node.span,
-            format!("`{text}` is no suffix"),
-            "write two hexadecimal digits",
-        );
+        let message = format!("`{text}` is no suffix");
+        builder.out.refuse(node.span, message, "write two hexadecimal digits");
     }
     suffix
 }
@@ -259,8 +250,10 @@ fn fresh_client(version: HostProfile, word: Option<&str>) -> NbtPlan {
     let name = if let HostProfile::Nt40 { .. } = version { word } else { values::version(word).0 };
     let mut profile = NbtProfile::named(name).unwrap_or_else(NbtProfile::w2k);
     if matches!(version, HostProfile::Nt351 { sp: 4.. }) {
-        profile.ands_subnets = false; // mended in service pack 4 (Q139985)
+        profile.ands_subnets = false; // fixed in service pack 4 (Q139985)
     }
+    let plain =
+        PlainNbt { profile: profile.clone(), node_type: None, servers: Vec::new(), scope: None };
     NbtPlan {
         node_type: NodeType::B,
         server_addresses: Vec::new(),
@@ -273,12 +266,7 @@ fn fresh_client(version: HostProfile, word: Option<&str>) -> NbtPlan {
         lmhosts: None,
         suffixes: None,
         services: Vec::new(),
-        plain: PlainNbt {
-            profile: profile.clone(),
-            node_type: None,
-            servers: Vec::new(),
-            scope: None,
-        },
+        plain,
         profile,
         changed: Vec::new(),
     }

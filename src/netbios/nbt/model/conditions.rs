@@ -26,7 +26,7 @@ use winstorm_wire::NetbiosName;
 
 /// The shortest `window` allowed in a `lookup_success` condition. A minimum is needed because each
 /// window is counted separately.
-const SECOND: SimDuration = SimDuration::from_secs(1);
+const WINDOW_MIN: SimDuration = SimDuration::from_secs(1);
 
 /// The NetBT conditions, most frequently used first.
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
@@ -58,7 +58,9 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let hosts = querying_hosts(builder, table);
             let at_least = table.parse("at_least", values::odds)?;
             let window: Option<SimDuration> = table.parse("window", values::interval);
-            if let Some(node) = table.get("window").filter(|_| window.is_some_and(|w| w < SECOND)) {
+            if let Some(node) =
+                table.get("window").filter(|_| window.is_some_and(|w| w < WINDOW_MIN))
+            {
                 builder.report_error(node.span, "a window is a second long at least");
                 return None;
             }
@@ -162,31 +164,27 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let used = |host: HostRef, view: &View<'_>| {
                 view.world.host(host.id()).nbt().and_then(|nbt| nbt.current_server())
             };
-            let concerns = |what: &HostEventKind| {
-                let turns = matches!(
-                    what.protocol_event(),
-                    Some(NbtProtocolEvent::ServerSwitched { .. } | NbtProtocolEvent::HasServer(_))
-                );
-                turns
-                    || matches!(
-                        what,
-                        HostEventKind::Moved | HostEventKind::Up | HostEventKind::Down(_)
-                    )
+            let concerns = |what: &HostEventKind| match what.protocol_event() {
+                Some(NbtProtocolEvent::ServerSwitched { .. } | NbtProtocolEvent::HasServer(_)) => {
+                    true
+                }
+                _ => is_power_or_move(what),
             };
             let holds = move |host, view: &View<'_>| used(host, view) == Some(wanted);
+            let found = move |host, view: &View<'_>| {
+                let uses = used(host, view).map_or("no server".to_string(), |address| {
+                    let server = view.plan.server_at(address);
+                    server.map_or(address.to_string(), |s| view.plan.server_name(s))
+                });
+                format!("{} uses {uses}", view.plan.name_of(host))
+            };
             Some(per_host_condition(
                 format!("{who} use {which}"),
                 hosts,
                 ALL,
                 concerns,
                 holds,
-                move |host, view| {
-                    let uses = used(host, view).map_or("no server".to_string(), |address| {
-                        let server = view.plan.server_at(address);
-                        server.map_or(address.to_string(), |s| view.plan.server_name(s))
-                    });
-                    format!("{} uses {uses}", view.plan.hosts[host.index()].name)
-                },
+                found,
             ))
         },
     ),
@@ -200,25 +198,16 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let description = format!("at least {share} of {who} are on with all names registered");
             let concerns = |what: &HostEventKind| {
                 matches!(what.protocol_event(), Some(NbtProtocolEvent::Name(..)))
-                    || matches!(
-                        what,
-                        HostEventKind::Up | HostEventKind::Down(_) | HostEventKind::Moved
-                    )
+                    || is_power_or_move(what)
             };
             let all = hosts.clone();
             let holds = |host, view: &View<'_>| has_all_names(host, view.world);
-            Some(per_host_condition(
-                description,
-                hosts,
-                at_least,
-                concerns,
-                holds,
-                move |host, view| {
-                    let there = all.iter().filter(|host| has_all_names(**host, view.world)).count();
-                    let first = describe_missing_names(host, view);
-                    format!("{there} of {} have all their names, {first}", all.len())
-                },
-            ))
+            let found = move |host, view: &View<'_>| {
+                let there = all.iter().filter(|host| has_all_names(**host, view.world)).count();
+                let first = describe_missing_names(host, view);
+                format!("{there} of {} have all their names, {first}", all.len())
+            };
+            Some(per_host_condition(description, hosts, at_least, concerns, holds, found))
         },
     ),
     table_keyword(
@@ -293,6 +282,11 @@ static ANSWER: Spec = spec(
     ],
 );
 
+/// Returns whether a host has come up, gone down or moved.
+fn is_power_or_move(event: &HostEventKind) -> bool {
+    matches!(event, HostEventKind::Up | HostEventKind::Down(_) | HostEventKind::Moved)
+}
+
 /// Builds a condition that is evaluated on each lookup by `hosts`, restricted to `name` if one is
 /// given.
 fn lookup_condition(
@@ -301,14 +295,11 @@ fn lookup_condition(
     name: Option<NetbiosName>,
     holds: impl Fn(&CompletedLookup<'_>) -> bool + Send + Sync + 'static,
 ) -> Condition {
-    Condition::new(
-        description,
-        Vec::new(),
-        ConditionEvaluation::Lookup(Box::new(move |ended| {
-            let asked = name.is_none_or(|name| name == ended.name);
-            (asked && HostRef(ended.lookup.client).index_in(&hosts).is_some()).then(|| holds(ended))
-        })),
-    )
+    let evaluation = ConditionEvaluation::Lookup(Box::new(move |ended| {
+        let asked = name.is_none_or(|name| name == ended.name);
+        (asked && HostRef(ended.lookup.client).index_in(&hosts).is_some()).then(|| holds(ended))
+    }));
+    Condition::new(description, Vec::new(), evaluation)
 }
 
 /// Builds a condition that is true when `holds` returns `true` for enough of `hosts`. `at_least` is
@@ -325,17 +316,13 @@ fn per_host_condition(
     let found = Box::new(move |view: &View<'_>| {
         Some(found(first_mismatch(&all, |host| holds(host, view))?, view))
     });
-    let each = PerHostCondition {
-        hosts: hosts.clone(),
-        at_least,
-        concerns,
-        holds: Box::new(holds),
-        found,
-    };
+    let holds = Box::new(holds);
+    let each = PerHostCondition { hosts: hosts.clone(), at_least, concerns, holds, found };
     Condition::new(description, hosts, ConditionEvaluation::Each(each))
 }
 
-/// Builds a condition that limits the number or share of answers of one kind.
+/// Builds a condition that limits the number or share of answers of one kind. `are` ends the
+/// description, and `counts` is as in [`Tally`].
 fn answer_limit(
     builder: &mut PlanBuilder<'_>,
     table: &Table,
@@ -376,10 +363,10 @@ fn answer(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let starts_with = builder.addresses_of(table.items("starts_with"));
     let count = table.count("count").and_then(|n| usize::try_from(n).ok());
     let hosts = querying_hosts(builder, table);
-    let text = ["contains", "lacks", "starts_with", "count"];
-    if !text.iter().any(|key| table.get(key).is_some()) {
+    let keys = ["contains", "lacks", "starts_with", "count"];
+    if !keys.iter().any(|key| table.get(key).is_some()) {
         let message = "nothing is said about the answer";
-        builder.out.refuse(table.start(), message, format!("add one of: {}", text.join(", ")));
+        builder.out.refuse(table.start(), message, format!("add one of: {}", keys.join(", ")));
     }
     let (name, describer) = (name?.name, builder.describer());
     let lists = [("begins with", &starts_with), ("has", &contains), ("lacks", &lacks)];
@@ -389,17 +376,13 @@ fn answer(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let parts: Vec<String> = lists.chain(counts).collect();
     let description =
         format!("the answer for {name} to {} {}", describer.hosts(&hosts), parts.join(", "));
-    Some(lookup_condition(
-        description,
-        hosts,
-        Some(name),
-        move |CompletedLookup { found, .. }| {
-            contains.iter().all(|a| found.contains(a))
-                && !lacks.iter().any(|a| found.contains(a))
-                && found.starts_with(&starts_with)
-                && count.is_none_or(|n| found.len() == n)
-        },
-    ))
+    Some(lookup_condition(description, hosts, Some(name), move |ended| {
+        let found = ended.found;
+        contains.iter().all(|a| found.contains(a))
+            && !lacks.iter().any(|a| found.contains(a))
+            && found.starts_with(&starts_with)
+            && count.is_none_or(|n| found.len() == n)
+    }))
 }
 
 fn describe_missing_names(host: HostRef, view: &View<'_>) -> String {

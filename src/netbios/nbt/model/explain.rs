@@ -35,12 +35,10 @@ pub fn domains(plan: &WorldPlan) -> Vec<Cells> {
 /// Returns the lines that describe the configuration of a host's NetBT client. `whose` is the text
 /// that introduces the list of parameters that the scenario overrides.
 pub(crate) fn client_lines(describer: &Describer<'_>, host: HostRef, whose: &str) -> Vec<String> {
-    match describer.plan.nbt_of(host) {
-        Some(nbt) => {
-            [client(describer, host, nbt)].into_iter().chain(changes(whose, &nbt.changed)).collect()
-        }
-        None => vec!["without NetBIOS over TCP/IP".to_string()],
-    }
+    let Some(nbt) = describer.plan.nbt_of(host) else {
+        return vec!["without NetBIOS over TCP/IP".to_string()];
+    };
+    [client(describer, host, nbt)].into_iter().chain(changes(whose, &nbt.changed)).collect()
 }
 
 fn client(describer: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
@@ -72,10 +70,8 @@ fn client(describer: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
     }
     if let Some(lines) = nbt.lmhosts.as_ref().map(|file| file.mappings()) {
         let preloaded = lines.iter().filter(|line| line.keywords.preload).count();
-        text.push_str(&format!(
-            ", LMHOSTS with {} ({preloaded} #PRE)",
-            plural(lines.len(), "name")
-        ));
+        let names = plural(lines.len(), "name");
+        text.push_str(&format!(", LMHOSTS with {names} ({preloaded} #PRE)"));
     }
     if nbt.local_master {
         text.push_str(", master browser of its subnet");

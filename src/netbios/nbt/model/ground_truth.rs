@@ -26,8 +26,7 @@ use std::sync::Arc;
 use winstorm_base::{SimTime, hash_bytes};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{Boot, HostRef, Plan};
-use winstorm_sim::net::SubnetId;
-use winstorm_sim::{HostId, World};
+use winstorm_sim::World;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// A record of which hosts really hold each name, used to judge whether a lookup returned the
@@ -49,7 +48,7 @@ impl NameGroundTruth {
         let may_never_run = |target: &LookupTarget| {
             target.host.is_some_and(|h| plan.hosts[h.index()].boot == Boot::Off)
         };
-        let (machines, others): (Vec<&LookupTarget>, Vec<&LookupTarget>) =
+        let (machines, others): (Vec<_>, Vec<_>) =
             plan.looked_up_names().partition(|target| names_single_host(target));
         let machines: BTreeSet<NetbiosName> =
             machines.into_iter().filter(|t| may_never_run(t)).map(|target| target.name).collect();
@@ -79,8 +78,8 @@ impl NameGroundTruth {
             return u32::MAX - place as u32;
         }
         let resource = target.resource.map(|it| self.plan.virtual_servers()[it.index()].id);
-        let beyond = self.plan.hosts.len() as u32;
-        target.host.map_or(beyond + resource.unwrap_or(0), |host| host.0)
+        let host_count = self.plan.hosts.len() as u32;
+        target.host.map_or(host_count + resource.unwrap_or(0), |host| host.0)
     }
 
     /// Returns the index of `name` in `named`, or `None` if the name belongs to a single host.
@@ -96,8 +95,6 @@ struct LookupFacts<'a> {
     /// The address in `found` that the client uses.
     used: Option<Ipv4Addr>,
     client: HostRef,
-    /// The client's subnet.
-    subnet: SubnetId,
     now: SimTime,
     world: &'a World,
 }
@@ -120,21 +117,12 @@ impl NameGroundTruth {
     ) -> LookupResult {
         let used = self.selected_address(client, found, now, world);
         if !names_single_host(target) || self.index_of(&target.name).is_some() {
-            let subnet = world.host(HostId(client.0)).subnet();
-            let name = &target.name;
-            return self.classify_other_name(&LookupFacts {
-                name,
-                found,
-                used,
-                client,
-                subnet,
-                now,
-                world,
-            });
+            let asked = LookupFacts { name: &target.name, found, used, client, now, world };
+            return self.classify_other_name(&asked);
         }
         let (is_up, address) = match (target.host, target.resource) {
             (Some(host), _) => {
-                let host = world.host(HostId(host.0));
+                let host = world.host(host.id());
                 (host.is_up(), Some(host.address()))
             }
             (None, Some(server)) => {
@@ -146,7 +134,7 @@ impl NameGroundTruth {
         };
         let leads = |used: Ipv4Addr| match (target.host, address) {
             (Some(host), _) => {
-                let own = world.adapters(HostId(host.0)).any(|(.., own)| own == used);
+                let own = world.adapters(host.id()).any(|(.., own)| own == used);
                 own && !is_in_other_scope(client, host, world)
                     && is_best_address(client, host, used, now, world)
             }
@@ -179,7 +167,7 @@ impl NameGroundTruth {
         let (Some(nbt), [_, _, ..]) = (self.plan.nbt_of(client), found) else {
             return found.first().copied();
         };
-        let adapters = world.adapters(HostId(client.0)).map(|(_, on, _)| world.net.subnet(on).1);
+        let adapters = world.adapters(client.id()).map(|(_, on, _)| world.net.subnet(on).1);
         let own: Vec<OwnSubnet> = adapters
             .map(|subnet| OwnSubnet { network: subnet.network(), mask: subnet.netmask() })
             .collect();
@@ -191,30 +179,29 @@ impl NameGroundTruth {
 
     /// Classifies the lookup of a name that does not belong to a computer.
     fn classify_other_name(&self, asked: &LookupFacts<'_>) -> LookupResult {
-        let nobody = Holders::default();
-        let holders = self.index_of(asked.name).map_or(&nobody, |place| &self.named[place].1);
-        let provided = holders.requires_live_holder(asked.name);
+        let no_holders = Holders::default();
+        let holders = self.index_of(asked.name).map_or(&no_holders, |place| &self.named[place].1);
+        let needs_live_holder = holders.requires_live_holder(asked.name);
         // A client that wants any member of a group tries every address in the list.
-        let tried = if provided { asked.found } else { asked.used.as_slice() };
+        let tried = if needs_live_holder { asked.found } else { asked.used.as_slice() };
         if tried.iter().any(|&address| leads_to_holder(holders, address, asked)) {
             return LookupResult::Right;
         }
         let expected =
-            provided || holders.is_never_held() || self.is_currently_held(holders, asked);
+            needs_live_holder || holders.is_never_held() || self.is_currently_held(holders, asked);
         let had = |address: &Ipv4Addr| {
             let past = |host: &HostRef| self.past.get(&host.0).is_some_and(|p| p.contains(address));
-            let own =
-                |host: &HostRef| asked.world.adapters(HostId(host.0)).any(|a| a.2 == *address);
+            let own = |host: &HostRef| asked.world.adapters(host.id()).any(|a| a.2 == *address);
             holders.hosts.iter().any(|host| own(host) || past(host))
-                || holders.addresses.iter().any(|(own, ..)| own == address)
+                || holders.addresses.iter().any(|it| it.address == *address)
         };
-        let is_deaf = |address| {
+        let is_foreign = |address| {
             host_at(address, asked.world)
                 .is_some_and(|host| is_in_other_scope(asked.client, host, asked.world))
         };
         match (expected, &asked.used) {
             (true, None) => LookupResult::Failed,
-            (true, Some(used)) if had(used) && !is_deaf(*used) => LookupResult::Stale,
+            (true, Some(used)) if had(used) && !is_foreign(*used) => LookupResult::Stale,
             (true, Some(_)) => LookupResult::Wrong,
             (false, None) => LookupResult::RightlyAbsent,
             (false, Some(_)) => LookupResult::Ghost,
@@ -232,15 +219,10 @@ impl NameGroundTruth {
                     == scope
             }
         };
-        let means_any = !holders.hosts.iter().any(|&host| shares_scope(host));
-        holders
-            .hosts
-            .iter()
-            .any(|&host| (means_any || shares_scope(host)) && holds(host, holders, asked))
-            || holders
-                .addresses
-                .iter()
-                .any(|&(address, ..)| leads_to_holder(holders, address, asked))
+        let any_scope = !holders.hosts.iter().any(|&host| shares_scope(host));
+        let mut hosts = holders.hosts.iter().filter(|&&host| any_scope || shares_scope(host));
+        hosts.any(|&host| holds(host, holders, asked))
+            || holders.addresses.iter().any(|it| leads_to_holder(holders, it.address, asked))
     }
 }
 
@@ -249,20 +231,20 @@ impl NameGroundTruth {
 /// The answer for a normal group is the broadcast address (Q130232), which reaches the members on
 /// the client's own subnet.
 fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &LookupFacts<'_>) -> bool {
-    let is_deaf = |host| is_in_other_scope(asked.client, host, asked.world);
+    let is_foreign = |host| is_in_other_scope(asked.client, host, asked.world);
     if address.is_broadcast() {
-        let near = |host: HostRef| asked.world.host(HostId(host.0)).subnet() == asked.subnet;
-        return holders
-            .hosts
-            .iter()
-            .any(|&host| near(host) && !is_deaf(host) && holds(host, holders, asked));
+        let subnet = |host: HostRef| asked.world.host(host.id()).subnet();
+        let is_near = |host| subnet(host) == subnet(asked.client) && !is_foreign(host);
+        return holders.hosts.iter().any(|&host| is_near(host) && holds(host, holders, asked));
     }
     match host_at(address, asked.world) {
-        Some(host) if is_deaf(host) => false,
+        Some(host) if is_foreign(host) => false,
         Some(host) if holds(host, holders, asked) => {
             is_best_address(asked.client, host, address, asked.now, asked.world)
         }
-        Some(host) => is_manually_assigned(holders, address, asked.now) && is_up(host, asked.world),
+        Some(host) => {
+            is_manually_assigned(holders, address, asked.now) && asked.world.host(host.id()).is_up()
+        }
         None => {
             !holders.requires_live_holder(asked.name)
                 && is_manually_assigned(holders, address, asked.now)
@@ -275,7 +257,7 @@ fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &LookupFacts<'_>
 fn is_manually_assigned(holders: &Holders, address: Ipv4Addr, now: SimTime) -> bool {
     let mut given = holders.addresses.iter();
     (holders.group || holders.hosts.is_empty())
-        && given.any(|&(own, from, until)| own == address && from <= now && now < until)
+        && given.any(|it| it.address == address && it.period.contains(&now))
 }
 
 /// Returns whether `client` and `host` both run NetBT and have different NetBIOS scopes.
@@ -287,7 +269,7 @@ fn is_in_other_scope(client: HostRef, host: HostRef, world: &World) -> bool {
 /// Returns whether `client` can currently reach `address` from any of its adapters.
 pub(super) fn connects(client: HostRef, address: Ipv4Addr, now: SimTime, world: &World) -> bool {
     world.net.interface_at(address).is_some_and(|there| {
-        world.adapters(HostId(client.0)).any(|(from, ..)| world.net.can_deliver(from, there, now))
+        world.adapters(client.id()).any(|(from, ..)| world.net.can_deliver(from, there, now))
     })
 }
 
@@ -300,7 +282,7 @@ fn is_best_address(
     now: SimTime,
     world: &World,
 ) -> bool {
-    let mut others = world.adapters(HostId(host.0)).filter(|(.., own)| *own != address);
+    let mut others = world.adapters(host.id()).filter(|(.., own)| *own != address);
     !others.any(|(.., other)| connects(client, other, now, world))
         || connects(client, address, now, world)
 }
@@ -309,20 +291,12 @@ fn is_best_address(
 /// address `address`. A Network Name resource may have several addresses, so such an address is
 /// also a correct answer.
 fn is_sibling_virtual_address(used: Ipv4Addr, address: Ipv4Addr, world: &World) -> bool {
-    let holder = |address| {
-        let interface = world.net.interface_at(address)?;
-        Some(HostId(world.net.interface(interface).2.0))
-    };
-    let own = |host| world.adapters(host).any(|(.., own)| own == used);
-    holder(used).is_some_and(|host| Some(host) == holder(address) && !own(host))
+    let own = |host: HostRef| world.adapters(host.id()).any(|(.., own)| own == used);
+    host_at(used, world).is_some_and(|host| Some(host) == host_at(address, world) && !own(host))
 }
 
 fn host_at(address: Ipv4Addr, world: &World) -> Option<HostRef> {
     Some(HostRef(world.net.interface(world.net.interface_at(address)?).2.0))
-}
-
-fn is_up(host: HostRef, world: &World) -> bool {
-    world.host(HostId(host.0)).is_up()
 }
 
 /// Returns whether `host` is running and holds the looked-up name.

@@ -36,12 +36,8 @@ impl UniqueNameHolders {
 
     /// Returns the names that `host` holds.
     pub(super) fn names_of(&self, host: HostRef) -> Vec<NetbiosName> {
-        self.by_host
-            .get(host.index())
-            .into_iter()
-            .flatten()
-            .map(|&it| self.name(it as usize))
-            .collect()
+        let numbers = self.by_host.get(host.index()).into_iter().flatten();
+        numbers.map(|&number| self.name(number as usize)).collect()
     }
 
     /// Returns every name that has a holder.

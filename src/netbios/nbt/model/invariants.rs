@@ -62,7 +62,7 @@ struct OpenClaim {
     began: SimTime,
     /// The total number of packets that the network had lost or delayed by the time the claim
     /// began.
-    mishaps: u64,
+    disturbances: u64,
     /// The servers that have received a request for the name since the claim began, and whether
     /// each has granted it.
     received_by: BTreeMap<HostId, bool>,
@@ -70,20 +70,16 @@ struct OpenClaim {
 
 impl InvariantChecker for ClaimChecker {
     fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+        use HostEventKind::{Down, Moved, Paused, QueueFull, Up};
         let &HostEvent { at, host, kind: what } = host_event;
         match (what, what.protocol_event()) {
-            (
-                HostEventKind::Up
-                | HostEventKind::Paused(_)
-                | HostEventKind::Moved
-                | HostEventKind::QueueFull,
-                _,
-            )
-            | (_, Some(WinsProtocolEvent::Up)) => {
+            (Up | Paused(_) | Moved | QueueFull, _) | (_, Some(WinsProtocolEvent::Up)) => {
                 self.steady_since.insert(host, at);
             }
-            (HostEventKind::Down(_), _) => _ = self.first_claims.remove(&host),
-            (_, Some(WinsProtocolEvent::Observed(seen))) => self.at_server(host, seen),
+            (Down(_), _) => _ = self.first_claims.remove(&host),
+            (_, Some(WinsProtocolEvent::Observed(observation))) => {
+                self.at_server(host, observation)
+            }
             _ => {}
         }
         let Some(&NbtProtocolEvent::Name(name, state)) = what.protocol_event() else { return };
@@ -91,15 +87,18 @@ impl InvariantChecker for ClaimChecker {
         let claims = self.claims.entry(name).or_default();
         match (state, claims.remove(&host)) {
             (NameState::Registering, _) if is_checked(name, nbt) => {
-                let mishaps = run.world.net.disturbance_count();
-                claims.insert(host, OpenClaim { began: at, mishaps, received_by: BTreeMap::new() });
+                let disturbances = run.world.net.disturbance_count();
+                claims.insert(
+                    host,
+                    OpenClaim { began: at, disturbances, received_by: BTreeMap::new() },
+                );
                 self.first_claims.entry(host).or_insert(at);
             }
             (NameState::Registered { by }, Some(claim)) => {
                 let won = WonClaim { at, host, name, nbt, claim };
-                if let Some((rule, though)) = self.violation(&won, by, run) {
-                    let what = format!("{} holds {name}{though}", run.name_of(host));
-                    (run.report_violation)(rule, at, what);
+                if let Some((invariant, clause)) = self.violation(&won, by, run) {
+                    let what = format!("{} holds {name}{clause}", run.name_of(host));
+                    (run.report_violation)(invariant, at, what);
                 }
                 self.holders.entry(name).or_default().insert(host, at);
             }
@@ -125,8 +124,8 @@ struct WonClaim<'a> {
 }
 
 impl ClaimChecker {
-    fn at_server(&mut self, server: HostId, seen: &Observation) {
-        let (name, is_yes) = match *seen {
+    fn at_server(&mut self, server: HostId, observation: &Observation) {
+        let (name, granted) = match *observation {
             Observation::Answered { request: RequestKind::Query, .. } => return,
             Observation::Answered { name, positive, .. } => (name, positive),
             Observation::Dropped { name, .. } | Observation::ChallengeBegan { name } => {
@@ -135,7 +134,7 @@ impl ClaimChecker {
             _ => return,
         };
         for claim in self.claims.get_mut(&name).into_iter().flat_map(BTreeMap::values_mut) {
-            *claim.received_by.entry(server).or_default() |= is_yes;
+            *claim.received_by.entry(server).or_default() |= granted;
         }
     }
 
@@ -151,21 +150,16 @@ impl ClaimChecker {
         if let Registrar::Wins(server) = by {
             let server = host_of(server, run)
                 .filter(|one| won.claim.received_by.get(one) == Some(&false))?;
-            return Some((
-                GRANTED_ONLY,
-                format!(", which {} has not given it", run.name_of(server)),
-            ));
+            let server = run.name_of(server);
+            return Some((GRANTED_ONLY, format!(", which {server} has not given it")));
         }
-        if run.world.net.disturbance_count() != won.claim.mishaps
+        if run.world.net.disturbance_count() != won.claim.disturbances
             || !self.was_available(won.host, won, run)
         {
             return None;
         }
-        if let Some(rival) = self.rival(won, run) {
-            return Some((
-                UNIQUE_ON_SUBNET,
-                format!(", and so does its neighbour {}", run.name_of(rival)),
-            ));
+        if let Some(rival) = self.rival(won, run).map(|rival| run.name_of(rival)) {
+            return Some((UNIQUE_ON_SUBNET, format!(", and so does its neighbour {rival}")));
         }
         let server = run.name_of(self.idle_server(won, run)?);
         Some((SERVERS_FIRST, format!(" by broadcast only, though its server {server} runs")))
@@ -176,9 +170,7 @@ impl ClaimChecker {
         let [from, to] = [won.host, host].map(|one| run.world.adapters(one).next());
         run.world.host(host).state() == HostState::On
             && self.steady_since.get(&host).is_some_and(|&since| since <= won.claim.began)
-            && from
-                .zip(to)
-                .is_some_and(|(from, to)| run.world.net.can_deliver(from.0, to.0, won.at))
+            && from.zip(to).is_some_and(|(a, b)| run.world.net.can_deliver(a.0, b.0, won.at))
     }
 
     /// Returns a neighbour that held the name throughout the claim. P-nodes are excluded, because

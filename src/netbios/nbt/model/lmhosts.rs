@@ -28,20 +28,20 @@ pub(super) fn client_lmhosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Opti
     let page = builder.plan.code_page;
     let mut texts =
         BTreeMap::from([(main.name.clone(), decode_text(&main.text, page).into_owned())]);
-    let (table, flaws) = Lmhosts::load(&main, page, |path| {
+    let (table, errors) = Lmhosts::load(&main, page, |path| {
         let file = included_file(builder, path, node.span)?;
         texts.insert(file.name.clone(), decode_text(&file.text, page).into_owned());
         Ok(file)
     });
-    for flaw in flaws.into_iter().take(ERRORS_SHOWN) {
-        let text = texts[&flaw.file].lines().nth(flaw.line as usize - 1).unwrap_or("");
-        builder.out.add(at_line(node, &flaw.file, (flaw.line, text), flaw.message));
+    for error in errors.into_iter().take(ERRORS_SHOWN) {
+        let text = texts[&error.file].lines().nth(error.line as usize - 1).unwrap_or("");
+        builder.out.add(at_line(node, &error.file, (error.line, text), error.message));
     }
     for (file, text) in &texts {
         let lines = (1..).zip(text.lines());
-        let doubts = lines.filter_map(|line| Some((line, lint_line(line.1.trim(), true, page)?)));
-        for (line, what) in doubts.take(ERRORS_SHOWN) {
-            builder.out.warn(at_line(node, file, line, what));
+        let warnings = lines.filter_map(|line| Some((line, lint_line(line.1.trim(), true, page)?)));
+        for (line, message) in warnings.take(ERRORS_SHOWN) {
+            builder.out.warn(at_line(node, file, line, message));
         }
     }
     Some(Arc::new(table))
@@ -67,9 +67,9 @@ fn included_file(
 /// Creates a diagnostic for one line of LMHOSTS text. The diagnostic points to the line in `file`.
 /// If `file` is an empty string, the text was written in the scenario itself, and the diagnostic
 /// points there.
-fn at_line(node: &Item, file: &str, (number, text): (u32, &str), what: String) -> Diagnostic {
+fn at_line(node: &Item, file: &str, (number, text): (u32, &str), message: String) -> Diagnostic {
     match file {
-        "" => Diagnostic::new(node.items().get(number as usize - 1).unwrap_or(node).span, what),
-        _ => Diagnostic::new(node.span, what).in_line(file, number, text),
+        "" => Diagnostic::new(node.items().get(number as usize - 1).unwrap_or(node).span, message),
+        _ => Diagnostic::new(node.span, message).in_line(file, number, text),
     }
 }

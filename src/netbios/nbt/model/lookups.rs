@@ -47,12 +47,9 @@ pub(crate) const LOOKUP: Keyword<Step> = table_keyword(
         let has_resolver =
             |host: &HostRef| builder.plan.part_of_group::<ResolverHook>(*host).is_some();
         let with_resolver = BTreeSet::from_iter(hosts.iter().copied().filter(has_resolver));
-        let why_not = move |host, world: &World| {
-            if with_resolver.contains(&host) {
-                unavailable_reason(host, world)
-            } else {
-                netbios_unavailable(host, world)
-            }
+        let why_not = move |host, world: &World| match with_resolver.contains(&host) {
+            true => unavailable_reason(host, world),
+            false => netbios_unavailable(host, world),
         };
         let step = Step::at_each(&hosts, description, why_not, move |h, context| {
             look_up(context, h, target, by, true)
@@ -209,11 +206,8 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
     let by_key = by.map_or(String::new(), |by| format!(", by = {:?}", keyword_of(by)));
     let in_turn = table.is_on("in_turn");
     if in_turn && table.text("law") != Some("fixed") {
-        builder.out.refuse(
-            table.span("in_turn"),
-            "names take turns at a fixed pace only",
-            "add `law = \"fixed\"`",
-        );
+        let message = "names take turns at a fixed pace only";
+        builder.out.refuse(table.span("in_turn"), message, "add `law = \"fixed\"`");
     }
     let turns = if in_turn { " in turn" } else { "" };
     let (hosts, pace, describer) = (hosts?, pace?, builder.describer());
@@ -256,12 +250,9 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
         }
         NextWork { returns_at: None, after }
     };
-    Some(
-        Workload::new(description, hosts, first, Some(Box::new(work)))
-            .with_fact(PerformsLookups)
-            .with_fact(NamesWanted(all.iter().map(|target| target.name).collect()))
-            .with_fact(LookedUpNames(all)),
-    )
+    let wanted = NamesWanted(all.iter().map(|target| target.name).collect());
+    let workload = Workload::new(description, hosts, first, Some(Box::new(work)));
+    Some(workload.with_fact(PerformsLookups).with_fact(wanted).with_fact(LookedUpNames(all)))
 }
 
 /// Makes `client` look up `target`. If `use_cache` is `false`, the client's caches are cleared
@@ -277,11 +268,8 @@ pub(super) fn look_up(
         return;
     }
     let request = context.next_request();
-    context.world.events.emit(
-        context.now(),
-        client.id(),
-        NbtProtocolEvent::LookupStarted(request, target),
-    );
+    let started = NbtProtocolEvent::LookupStarted(request, target);
+    context.world.events.emit(context.now(), client.id(), started);
     context.track_request(request);
     if !use_cache {
         context.world.send_netbt_input(client.id(), NbtInput::Purge, context.sched);
@@ -299,8 +287,7 @@ pub(super) fn look_up(
             _ => CallerKind::Netbios,
         });
         let lookup = LookupRequest { request, name: target.name, program: by, use_cache };
-        (hook.resolve)(client.id(), lookup, context.world, context.sched);
-        return;
+        return (hook.resolve)(client.id(), lookup, context.world, context.sched);
     }
     let input = NbtInput::Resolve { request, name: target.name };
     context.world.send_netbt_input(client.id(), input, context.sched);

@@ -66,10 +66,7 @@ impl Collector for NbtClientCollector {
             NbtProtocolEvent::Name(_, NameState::Registered { .. }) => &NAMES_REGISTERED,
             NbtProtocolEvent::Name(_, NameState::Conflict) => &NAMES_IN_CONFLICT,
             NbtProtocolEvent::ServerSwitched { .. } => &SERVER_SWITCHES,
-            NbtProtocolEvent::Name(..)
-            | NbtProtocolEvent::HasServer(_)
-            | NbtProtocolEvent::LookupStarted(..)
-            | NbtProtocolEvent::Resolved { .. } => return None,
+            _ => return None,
         };
         self.counts.add(counted, 1);
         None

@@ -47,15 +47,12 @@ impl Oracle for NbtOracle {
     fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
         let host = HostRef(host_event.host.0);
         if let Some(event) = host_event.kind.protocol_event() {
-            return self.on_event(host_event.at, host, event, world, out);
+            return self.on_nbt_event(host_event.at, host, event, world, out);
         }
         match (host_event.kind, host_event.kind.protocol_event()) {
             (HostEventKind::Up | HostEventKind::Moved, _) => {
                 self.truth.set_address(host, world.host(host.id()).address());
-                self.held
-                    .names_of(host)
-                    .iter()
-                    .for_each(|name| self.update_known(name, world, out));
+                self.update_all(self.held.names_of(host), world, out);
             }
             (HostEventKind::Down(_), _) => {
                 self.asked.extract_if((host, 0)..=(host, u32::MAX), |_, _| true).for_each(drop);
@@ -71,9 +68,7 @@ impl Oracle for NbtOracle {
                 self.update_known(name, world, out)
             }
             (_, Some(WinsProtocolEvent::Up | WinsProtocolEvent::Down)) => {
-                Vec::from_iter(self.held.names())
-                    .iter()
-                    .for_each(|name| self.update_known(name, world, out));
+                self.update_all(self.held.names().collect(), world, out);
             }
             _ => {}
         }
@@ -85,7 +80,7 @@ impl Oracle for NbtOracle {
         world: &World,
         out: &mut dyn OracleSink,
     ) -> Vec<ExpectationResult> {
-        for host in (0..self.plan.hosts.len() as u32).map(HostRef) {
+        for host in self.plan.host_refs() {
             if world.host(host.id()).nbt().is_some_and(lacks_a_name) {
                 out.emit(host, HostEventKind::from_protocol_event(&RegistrationWaitEnded));
             }
@@ -115,7 +110,7 @@ impl Oracle for NbtOracle {
 }
 
 impl NbtOracle {
-    fn on_event(
+    fn on_nbt_event(
         &mut self,
         at: SimTime,
         host: HostRef,
@@ -128,17 +123,14 @@ impl NbtOracle {
                 _ = self.asked.insert((host, request), target)
             }
             NbtProtocolEvent::Resolved { request, started, addresses: (first, end), way } => {
+                // A lookup is forgotten when its host goes down.
                 let Some(asked) = self.asked.remove(&(host, request)) else { return };
                 let found = &world.events.addresses[first as usize..end as usize];
                 let answer = self.truth.classify(host, &asked, found, at, world);
                 let (site, target) = (world.host(host.id()).subnet().0, self.truth.number(&asked));
                 let lookup = Lookup { client: host.0, site, target, started, ended: at, answer };
-                out.lookup_completed(&CompletedLookup {
-                    lookup,
-                    name: asked.name,
-                    found,
-                    method: way,
-                });
+                let name = asked.name;
+                out.lookup_completed(&CompletedLookup { lookup, name, found, method: way });
                 let who = &self.plan.hosts[host.index()].name;
                 out.request_completed(request, &|| Some(describe_found(who, found)));
             }
@@ -162,16 +154,17 @@ impl NbtOracle {
             }
             NbtProtocolEvent::Name(_, NameState::Registering) => {}
             NbtProtocolEvent::HasServer(_) => {
-                self.held
-                    .names_of(host)
-                    .iter()
-                    .for_each(|name| self.update_known(name, world, out));
+                self.update_all(self.held.names_of(host), world, out);
             }
             NbtProtocolEvent::ServerSwitched { from, .. } => out.detected(&|hit| {
                 let server = self.plan.server_on(hit).map(|one| self.plan.server_address(one));
                 world.host(hit.id()).address() == from || server == Some(from)
             }),
         }
+    }
+
+    fn update_all(&mut self, names: Vec<NetbiosName>, world: &World, out: &mut dyn OracleSink) {
+        names.iter().for_each(|name| self.update_known(name, world, out));
     }
 
     /// Checks whether any running WINS server has a correct record for `name`, and emits an event
@@ -193,8 +186,9 @@ impl NbtOracle {
             records.peek().is_none()
                 || records.flatten().any(|r| r.is_active() && r.addresses().any(leads))
         });
-        let is_notable = if known { self.unknown.remove(name) } else { self.unknown.insert(*name) };
-        if is_notable {
+        let has_changed =
+            if known { self.unknown.remove(name) } else { self.unknown.insert(*name) };
+        if has_changed {
             out.emit(first, HostEventKind::from_protocol_event(&NameKnown(*name, known)));
         }
     }

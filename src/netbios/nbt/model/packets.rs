@@ -9,15 +9,11 @@ use winstorm_wire::name_service::{NamePacket, Opcode, PORT, Rcode, TYPE_NBSTAT};
 
 pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     // Check both ports, because a DNS server queries from its own port, which is the lower one.
-    let packet = [header.source, header.destination]
-        .iter()
-        .any(|end| end.port() == PORT)
-        .then(|| NamePacket::decode(payload).ok())??;
+    let is_name_service = header.source.port() == PORT || header.destination.port() == PORT;
+    let packet = is_name_service.then(|| NamePacket::decode(payload).ok())??;
     let name = packet.name().map_or("a name".into(), |(name, _)| name.to_string());
     let record = packet.answer.as_ref().or(packet.additional.as_ref());
-    let at = abbreviate_list(
-        record.iter().flat_map(|record| record.entries()).map(|entry| entry.address),
-    );
+    let at = abbreviate_list(record.iter().flat_map(|it| it.entries()).map(|it| it.address));
     let ttl = record.map_or(0, |record| record.ttl);
     let rr_type = packet.question.as_ref().map(|it| it.rr_type).or(record.map(|it| it.rr_type));
     let is_response = packet.flags.is_response();
@@ -51,12 +47,8 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
         (true, _, Rcode::Conflict) => ("conflict demand", format!("a demand to give {name} up")),
         (true, _, code) => ("refusal", format!("a refusal of {name}, code {}", code.code())),
     };
-    let asker = if is_response { header.destination } else { header.source };
-    let transaction = hash_bytes(format!("{asker} {}", packet.id).as_bytes());
+    let client = if is_response { header.destination } else { header.source };
+    let transaction = Some(hash_bytes(format!("{client} {}", packet.id).as_bytes()));
     let about = packet.name().map(|_| name).into_iter().collect();
-    Some(PacketDescription {
-        about,
-        transaction: Some(transaction),
-        ..PacketDescription::new(label, description)
-    })
+    Some(PacketDescription { about, transaction, ..PacketDescription::new(label, description) })
 }

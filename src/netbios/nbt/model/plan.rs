@@ -124,7 +124,7 @@ pub trait NbtPlanExt {
     /// Returns whether `host` can look up names through NetBT or DNS.
     fn can_resolve_names(&self, host: HostRef) -> bool;
 
-    /// Whether a host registers its names with a server.
+    /// Returns whether `host` is configured with a WINS server.
     fn uses_wins(&self, host: HostRef) -> bool;
 
     /// Returns whether any host has NetBT.
@@ -184,14 +184,12 @@ impl NbtPlanExt for WorldPlan {
         let plain =
             Identity::new(&self.hosts[host.index()].computer, domain, role, self.code_page)?;
         let services = nbt.iter().flat_map(|nbt| &nbt.services);
+        let service_names = services.flat_map(|service| service.names(plain.computer));
         Ok(Identity {
             user: more.user,
             suffixes: nbt.and_then(|nbt| nbt.suffixes.clone()),
             local_master: nbt.is_some_and(|nbt| nbt.local_master),
-            extra: services
-                .flat_map(|service| service.names(plain.computer))
-                .chain(more.extra)
-                .collect(),
+            extra: service_names.chain(more.extra).collect(),
             ..plain
         })
     }

@@ -10,6 +10,7 @@ use crate::nbt::NameUse;
 use crate::wins::model::plan::WinsPlanExt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use std::ops::Range;
 use winstorm_base::SimTime;
 use winstorm_scenario::{Boot, Boots, HostRef, Plan, VirtualServerRef};
 use winstorm_wire::{NetbiosName, Suffix};
@@ -69,12 +70,18 @@ pub struct Holders {
     pub hosts: Vec<HostRef>,
     /// The hosts that the name refers to as an alias. These hosts do not claim the name themselves.
     pub aliased: Vec<HostRef>,
-    /// The addresses to which the name is assigned manually, each with the start and end time of
-    /// the assignment. Such an address represents a host outside the scenario, or software that
-    /// registers its own names.
-    pub addresses: Vec<(Ipv4Addr, SimTime, SimTime)>,
+    /// The addresses to which the name is assigned manually. Such an address represents a host
+    /// outside the scenario, or software that registers its own names.
+    pub addresses: Vec<ManualAddress>,
     /// Whether the name is a group name.
     pub group: bool,
+}
+
+/// An address to which a name is assigned manually for a period of the run.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ManualAddress {
+    pub address: Ipv4Addr,
+    pub period: Range<SimTime>,
 }
 
 impl Holders {
@@ -110,8 +117,8 @@ pub(crate) trait NameHoldersExt {
     /// scenario refers to a name that is never held.
     fn held_names(&self) -> BTreeSet<NetbiosName>;
 
-    /// Calls `tell` with every assignment of a name in the scenario.
-    fn visit_holders(&self, tell: &mut HolderVisitor<'_>);
+    /// Calls `visit` with every assignment of a name in the scenario.
+    fn visit_holders(&self, visit: &mut HolderVisitor<'_>);
 }
 
 impl NameHoldersExt for Plan {
@@ -120,17 +127,14 @@ impl NameHoldersExt for Plan {
     }
 
     fn has_non_ascii_names(&self) -> bool {
-        let national = |name: &NetbiosName| !name.base().is_ascii();
-        let mut found = self.looked_up_names().any(|target| national(&target.name));
-        if !found {
-            self.visit_holders(&mut |given, _| found |= national(&given.name));
-        }
+        let mut found = self.looked_up_names().any(|target| !target.name.base().is_ascii());
+        self.visit_holders(&mut |given, _| found |= !given.name.base().is_ascii());
         found
     }
 
     fn holders(&self, names: &BTreeSet<NetbiosName>) -> BTreeMap<NetbiosName, Holders> {
-        let nobody = |name: &NetbiosName| (*name, Holders::default());
-        let mut found: BTreeMap<NetbiosName, Holders> = names.iter().map(nobody).collect();
+        let unheld = |name: &NetbiosName| (*name, Holders::default());
+        let mut found: BTreeMap<NetbiosName, Holders> = names.iter().map(unheld).collect();
         if names.is_empty() {
             return found;
         }
@@ -140,7 +144,9 @@ impl NameHoldersExt for Plan {
             match holder {
                 Assignee::Host(host) if !holders.hosts.contains(&host) => holders.hosts.push(host),
                 Assignee::Host(_) => {}
-                Assignee::Address(address) => holders.addresses.push((address, from, SimTime::MAX)),
+                Assignee::Address(address) => {
+                    holders.addresses.push(ManualAddress { address, period: from..SimTime::MAX })
+                }
             }
         });
         for NetbiosAlias(name, host) in self.parts.of() {
@@ -150,10 +156,8 @@ impl NameHoldersExt for Plan {
             // A manually assigned address is no longer expected once its record is deleted or the
             // name is released.
             let holders = found.get_mut(name).map(|holders| &mut holders.addresses);
-            for (_, from, until) in holders.into_iter().flatten() {
-                if *from <= at {
-                    *until = at.min(*until);
-                }
+            for given in holders.into_iter().flatten().filter(|it| it.period.start <= at) {
+                given.period.end = at.min(given.period.end);
             }
         }
         found
@@ -165,12 +169,12 @@ impl NameHoldersExt for Plan {
         all
     }
 
-    fn visit_holders(&self, tell: &mut HolderVisitor<'_>) {
+    fn visit_holders(&self, visit: &mut HolderVisitor<'_>) {
         let mut at_start =
-            |name, group, holder| tell(NameAssignment { name, group, holder }, SimTime::ZERO);
+            |name, group, holder| visit(NameAssignment { name, group, holder }, SimTime::ZERO);
         let booted: BTreeSet<HostRef> =
             self.facts::<Boots>().flat_map(|(_, boots)| boots.0.iter().copied()).collect();
-        for (host, plan) in (0u32..).map(HostRef).zip(&self.hosts) {
+        for (host, plan) in self.host_refs().zip(&self.hosts) {
             if self.nbt_of(host).is_none() || plan.boot == Boot::Off && !booted.contains(&host) {
                 continue;
             }
@@ -197,9 +201,9 @@ impl NameHoldersExt for Plan {
             let Some(wins) = self.wins_of(server) else { continue };
             let mappings = wins.statics.iter().flat_map(|one| self.mapped_names(server, one));
             let files = wins.static_files.iter().flat_map(|file| self.names_in(server, file));
-            mappings.chain(files).for_each(|given| tell(given, SimTime::ZERO));
+            mappings.chain(files).for_each(|given| visit(given, SimTime::ZERO));
         }
         let by_services = self.parts.of().iter().map(|given| (SimTime::ZERO, given));
-        by_services.chain(self.facts()).for_each(|(at, given)| tell(*given, at));
+        by_services.chain(self.facts()).for_each(|(at, given)| visit(*given, at));
     }
 }

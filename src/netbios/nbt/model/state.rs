@@ -24,14 +24,12 @@ pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
             NameState::Conflict => "in conflict".into(),
             NameState::Released => "released".into(),
         };
-        out.row(
-            NAMES,
-            &[&own.name, &if own.kind == NameUse::Group { "group" } else { "unique" }, &state],
-        );
+        let kind = if own.kind == NameUse::Group { "group" } else { "unique" };
+        out.row(NAMES, &[&own.name, &kind, &state]);
     }
-    nbt.current_server()
-        .into_iter()
-        .for_each(|server| out.row(SERVERS, &[&view.describe_address(server)]));
+    if let Some(server) = nbt.current_server() {
+        out.row(SERVERS, &[&view.describe_address(server)]);
+    }
     for (name, address, expires) in nbt.cached().filter(|cached| cached.2 > view.at) {
         out.row(CACHE, &[&name, &address, &view.describe_time(expires)]);
     }
@@ -42,20 +40,14 @@ pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn 
         Some(&NbtProtocolEvent::ServerSwitched { to, .. }) => {
             let is_away =
                 view.host().nbt().is_some_and(|nbt| nbt.server_list().first() != Some(&to));
-            out.set_host_state(
-                "server",
-                is_away.then(|| {
-                    (LaneTone::FailedOver, format!("failed over to {}", view.describe_address(to)))
-                }),
-            );
+            let text = || format!("failed over to {}", view.describe_address(to));
+            out.set_host_state("server", is_away.then(|| (LaneTone::FailedOver, text())));
         }
         Some(NbtProtocolEvent::Name(..)) => {
             let mut names = view.host().nbt().into_iter().flat_map(|nbt| nbt.owned_names());
             let lost = names.find(|own| own.state == NameState::Conflict);
-            out.set_host_state(
-                "names",
-                lost.map(|own| (LaneTone::Troubled, format!("{} in conflict", own.name))),
-            );
+            let state = lost.map(|own| (LaneTone::Troubled, format!("{} in conflict", own.name)));
+            out.set_host_state("names", state);
         }
         _ => {}
     }

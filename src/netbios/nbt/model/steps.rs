@@ -51,11 +51,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let what = if group { "group " } else { "" };
             let description = format!("{} registers {what}{name}", builder.describer().host(host));
             let kind = if group { NameUse::Group } else { NameUse::Unique };
-            let step =
-                Step::at_each(&[host], description, netbios_unavailable, move |host, context| {
-                    let input = NbtInput::AddName { name, kind };
-                    context.world.send_netbt_input(host.id(), input, context.sched);
-                });
+            let input = NbtInput::AddName { name, kind };
+            let step = input_step(&[host], description, netbios_unavailable, input);
             Some(step.with_fact(NameAssignment { name, group, holder: Assignee::Host(host) }))
         },
     ),
@@ -74,13 +71,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
                     .or((!owns(world)).then_some("does not have the name"))
             };
             let description = format!("{} gives {name} up", builder.describer().host(host));
-            let step = Step::at_each(&[host], description, why, move |host, context| {
-                context.world.send_netbt_input(
-                    host.id(),
-                    NbtInput::RemoveName { name },
-                    context.sched,
-                );
-            });
+            let step = input_step(&[host], description, why, NbtInput::RemoveName { name });
             let step = step.with_removal_check(move |world| !owns(world));
             builder.warn_no_effect_if(move |builder| {
                 let who = builder.plan.name_of(host);
@@ -110,9 +101,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
                 let is_too_old = profile.is_some_and(|profile| profile.release_refresh.is_none());
                 netbios_unavailable(host, world).or(is_too_old.then_some("has no nbtstat -RR"))
             };
-            Some(Step::at_each(&hosts, description, why, |host, context| {
-                context.world.send_netbt_input(host.id(), NbtInput::ReleaseRefresh, context.sched);
-            }))
+            Some(input_step(&hosts, description, why, NbtInput::ReleaseRefresh))
         },
     ),
     table_keyword(
@@ -121,23 +110,12 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
          machine.",
         |builder, table| {
             let host = client(builder, table)?;
-            let user =
-                NetbiosName::new_in(table.text("user")?, Suffix::MESSENGER, builder.plan.code_page)
-                    .ok()?;
+            let page = builder.plan.code_page;
+            let user = NetbiosName::new_in(table.text("user")?, Suffix::MESSENGER, page).ok()?;
             let description = format!("{user} logs on at {}", builder.describer().host(host));
-            let step =
-                Step::at_each(&[host], description, netbios_unavailable, move |host, context| {
-                    context.world.send_netbt_input(
-                        host.id(),
-                        NbtInput::LogOn { user },
-                        context.sched,
-                    );
-                });
-            Some(step.with_fact(NameAssignment {
-                name: user,
-                group: false,
-                holder: Assignee::Host(host),
-            }))
+            let (input, holder) = (NbtInput::LogOn { user }, Assignee::Host(host));
+            let step = input_step(&[host], description, netbios_unavailable, input);
+            Some(step.with_fact(NameAssignment { name: user, group: false, holder }))
         },
     ),
     keyword(
@@ -146,9 +124,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         |builder, entry| {
             let hosts = netbt_hosts(builder, &entry.node);
             let description = format!("users log off at {}", builder.describer().hosts(&hosts));
-            Some(Step::at_each(&hosts, description, netbios_unavailable, |host, context| {
-                context.world.send_netbt_input(host.id(), NbtInput::LogOff, context.sched);
-            }))
+            Some(input_step(&hosts, description, netbios_unavailable, NbtInput::LogOff))
         },
     ),
     keyword(
@@ -163,9 +139,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let hosts = netbt_hosts(builder, &entry.node);
             let description =
                 format!("the name cache is loaded anew at {}", builder.describer().hosts(&hosts));
-            Some(Step::at_each(&hosts, description, netbios_unavailable, |host, context| {
-                context.world.send_netbt_input(host.id(), NbtInput::Reload, context.sched);
-            }))
+            Some(input_step(&hosts, description, netbios_unavailable, NbtInput::Reload))
         },
     ),
     LOOKUP,
@@ -247,6 +221,19 @@ static SET_SERVERS: Spec = spec(
     ],
 );
 
+/// Builds a step that passes `input` to the NetBT client of each of `hosts`. `why_not` returns the
+/// reason why the step has no effect on a host, if there is one.
+fn input_step(
+    hosts: &[HostRef],
+    description: String,
+    why_not: impl Fn(HostRef, &World) -> Option<&'static str> + Send + Sync + 'static,
+    input: NbtInput<'static>,
+) -> Step {
+    Step::at_each(hosts, description, why_not, move |host, context| {
+        context.world.send_netbt_input(host.id(), input.clone(), context.sched);
+    })
+}
+
 fn set_servers(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let hosts = netbt_hosts(builder, table.get("hosts")?);
     let servers: std::sync::Arc<[_]> = builder.addresses_of(table.get("servers")?.items()).into();
@@ -268,8 +255,8 @@ fn client(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostRef> {
 
 /// Returns the reason why `host` cannot send NetBIOS packets, or `None` if it can.
 pub fn netbios_unavailable(host: HostRef, world: &World) -> Option<&'static str> {
-    let is_mute = world.host(host.id()).nbt().is_none();
-    unavailable_reason(host, world).or(is_mute.then_some("has no NetBIOS"))
+    let lacks_netbt = world.host(host.id()).nbt().is_none();
+    unavailable_reason(host, world).or(lacks_netbt.then_some("has no NetBIOS"))
 }
 
 /// Returns whether `host` may hold `name`, with any suffix, at some time during the run.
@@ -279,8 +266,9 @@ fn may_hold(plan: &Plan, host: HostRef, name: &NetbiosName) -> bool {
     let later =
         plan.facts::<NameAssignment>().filter(|(_, named)| named.holder == Assignee::Host(host));
     let given = own.user.into_iter().chain(extra).chain(later.map(|(_, named)| named.name));
-    let is_browsers = name.base().first().is_none_or(|byte| !byte.is_ascii_graphic());
-    is_browsers || given.chain([own.computer, own.domain]).any(|held| held.base() == name.base())
+    let is_browser_name = name.base().first().is_none_or(|byte| !byte.is_ascii_graphic());
+    is_browser_name
+        || given.chain([own.computer, own.domain]).any(|held| held.base() == name.base())
 }
 
 /// Builds a step that sends a single registration or release packet.
@@ -297,11 +285,8 @@ fn claim(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let (is_group, release) = (kind == "group", table.is_on("release"));
     let (scope, in_scope) = scope_of_name(builder, table);
     let describer = builder.describer();
-    let (who, to, whose) = (
-        describer.host(host),
-        name_of_address(&describer, server),
-        name_of_address(&describer, address),
-    );
+    let who = describer.host(host);
+    let [to, whose] = [server, address].map(|at| name_of_address(&describer, at));
     let what = if release { "gives up" } else { "claims" };
     let description = format!("{who} {what} {name}{in_scope} ({kind}) at {to} for {whose}");
     let step = Step::at_each(&[host], description, unavailable_reason, move |host, context| {
@@ -322,12 +307,9 @@ fn claim(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         }
         context.world.send_datagram(host.id(), server, PORT, &bytes, context.sched);
     });
+    let holder = Assignee::Address(address);
     Some(match release {
         true => step.with_fact(NameWithdrawal(name)),
-        false => step.with_fact(NameAssignment {
-            name,
-            group: is_group,
-            holder: Assignee::Address(address),
-        }),
+        false => step.with_fact(NameAssignment { name, group: is_group, holder }),
     })
 }

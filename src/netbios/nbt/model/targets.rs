@@ -2,7 +2,6 @@
 
 use super::possible_holders::{Holders, LookupTarget, NameHoldersExt};
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::Ipv4Addr;
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span};
 use winstorm_scenario::{HostRef, PlanBuilder};
@@ -27,11 +26,8 @@ pub(crate) fn lookup_targets(
 ) -> Vec<LookupTarget> {
     let targets = targets_of(builder, text, span);
     for target in targets.iter().filter(|target| target.resource.is_none()) {
-        builder.plan.parts.of_mut().push(NameReference {
-            name: target.name,
-            span,
-            is_looked_up: true,
-        });
+        let reference = NameReference { name: target.name, span, is_looked_up: true };
+        builder.plan.parts.of_mut().push(reference);
     }
     targets
 }
@@ -52,10 +48,8 @@ pub(crate) fn held_name(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Ne
 /// about it vacuous.
 pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
     let (mut asked, mut counted) = (BTreeMap::new(), BTreeMap::new());
-    for NameReference { name, span, is_looked_up: is_asked } in
-        std::mem::take(builder.plan.parts.of_mut())
-    {
-        let places = if is_asked { &mut asked } else { &mut counted };
+    for NameReference { name, span, is_looked_up } in std::mem::take(builder.plan.parts.of_mut()) {
+        let places = if is_looked_up { &mut asked } else { &mut counted };
         places.entry(name).or_insert(span);
     }
     let holders = builder.plan.holders(&counted.keys().copied().collect());
@@ -68,8 +62,8 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
     let names: BTreeSet<NetbiosName> = asked.keys().copied().collect();
     let holders = builder.plan.holders(&names);
     warn_groups_without_hosts(builder, &holders, &asked);
-    let nobodys = holders.into_iter().filter(|(_, who)| who.is_never_held());
-    let in_order = BTreeSet::from_iter(nobodys.map(|(name, _)| (asked[&name], name)));
+    let unheld = holders.into_iter().filter(|(_, who)| who.is_never_held());
+    let in_order = BTreeSet::from_iter(unheld.map(|(name, _)| (asked[&name], name)));
     let held = if in_order.is_empty() { BTreeSet::new() } else { builder.plan.held_names() };
     // Adjacent names in a list that have no near match share one warning.
     let mut lists: Vec<(Span, Vec<NetbiosName>)> = Vec::new();
@@ -93,18 +87,11 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
         let (first, it) = (names[0], if names.len() == 1 { "it" } else { "them" });
         // Include the names in the message, so that it is not mistaken for the warning about
         // another list.
-        let what = match &names[..] {
-            [one] => format!("`{}`", scenario_syntax(one)),
-            [one, other] => format!("`{}` or `{}`", scenario_syntax(one), scenario_syntax(other)),
-            [one, .., last] => {
-                let count = names.len();
-                format!(
-                    "any of the {count} names `{}` to `{}`",
-                    scenario_syntax(one),
-                    scenario_syntax(last)
-                )
-            }
-            [] => continue,
+        let [one, last] = [first, names[names.len() - 1]].map(|name| scenario_syntax(&name));
+        let what = match names.len() {
+            1 => format!("`{one}`"),
+            2 => format!("`{one}` or `{last}`"),
+            count => format!("any of the {count} names `{one}` to `{last}`"),
         };
         let message = format!("nobody in this scenario ever holds {what}");
         let warning = Diagnostic::new(span, message).note(format!("every look-up of {it} fails"));
@@ -126,19 +113,16 @@ fn warn_groups_without_hosts(
     asked: &BTreeMap<NetbiosName, Span>,
 ) {
     for (name, who) in holders {
-        let lives =
-            |address: &Ipv4Addr| builder.plan.hosts.iter().any(|host| host.has_address(*address));
-        let given = !who.is_never_held() && who.hosts.is_empty();
+        let is_host = |address| builder.plan.hosts.iter().any(|host| host.has_address(address));
+        let is_manual = !who.is_never_held() && who.hosts.is_empty();
         if who.requires_live_holder(name)
-            && given
-            && !who.addresses.iter().any(|(address, ..)| lives(address))
+            && is_manual
+            && !who.addresses.iter().any(|it| is_host(it.address))
         {
             let message =
                 format!("no host of this scenario is a member of `{}`", scenario_syntax(name));
-            let diagnostic = Diagnostic::new(asked[name], message);
-            builder
-                .out
-                .warn(diagnostic.note("it has members by hand, and every look-up of it fails"));
+            let note = "it has members by hand, and every look-up of it fails";
+            builder.out.warn(Diagnostic::new(asked[name], message).note(note));
         }
     }
 }
@@ -162,22 +146,19 @@ fn targets_of(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<Look
     if !builder.means_hosts(text) {
         let near = nearest(text, builder.hosts_by_name.keys().map(String::as_str));
         let diagnostic = Diagnostic::new(span, format!("no host is called `{text}`")).suggest(near);
-        let note = format!(
-            "for a name that is no host's, write its suffix too: \"{}#20\"",
-            text.to_uppercase()
-        );
+        let name = text.to_uppercase();
+        let note = format!("for a name that is no host's, write its suffix too: \"{name}#20\"");
         builder.out.add(diagnostic.note(note));
         return Vec::new();
     }
+    // `select` has reported any error.
     let hosts = builder.select(text, span).unwrap_or_default();
-    let name = |h: HostRef| {
-        let computer = &builder.plan.hosts[h.index()].computer;
-        NetbiosName::new_in(computer, Suffix::SERVER, builder.plan.code_page).ok()
+    let target = |host: HostRef| {
+        let computer = &builder.plan.hosts[host.index()].computer;
+        let name = NetbiosName::new_in(computer, Suffix::SERVER, builder.plan.code_page).ok()?;
+        Some(LookupTarget { name, host: Some(host), resource: None })
     };
-    hosts
-        .into_iter()
-        .filter_map(|h| Some(LookupTarget { name: name(h)?, host: Some(h), resource: None }))
-        .collect()
+    hosts.into_iter().filter_map(target).collect()
 }
 
 /// Resolves `node` to exactly one lookup target.
@@ -199,11 +180,8 @@ fn only_one(
 
 fn target_of(builder: &PlanBuilder<'_>, name: NetbiosName) -> LookupTarget {
     let unique = !name.suffix().is_domain_suffix();
-    let host = builder
-        .hosts_by_computer
-        .get(&name.text_in(builder.plan.code_page))
-        .copied()
-        .filter(|_| unique);
+    let text = name.text_in(builder.plan.code_page);
+    let host = builder.hosts_by_computer.get(&text).copied().filter(|_| unique);
     let resource =
         if unique && host.is_none() { builder.plan.virtual_server_named(&name) } else { None };
     LookupTarget { name, host, resource }

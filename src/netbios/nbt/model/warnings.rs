@@ -85,10 +85,10 @@ fn warn_misplaced_users(builder: &mut PlanBuilder<'_>) {
 /// Warns about names given to a host without NetBIOS.
 fn warn_names_without_netbios(builder: &mut PlanBuilder<'_>) {
     for (host, table) in builder.first_hosts() {
-        let (entry, mute) =
+        let (entry, lacks_netbt) =
             (&builder.plan.group_of(host).template, builder.plan.nbt_of(host).is_none());
         for key in ["names", "group_names", "user"] {
-            let Some(span) = table.key_span(key).filter(|_| mute) else { continue };
+            let Some(span) = table.key_span(key).filter(|_| lacks_netbt) else { continue };
             let message = format!("`{key}` has no effect: `{entry}` has no NetBIOS");
             builder.out.warn(Diagnostic::new(span, message).hint("remove it, or `nbt = false`"));
         }
@@ -120,13 +120,10 @@ fn warn_idle_lookups(builder: &mut PlanBuilder<'_>) {
 /// client that never broadcasts.
 fn warn_unused_node_settings(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let Some(nbt) = builder.plan.nbt_of(host) else { return };
+    let has_lease = builder.plan.hosts[host.index()].address.is_unspecified();
     let (keys, why) = match nbt.node_type {
         // A lease may bring servers.
-        _ if nbt.plain.node_type.is_none()
-            && builder.plan.hosts[host.index()].address.is_unspecified() =>
-        {
-            return;
-        }
+        _ if nbt.plain.node_type.is_none() && has_lease => return,
         _ if nbt.server_addresses.is_empty() => (SERVER_KEYS, "it has no WINS server"),
         NodeType::B => (SERVER_KEYS, "a B-node asks no server"),
         NodeType::P => (BROADCAST_KEYS, "a P-node never broadcasts"),
@@ -143,6 +140,7 @@ fn warn_unused_node_settings(builder: &mut PlanBuilder<'_>, host: HostRef, table
 fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let Some(nbt) = builder.plan.nbt_of(host) else { return };
     let has_lease = builder.plan.hosts[host.index()].address.is_unspecified();
+    let is_multihomed = builder.plan.hosts[host.index()].adapters().count() > 1;
     let may_be_m = nbt.node_type == NodeType::M || has_lease;
     let needs: [(bool, &[&str], &str); 7] = [
         (has_lease, &["typed_servers_make_h"], "it takes no lease"),
@@ -151,11 +149,7 @@ fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Ta
         (nbt.profile.uses_lmhosts, &["lmhosts"], "LMHOSTS is switched off"),
         (nbt.profile.proxy, &["proxy_checks_claims"], "it is no `proxy`"),
         (nbt.plain.scope.is_some(), &["capitalizes_scope"], "it has no `scope`"),
-        (
-            builder.plan.hosts[host.index()].adapters().count() > 1,
-            MULTIHOMED_KEYS,
-            "it has one adapter",
-        ),
+        (is_multihomed, MULTIHOMED_KEYS, "it has one adapter"),
     ];
     for (_, keys, why) in needs.into_iter().filter(|(has, ..)| !has) {
         keys.iter().for_each(|key| builder.warn_no_effect(table, key, why));

@@ -5,7 +5,7 @@ use super::*;
 use winstorm_wire::name_calls::{FoundDomainMaster, NameCall, NameReply};
 use winstorm_wire::name_service::{NameFlags, NodeStatistics, NodeStatusName};
 
-const WINS: [(Ipv4Addr, ServerBehavior); 1] = [(PRIMARY, ServerBehavior::Grants(DAYS_6))];
+const WINS: &Servers = &[(PRIMARY, GRANTS)];
 
 fn master() -> NetbiosName {
     name("CORP#1D")
@@ -22,7 +22,7 @@ impl Rig {
 
     /// Returns the replies since the last call, with their times in milliseconds.
     fn replies(&mut self) -> Vec<(u64, NameReply)> {
-        let replies = self.told.drain(..).filter_map(|(at, told)| match told {
+        let replies = self.outputs.drain(..).filter_map(|(at, output)| match output {
             NbtOutput::Reply(reply) => Some((at.nanos() / 1_000_000, *reply)),
             _ => None,
         });
@@ -30,37 +30,24 @@ impl Rig {
     }
 
     /// Makes a neighbour answer the last request as a server with the given behaviour would.
-    fn neighbour(&mut self, does: ServerBehavior) {
-        let (last, none) = (*self.sent.last().expect("a request"), ScopeId::none());
+    fn neighbour(&mut self, behavior: ServerBehavior) {
+        let Sent { id, name, .. } = *self.sent.last().expect("a request");
         let entry = NbEntry { flags: NbFlags::new(false, NodeType::B), address: OTHER };
-        self.datagram(OTHER, false, |to| match does {
-            ServerBehavior::Refuses => compose::registration_response(
-                last.id,
-                Rcode::Active,
-                &last.name,
-                &none,
-                0,
-                entry,
-                to,
-            ),
-            _ => compose::positive_query_response(
-                last.id,
-                Responder::EndNode,
-                &last.name,
-                &none,
-                0,
-                &[entry],
-                to,
-            ),
+        let (scope, who) = (&ScopeId::none(), Responder::EndNode);
+        self.datagram(OTHER, false, |to| match behavior {
+            Refuses => {
+                compose::registration_response(id, Rcode::Active, &name, scope, 0, entry, to)
+            }
+            _ => compose::positive_query_response(id, who, &name, scope, 0, &[entry], to),
         });
     }
 }
 
 #[test]
 fn the_subnet_decides_about_1d_and_a_refused_claim_can_be_made_again() {
-    let mut rig = Rig::bare(NbtProfile::xp(), NodeType::H, &WINS);
+    let mut rig = Rig::bare(NbtProfile::xp(), NodeType::H, WINS);
     rig.claim_master(0);
-    rig.neighbour(ServerBehavior::Refuses);
+    rig.neighbour(Refuses);
     assert_eq!(rig.replies(), [(0, NameReply::Refused { name: master(), adapter: 0, by: OTHER })]);
     assert_eq!(rig.state(master()), None);
     rig.sent.clear();
@@ -77,11 +64,11 @@ fn the_subnet_decides_about_1d_and_a_refused_claim_can_be_made_again() {
 #[test]
 fn each_adapter_has_a_1d_name_of_its_own() {
     let [far, far_neighbour] = [7, 9].map(|n| Ipv4Addr::new(10, 0, 1, n));
-    let mut rig = Rig::with(&workstation(), &[ME, far], NbtProfile::w2k(), NodeType::H, &WINS);
+    let mut rig = Rig::with(&workstation(), &[ME, far], NbtProfile::w2k(), NodeType::H, WINS);
     rig.input(NbtInput::Boot);
     rig.claim_master(1);
     rig.claim_master(0);
-    rig.neighbour(ServerBehavior::Refuses);
+    rig.neighbour(Refuses);
     rig.run(at(9000));
     assert_eq!(rig.replies()[1..], [(3000, NameReply::Held { name: master(), adapter: 1 })]);
     rig.sent.clear();
@@ -94,8 +81,7 @@ fn each_adapter_has_a_1d_name_of_its_own() {
 
 #[test]
 fn a_name_that_the_host_has_anyway_is_held_at_once_and_stays() {
-    let mut rig = Rig::new(NbtProfile::w2k(), NodeType::H, &WINS);
-    rig.input(NbtInput::Boot);
+    let mut rig = Rig::booted(NbtProfile::w2k(), NodeType::H, WINS);
     rig.run(at(9000));
     let (name, adapter) = (name("CORP#1E"), 0);
     rig.call(NameCall::Claim { name, group: true, adapter });
@@ -111,15 +97,10 @@ fn the_master_is_never_taken_from_the_cache() {
         let mut rig = Rig::bare(NbtProfile::w2k(), NodeType::B, &[]);
         for request in 0..2 {
             rig.call(NameCall::Resolve { request, name, adapter: 0 });
-            rig.neighbour(ServerBehavior::Knows(OTHER));
-            assert_eq!(rig.told.len(), 1, "programs hear nothing of it");
-            let found = NameReply::Resolved {
-                request,
-                name,
-                addresses: vec![OTHER],
-                group: false,
-                by_broadcast: true,
-            };
+            rig.neighbour(Knows(OTHER));
+            assert_eq!(rig.outputs.len(), 1, "programs hear nothing of it");
+            let (addresses, group, by_broadcast) = (vec![OTHER], false, true);
+            let found = NameReply::Resolved { request, name, addresses, group, by_broadcast };
             assert_eq!(rig.replies(), [(0, found)]);
         }
         assert_eq!(rig.sent.len(), asked);
@@ -128,8 +109,7 @@ fn the_master_is_never_taken_from_the_cache() {
 
 #[test]
 fn domain_masters_are_those_that_wins_names_and_that_answer() {
-    let mut rig =
-        Rig::bare(NbtProfile::w2k(), NodeType::M, &[(PRIMARY, ServerBehavior::Knows(OTHER))]);
+    let mut rig = Rig::bare(NbtProfile::w2k(), NodeType::M, &[(PRIMARY, Knows(OTHER))]);
     rig.call(NameCall::DomainMasters { request: 1 });
     rig.run(at(5000));
     assert_eq!(rig.replies(), [(4500, NameReply::DomainMasters { request: 1, masters: vec![] })]);
@@ -148,13 +128,11 @@ fn domain_masters_are_those_that_wins_names_and_that_answer() {
 
 #[test]
 fn samba_broadcasts_in_pairs_answers_twice_and_leaves_in_silence() {
-    let mut rig = Rig::bare(NbtProfile::samba(), NodeType::H, &WINS);
+    let mut rig = Rig::bare(NbtProfile::samba(), NodeType::H, WINS);
     rig.claim_master(0);
     rig.run(at(900_000));
-    assert_eq!(
-        rig.about(master(), Opcode::Registration),
-        [0, 2000, 2000, 4000].map(|at| (at, None))
-    );
+    let claims = rig.about(master(), Opcode::Registration);
+    assert_eq!(claims, [0, 2000, 2000, 4000].map(|at| (at, None)));
     assert!(rig.sent.drain(..).all(|sent| sent.record == Some((ME, 0))));
     assert_eq!(rig.replies()[0].0, 4000);
     rig.datagram(OTHER, true, |to| compose::query(1, &master(), &ScopeId::none(), true, to));

@@ -3,11 +3,10 @@
 use super::*;
 
 fn rig(profile: NbtProfile) -> Rig {
-    let mut rig = Rig::new(profile, NodeType::H, &[(PRIMARY, ServerBehavior::Grants(DAYS_6))]);
-    rig.input(NbtInput::Boot);
+    let mut rig = Rig::booted(profile, NodeType::H, &[(PRIMARY, GRANTS)]);
     rig.run(at(10_000));
     rig.sent.clear();
-    rig.told.clear();
+    rig.outputs.clear();
     rig
 }
 
@@ -24,16 +23,7 @@ fn reactions(rig: &mut Rig, text: &str, group: bool) -> [Option<u16>; 3] {
             sent.flags.0
         })
     };
-    let nb_flags = NbFlags::new(group, NodeType::H);
-    let claim = compose::Claim {
-        id: 77,
-        name: &about,
-        scope: &scope,
-        nb_flags,
-        address: OTHER,
-        ttl: 0,
-        broadcast: true,
-    };
+    let claim = claim_by_other(77, &about, &scope, group);
     [
         react(true, &|out| compose::registration(&claim, out)),
         react(true, &|out| compose::query(77, &about, &scope, true, out)),
@@ -47,40 +37,29 @@ const NO: Option<u16> = Some(0x8503);
 
 #[test]
 fn each_state_answers_as_the_table_says() {
-    let mut rig = rig(NbtProfile::nt40(6));
+    let mut rig = rig(sp6());
     assert_eq!(reactions(&mut rig, "DESK-1", false), [REFUSED, YES, YES]);
     assert_eq!(reactions(&mut rig, "DESK-1", true), [REFUSED, YES, YES]);
     assert_eq!(reactions(&mut rig, "CORP#1E", false), [REFUSED, YES, YES]);
     assert_eq!(reactions(&mut rig, "CORP#1E", true), [None, YES, YES]);
     assert_eq!(reactions(&mut rig, "NOBODY", false), [None, None, NO]);
-    rig.input(NbtInput::AddName { name: name("*STAR"), kind: NameUse::Unique });
+    rig.add_name("*STAR");
     assert_eq!(reactions(&mut rig, "*STAR", false), [None, YES, YES]);
     let index = rig.client.find(&name("DESK-1")).unwrap();
     rig.client.lose_name(index, 4319, OTHER, &mut Outbox::default());
     assert_eq!(reactions(&mut rig, "DESK-1", false), [None, None, NO]);
-    rig.set(PRIMARY, ServerBehavior::Nothing);
-    rig.input(NbtInput::AddName { name: name("NEW"), kind: NameUse::Unique });
+    rig.set(PRIMARY, Silent);
+    rig.add_name("NEW");
     assert_eq!(reactions(&mut rig, "NEW", false), [None, None, NO]);
 }
 
 fn demands(rig: &mut Rig, from: Ipv4Addr, about: NetbiosName, release: bool, broadcast: bool) {
     let scope = ScopeId::none();
-    rig.datagram(from, broadcast, |out| {
-        let nb_flags = NbFlags::new(false, NodeType::H);
-        if release {
-            let claim = compose::Claim {
-                id: 9,
-                name: &about,
-                scope: &scope,
-                nb_flags,
-                address: from,
-                ttl: 0,
-                broadcast,
-            };
-            compose::release(&claim, out);
-        } else {
-            compose::conflict_demand(9, &about, &scope, nb_flags, out);
-        }
+    let claim =
+        compose::Claim { address: from, broadcast, ..claim_by_other(9, &about, &scope, false) };
+    rig.datagram(from, broadcast, |out| match release {
+        true => compose::release(&claim, out),
+        false => compose::conflict_demand(9, &about, &scope, claim.nb_flags, out),
     });
 }
 
@@ -88,7 +67,7 @@ fn demands(rig: &mut Rig, from: Ipv4Addr, about: NetbiosName, release: bool, bro
 #[test]
 fn demands_take_a_name_away() {
     for (release, broadcast) in [(true, false), (false, true), (false, false)] {
-        let mut rig = rig(NbtProfile::nt40(6));
+        let mut rig = rig(sp6());
         demands(&mut rig, OTHER, name("DESK-1"), release, broadcast);
         assert_eq!(rig.state(name("DESK-1")), Some(NameState::Conflict));
         assert_eq!(rig.events(), [(4320, name("DESK-1"))]);
@@ -97,26 +76,26 @@ fn demands_take_a_name_away() {
 
 #[test]
 fn a_rival_that_releases_its_own_claim_takes_nothing_away() {
-    let mut rig = rig(NbtProfile::nt40(6));
+    let mut rig = rig(sp6());
     demands(&mut rig, OTHER, name("DESK-1"), true, true);
-    assert!(rig.told.is_empty());
+    assert!(rig.outputs.is_empty());
 }
 
 #[test]
 fn a_group_survives_the_release_of_a_member_and_the_switch_stops_strangers() {
-    let mut rig1 = rig(NbtProfile::nt40(6));
+    let mut rig1 = rig(sp6());
     demands(&mut rig1, OTHER, name("CORP#1E"), true, true);
-    assert!(rig1.told.is_empty());
+    assert!(rig1.outputs.is_empty());
     let mut rig2 = rig(NbtProfile { ignores_foreign_demands: true, ..NbtProfile::w2k() });
     demands(&mut rig2, OTHER, name("DESK-1"), false, false); // Q269239
-    assert!(rig2.told.is_empty());
+    assert!(rig2.outputs.is_empty());
     demands(&mut rig2, PRIMARY, name("DESK-1"), false, false);
     assert_eq!(rig2.state(name("DESK-1")), Some(NameState::Conflict));
 }
 
 #[test]
 fn node_status_lists_the_names() {
-    let mut rig = rig(NbtProfile::nt40(6));
+    let mut rig = rig(sp6());
     let mut request = Vec::new();
     compose::node_status_request(3, &NetbiosName::ANY, &ScopeId::none(), false, &mut request);
     let mut out = Outbox::default();

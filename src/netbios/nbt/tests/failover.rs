@@ -19,17 +19,17 @@ const VERSIONS: [(&str, usize, bool, Option<u64>); 10] = [
     ("w2k3", 12, true, Some(3 * 24 * 60)),
 ];
 
-fn with_thirteen(version: &str, does: ServerBehavior) -> Rig {
-    let servers = Vec::from_iter((1..=13).map(|n| (Ipv4Addr::new(10, 0, 1, n), does)));
+fn with_thirteen(version: &str, behavior: ServerBehavior) -> Rig {
+    let servers = Vec::from_iter((1..=13).map(|n| (Ipv4Addr::new(10, 0, 1, n), behavior)));
     Rig::bare(NbtProfile::named(version).expect("a version"), NodeType::P, &servers)
 }
 
 #[test]
 fn a_query_goes_down_the_list_as_far_as_the_version_does() {
     for (version, used, goes_on, _) in VERSIONS {
-        let mut silent = with_thirteen(version, ServerBehavior::Nothing);
+        let mut silent = with_thirteen(version, Silent);
         assert_eq!(silent.resolve(name("FILES")).0, 4500 * used as u64, "{version}");
-        let mut ignorant = with_thirteen(version, ServerBehavior::Grants(DAYS_6));
+        let mut ignorant = with_thirteen(version, GRANTS);
         ignorant.resolve(name("FILES"));
         assert_eq!(ignorant.sent.len(), if goes_on { used } else { 1 }, "{version}");
     }
@@ -38,25 +38,22 @@ fn a_query_goes_down_the_list_as_far_as_the_version_does() {
 #[test]
 fn a_claim_finds_the_last_server_and_the_way_back_is_that_of_the_version() {
     for (version, used, _, back) in VERSIONS {
-        let mut rig = with_thirteen(version, ServerBehavior::Nothing);
+        let mut rig = with_thirteen(version, Silent);
         let (first, last) = (rig.servers[0].0, rig.servers[used - 1].0);
-        rig.set(last, ServerBehavior::Grants(DAYS_6));
-        rig.input(NbtInput::AddName { name: name("FILES"), kind: NameUse::Unique });
+        rig.set(last, GRANTS);
+        rig.add_name("FILES");
         rig.run(at(60_000));
-        rig.set(first, ServerBehavior::Grants(DAYS_6));
+        rig.set(first, GRANTS);
         rig.run(at(4 * 86_400_000));
         let (switches, found) = (rig.switches(), 4500 * (used as u64 - 1));
         assert_eq!(switches[0], (found, last), "{version}");
-        assert_eq!(
-            switches.get(1).copied(),
-            back.map(|mins| (found + mins * 60_000, first)),
-            "{version}"
-        );
+        let failback = back.map(|mins| (found + mins * 60_000, first));
+        assert_eq!(switches.get(1).copied(), failback, "{version}");
     }
 }
 
-fn samba(does: [ServerBehavior; 3]) -> Rig {
-    let servers = Vec::from_iter((1..=3).map(|n| Ipv4Addr::new(10, 0, 1, n)).zip(does));
+fn samba(behavior: [ServerBehavior; 3]) -> Rig {
+    let servers = Vec::from_iter((1..=3).map(|n| Ipv4Addr::new(10, 0, 1, n)).zip(behavior));
     Rig::bare(NbtProfile::samba(), NodeType::H, &servers)
 }
 
@@ -68,40 +65,32 @@ fn requests(rig: &mut Rig) -> Vec<(u64, u8)> {
 
 #[test]
 fn samba_holds_its_name_without_servers_and_begins_at_the_first_every_twenty_minutes() {
-    let mut rig = samba([ServerBehavior::Nothing; 3]);
-    rig.input(NbtInput::AddName { name: name("FILES"), kind: NameUse::Unique });
+    let mut rig = samba([Silent; 3]);
+    rig.add_name("FILES");
     rig.run(at(4000));
     assert!(rig.client.holds_on(&name("FILES"), None));
     rig.run(at(1_200_000));
-    assert_eq!(
-        requests(&mut rig),
-        [(4, 1), (9, 1), (14, 1), (19, 1), (26, 2), (31, 2), (38, 3), (43, 3)]
-    );
-    rig.set(rig.servers[1].0, ServerBehavior::Grants(DAYS_6));
+    let expected = [(4, 1), (9, 1), (14, 1), (19, 1), (26, 2), (31, 2), (38, 3), (43, 3)];
+    assert_eq!(requests(&mut rig), expected);
+    rig.set(rig.servers[1].0, GRANTS);
     rig.run(at(2_500_000));
     assert_eq!(requests(&mut rig)[4..], [(1272, 2), (2472, 1), (2479, 2)]);
 }
 
 #[test]
 fn samba_programs_accept_negative_responses_and_avoid_a_silent_server_for_ten_minutes() {
-    let mut rig = samba([
-        ServerBehavior::Nothing,
-        ServerBehavior::Grants(DAYS_6),
-        ServerBehavior::Knows(OTHER),
-    ]);
+    let mut rig = samba([Silent, GRANTS, Knows(OTHER)]);
     for second in [0, 590, 610] {
         rig.run(at(second * 1000));
         assert_eq!(rig.resolve(name("FILES")).1, None);
     }
-    assert_eq!(
-        requests(&mut rig),
-        [(0, 1), (1, 1), (2, 2), (590, 2), (610, 1), (611, 1), (612, 2)]
-    );
+    let expected = [(0, 1), (1, 1), (2, 2), (590, 2), (610, 1), (611, 1), (612, 2)];
+    assert_eq!(requests(&mut rig), expected);
 }
 
 #[test]
 fn nmbd_asks_one_server_even_while_programs_ask_none() {
-    let mut rig = samba([ServerBehavior::Nothing; 3]);
+    let mut rig = samba([Silent; 3]);
     for asked in [6, 0] {
         rig.resolve(name("FILES"));
         assert_eq!(requests(&mut rig).len(), asked);

@@ -4,11 +4,8 @@ use super::*;
 use proptest::prelude::*;
 
 fn resting() -> Rig {
-    let servers =
-        [(PRIMARY, ServerBehavior::Grants(DAYS_6)), (SECONDARY, ServerBehavior::Grants(DAYS_6))];
-    let mut identity = workstation();
-    identity.user = Some(name("ANN"));
-    let mut rig = Rig::with(&identity, &[ME], NbtProfile::nt40(6), NodeType::H, &servers);
+    let identity = Identity { user: Some(name("ANN")), ..workstation() };
+    let mut rig = Rig::with(&identity, &[ME], sp6(), NodeType::H, BOTH_GRANT);
     rig.input(NbtInput::Boot);
     rig.run(at(60_000));
     rig
@@ -16,7 +13,7 @@ fn resting() -> Rig {
 
 #[test]
 fn it_is_small_and_has_one_deadline() {
-    let rig = resting();
+    let mut rig = resting();
     assert_eq!(rig.client.owned_names().count(), 6);
     assert!(rig.client.memory_bytes() < 1000, "{} bytes", rig.client.memory_bytes());
     assert!(size_of::<NbtOutput>() <= 56, "{}", size_of::<NbtOutput>());
@@ -24,7 +21,6 @@ fn it_is_small_and_has_one_deadline() {
         rig.client.names.iter().filter(|held| Some(held.timer) == rig.client.next_deadline());
     assert_eq!(timers.count(), 2, "the two names of the first service are refreshed first");
     let before = rig.client.clone();
-    let mut rig = rig;
     rig.run(at(86_400_000));
     assert_eq!(rig.client, before, "a day of rest changes nothing");
 }
@@ -37,15 +33,7 @@ fn packet() -> impl Strategy<Value = Vec<u8>> {
         let (about, scope, out) = (name(text), ScopeId::none(), &mut Vec::new());
         let flags = NbFlags::new(group, NodeType::H);
         let entry = NbEntry { flags, address: OTHER };
-        let claim = compose::Claim {
-            id,
-            name: &about,
-            scope: &scope,
-            nb_flags: flags,
-            address: OTHER,
-            ttl: 0,
-            broadcast: true,
-        };
+        let claim = claim_by_other(id, &about, &scope, group);
         match kind {
             0 => compose::registration(&claim, out),
             1 => compose::release(&claim, out),
@@ -84,7 +72,7 @@ proptest! {
         packets in prop::collection::vec((packet(), any::<bool>(), any::<bool>()), 1..30),
     ) {
         let mut rig = resting();
-        rig.set(PRIMARY, ServerBehavior::Nothing);
+        rig.set(PRIMARY, Silent);
         for (bytes, broadcast, from_server) in packets {
             rig.input(NbtInput::Resolve { request: 1, name: name("STRANGER") });
             let about = NamePacket::decode(&bytes).ok().and_then(|p| p.name().map(|n| *n.0));

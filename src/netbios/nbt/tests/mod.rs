@@ -11,6 +11,7 @@ mod registration;
 mod resolution;
 
 use super::*;
+use ServerBehavior::{Grants, Knows, Refuses, Silent, Wacks};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, WallTime};
@@ -26,11 +27,18 @@ const PRIMARY: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 const SECONDARY: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
 const THIRD: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 3);
 const DAYS_6: u32 = 6 * 86_400;
+const GRANTS: ServerBehavior = Grants(DAYS_6);
+const BOTH_GRANT: &Servers = &[(PRIMARY, GRANTS), (SECONDARY, GRANTS)];
+const BOTH_SILENT: &Servers = &[(PRIMARY, Silent), (SECONDARY, Silent)];
+
+/// The configured servers of a client, primary first.
+type Servers = [(Ipv4Addr, ServerBehavior)];
 
 /// The behaviour of a fake server.
 #[derive(Copy, Clone, PartialEq, Debug)]
 enum ServerBehavior {
-    Nothing,
+    /// The server never responds.
+    Silent,
     /// The server accepts registrations with the given time to live, and accepts releases. Every
     /// query gets a negative response.
     Grants(u32),
@@ -60,7 +68,7 @@ struct Rig {
     now: SimTime,
     servers: Vec<(Ipv4Addr, ServerBehavior)>,
     sent: Vec<Sent>,
-    told: Vec<(SimTime, NbtOutput)>,
+    outputs: Vec<(SimTime, NbtOutput)>,
 }
 
 fn name(text: &str) -> NetbiosName {
@@ -79,27 +87,36 @@ fn config(profile: NbtProfile, node_type: NodeType) -> Arc<NbtConfig> {
     Arc::new(NbtConfig::new(profile, Some(node_type)))
 }
 
+fn sp6() -> NbtProfile {
+    NbtProfile::nt40(6)
+}
+
+/// Returns the fields of a broadcast claim or release by an H-node at `OTHER`.
+fn claim_by_other<'a>(
+    id: u16,
+    name: &'a NetbiosName,
+    scope: &'a ScopeId,
+    group: bool,
+) -> compose::Claim<'a> {
+    let nb_flags = NbFlags::new(group, NodeType::H);
+    compose::Claim { id, name, scope, nb_flags, address: OTHER, ttl: 0, broadcast: true }
+}
+
 fn workstation() -> Identity {
     Identity::new("DESK-1", "CORP", Role::Workstation, CodePage::DEFAULT).expect("names")
 }
 
 impl Rig {
-    /// Creates a rig for a workstation.
-    fn new(
-        profile: NbtProfile,
-        node_type: NodeType,
-        servers: &[(Ipv4Addr, ServerBehavior)],
-    ) -> Rig {
-        Rig::with(&workstation(), &[ME], profile, node_type, servers)
+    /// Creates a rig for a workstation that has just booted.
+    fn booted(profile: NbtProfile, node_type: NodeType, servers: &Servers) -> Rig {
+        let mut rig = Rig::with(&workstation(), &[ME], profile, node_type, servers);
+        rig.input(NbtInput::Boot);
+        rig
     }
 
     /// Creates a rig for a running host without startup names.
-    fn bare(
-        profile: NbtProfile,
-        node_type: NodeType,
-        servers: &[(Ipv4Addr, ServerBehavior)],
-    ) -> Rig {
-        let mut rig = Rig::new(profile, node_type, servers);
+    fn bare(profile: NbtProfile, node_type: NodeType, servers: &Servers) -> Rig {
+        let mut rig = Rig::with(&workstation(), &[ME], profile, node_type, servers);
         rig.client.names.clear();
         rig.input(NbtInput::Boot);
         rig
@@ -110,17 +127,11 @@ impl Rig {
         addresses: &[Ipv4Addr],
         profile: NbtProfile,
         node_type: NodeType,
-        servers: &[(Ipv4Addr, ServerBehavior)],
+        servers: &Servers,
     ) -> Rig {
-        let list: Vec<Ipv4Addr> = servers.iter().map(|&(server, _)| server).collect();
-        let config = config(profile, node_type);
-        Rig {
-            client: NbtClient::new(config, identity, addresses, list.into(), 1),
-            now: SimTime::ZERO,
-            servers: servers.to_vec(),
-            sent: Vec::new(),
-            told: Vec::new(),
-        }
+        let list = servers.iter().map(|&(server, _)| server).collect();
+        let client = NbtClient::new(config(profile, node_type), identity, addresses, list, 1);
+        Rig { client, now: SimTime::ZERO, servers: servers.to_vec(), sent: vec![], outputs: vec![] }
     }
 
     fn input(&mut self, input: NbtInput<'_>) {
@@ -128,6 +139,10 @@ impl Rig {
         let now = Now { time: self.now, wall: WallTime::default() };
         self.client.handle(input, now, &mut out);
         self.take(out);
+    }
+
+    fn add_name(&mut self, text: &str) {
+        self.input(NbtInput::AddName { name: name(text), kind: NameUse::Unique });
     }
 
     fn datagram(&mut self, from: Ipv4Addr, broadcast: bool, write: impl FnOnce(&mut Vec<u8>)) {
@@ -146,7 +161,7 @@ impl Rig {
                 }
                 NbtOutput::Broadcast { bytes, .. } => (None, out.bytes(bytes)),
                 ref other => {
-                    self.told.push((self.now, other.clone()));
+                    self.outputs.push((self.now, other.clone()));
                     continue;
                 }
             };
@@ -159,15 +174,14 @@ impl Rig {
             self.sent.push(Sent { at: self.now, to, opcode, flags, id, name, record });
             if let Some(to) = to
                 && !flags.is_response()
-                && let Some(&(_, does)) = self.servers.iter().find(|(server, _)| *server == to)
-                && let Some(reply) = reply(does, &packet)
+                && let Some(&(_, behavior)) = self.servers.iter().find(|(server, _)| *server == to)
+                && let Some(reply) = reply(behavior, &packet)
             {
                 replies.push((to, reply));
             }
         }
         for (from, bytes) in replies {
-            let from = SocketAddrV4::new(from, 137);
-            self.input(NbtInput::Datagram { from, broadcast: false, bytes: &bytes });
+            self.datagram(from, false, |out| out.extend(bytes));
         }
     }
 
@@ -185,8 +199,8 @@ impl Rig {
         self.now = until;
     }
 
-    fn set(&mut self, server: Ipv4Addr, does: ServerBehavior) {
-        self.servers.iter_mut().find(|(held, _)| *held == server).expect("a server").1 = does;
+    fn set(&mut self, server: Ipv4Addr, behavior: ServerBehavior) {
+        self.servers.iter_mut().find(|(held, _)| *held == server).expect("a server").1 = behavior;
     }
 
     /// Returns the time in milliseconds and the destination of each packet sent about `name` with
@@ -201,7 +215,7 @@ impl Rig {
     }
 
     fn events(&self) -> Vec<(u16, NetbiosName)> {
-        let events = self.told.iter().filter_map(|(_, told)| match told {
+        let events = self.outputs.iter().filter_map(|(_, output)| match output {
             NbtOutput::Event { id, name, .. } => Some((*id, *name)),
             _ => None,
         });
@@ -209,7 +223,7 @@ impl Rig {
     }
 
     fn switches(&self) -> Vec<(u64, Ipv4Addr)> {
-        let switches = self.told.iter().filter_map(|(at, told)| match told {
+        let switches = self.outputs.iter().filter_map(|(at, output)| match output {
             NbtOutput::ServerSwitched { to, .. } => Some((at.nanos() / 1_000_000, *to)),
             _ => None,
         });
@@ -220,11 +234,12 @@ impl Rig {
     /// source.
     fn resolve(&mut self, name: NetbiosName) -> (u64, Option<Ipv4Addr>, AnswerSource) {
         let begun = self.now;
-        self.told.clear();
+        self.outputs.clear();
         self.input(NbtInput::Resolve { request: 5, name });
         for _ in 0..100 {
-            for (at, told) in &self.told {
-                if let NbtOutput::Resolved { request: 5, resolution, source, started, .. } = told {
+            for (at, output) in &self.outputs {
+                if let NbtOutput::Resolved { request: 5, resolution, source, started, .. } = output
+                {
                     assert_eq!(*started, begun);
                     let first = match resolution {
                         Resolution::Found { first, .. } => Some(*first),
@@ -240,19 +255,17 @@ impl Rig {
     }
 }
 
-fn reply(does: ServerBehavior, packet: &NamePacket<'_>) -> Option<Vec<u8>> {
+fn reply(behavior: ServerBehavior, packet: &NamePacket<'_>) -> Option<Vec<u8>> {
     let (name, scope) = packet.name().expect("a name");
     let entry = NbEntry { flags: NbFlags::new(false, NodeType::H), address: OTHER };
     let mut bytes = Vec::new();
     let (id, out) = (packet.id, &mut bytes);
-    let rcode = if does == ServerBehavior::Refuses { Rcode::Active } else { Rcode::Ok };
-    let ttl = if let ServerBehavior::Grants(ttl) = does { ttl } else { DAYS_6 };
-    match (does, packet.opcode()) {
-        (ServerBehavior::Nothing, _) => return None,
-        (ServerBehavior::Wacks(seconds), _) => {
-            compose::wack(id, name, scope, seconds, packet.flags, out)
-        }
-        (ServerBehavior::Knows(address), Opcode::Query) => {
+    let rcode = if behavior == Refuses { Rcode::Active } else { Rcode::Ok };
+    let ttl = if let Grants(ttl) = behavior { ttl } else { DAYS_6 };
+    match (behavior, packet.opcode()) {
+        (Silent, _) => return None,
+        (Wacks(seconds), _) => compose::wack(id, name, scope, seconds, packet.flags, out),
+        (Knows(address), Opcode::Query) => {
             let entries = [NbEntry { address, ..entry }];
             let who = Responder::Server;
             compose::positive_query_response(id, who, name, scope, 0, &entries, out);

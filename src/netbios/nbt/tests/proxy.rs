@@ -1,11 +1,12 @@
 //! Tests of the WINS proxy agent.
 
 use super::*;
+use crate::nbt::resolve::QUERIES_MAX;
 
 const FAR: Ipv4Addr = Ipv4Addr::new(10, 9, 0, 1);
 
 fn proxy(wins: ServerBehavior) -> Rig {
-    Rig::bare(NbtProfile { proxy: true, ..NbtProfile::nt40(6) }, NodeType::H, &[(PRIMARY, wins)])
+    Rig::bare(NbtProfile { proxy: true, ..sp6() }, NodeType::H, &[(PRIMARY, wins)])
 }
 
 /// Delivers a broadcast to the proxy and returns the destinations of the packets that it sends in
@@ -26,11 +27,11 @@ fn query(rig: &mut Rig, text: &str) -> Vec<Option<Ipv4Addr>> {
 #[test]
 fn it_answers_the_second_try_and_only_for_hosts_of_other_subnets() {
     for (wins, second) in [
-        (ServerBehavior::Knows(FAR), &[Some(OTHER)][..]),
-        (ServerBehavior::Knows(THIRD), &[]),
-        (ServerBehavior::Knows(Ipv4Addr::BROADCAST), &[]),
-        (ServerBehavior::Grants(DAYS_6), &[Some(PRIMARY)]),
-        (ServerBehavior::Nothing, &[]),
+        (Knows(FAR), &[Some(OTHER)][..]),
+        (Knows(THIRD), &[]),
+        (Knows(Ipv4Addr::BROADCAST), &[]),
+        (GRANTS, &[Some(PRIMARY)]),
+        (Silent, &[]),
     ] {
         let mut rig = proxy(wins);
         assert_eq!(query(&mut rig, "FILES"), [Some(PRIMARY)], "{wins:?}");
@@ -40,12 +41,11 @@ fn it_answers_the_second_try_and_only_for_hosts_of_other_subnets() {
 
 #[test]
 fn it_registers_no_names_and_forgets_released_ones() {
-    let mut rig = proxy(ServerBehavior::Knows(FAR));
+    let mut rig = proxy(Knows(FAR));
     query(&mut rig, "FILES");
     let (name, scope, nb_flags) =
-        (&name("FILES"), &ScopeId::none(), NbFlags::new(false, NodeType::B));
-    let claim =
-        compose::Claim { id: 1, name, scope, nb_flags, address: OTHER, ttl: 0, broadcast: true };
+        (name("FILES"), ScopeId::none(), NbFlags::new(false, NodeType::B));
+    let claim = compose::Claim { nb_flags, ..claim_by_other(1, &name, &scope, false) };
     assert_eq!(sniff(&mut rig, |to| compose::registration(&claim, to)), []);
     assert_eq!(sniff(&mut rig, |to| compose::release(&claim, to)), []);
     assert_eq!(query(&mut rig, "FILES"), [Some(PRIMARY)]);
@@ -53,8 +53,8 @@ fn it_registers_no_names_and_forgets_released_ones() {
 
 #[test]
 fn a_flood_leaves_room_for_its_own_lookups() {
-    let mut rig = proxy(ServerBehavior::Nothing);
+    let mut rig = proxy(Silent);
     (0..QUERIES_MAX).for_each(|n| drop(query(&mut rig, &format!("N{n}"))));
-    rig.set(PRIMARY, ServerBehavior::Knows(FAR));
+    rig.set(PRIMARY, Knows(FAR));
     assert_eq!(rig.resolve(name("FILES")).1, Some(FAR));
 }

@@ -1,9 +1,7 @@
 //! Tests of claims, refreshes, releases, and switching between the primary and secondary servers.
 
 use super::*;
-use winstorm_wire::CodePage;
 
-const FINE: ServerBehavior = ServerBehavior::Grants(DAYS_6);
 const MINUTE: u64 = 60_000;
 const HALF_TTL: u64 = DAYS_6 as u64 * 500;
 
@@ -13,16 +11,10 @@ fn by(server: Ipv4Addr) -> Option<NameState> {
 
 const BY_BROADCAST: Option<NameState> = Some(NameState::Registered { by: Registrar::Broadcast });
 
-fn booted(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, ServerBehavior)]) -> Rig {
-    let mut rig = Rig::new(profile, node, servers);
-    rig.input(NbtInput::Boot);
-    rig
-}
-
 /// Creates a host with one name, claimed at time zero.
-fn one_name(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, ServerBehavior)]) -> Rig {
+fn one_name(profile: NbtProfile, node: NodeType, servers: &Servers) -> Rig {
     let mut rig = Rig::bare(profile, node, servers);
-    rig.input(NbtInput::AddName { name: name("FILES"), kind: NameUse::Unique });
+    rig.add_name("FILES");
     rig
 }
 
@@ -45,7 +37,7 @@ fn start_up_names_follow_the_role() {
 
 #[test]
 fn services_start_one_after_another() {
-    let mut rig = booted(NbtProfile::nt40(6), NodeType::H, &[(PRIMARY, FINE)]);
+    let mut rig = Rig::booted(sp6(), NodeType::H, &[(PRIMARY, GRANTS)]);
     rig.run(at(10_000));
     let sent: Vec<_> = rig.sent.iter().map(|s| (s.at.nanos() / 1_000_000, s.name)).collect();
     let expected = [
@@ -61,7 +53,7 @@ fn services_start_one_after_another() {
 
 #[test]
 fn a_host_takes_the_answers_of_the_server_it_runs() {
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &[(ME, FINE)]);
+    let mut rig = one_name(sp6(), NodeType::H, &[(ME, GRANTS)]);
     rig.run(at(10_000));
     assert_eq!(rig.client.owned_names().next().map(|held| held.state), by(ME));
     assert_eq!(rig.sent.len(), 1, "{:?}", rig.sent);
@@ -69,7 +61,7 @@ fn a_host_takes_the_answers_of_the_server_it_runs() {
 
 #[test]
 fn a_broadcast_claim_is_three_requests_and_a_demand() {
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::B, &[]);
+    let mut rig = one_name(sp6(), NodeType::B, &[]);
     rig.run(at(MINUTE));
     let sent = rig.about(name("FILES"), Opcode::Registration);
     assert_eq!(sent, [(0, None), (750, None), (1500, None), (2250, None)]);
@@ -81,13 +73,12 @@ fn a_broadcast_claim_is_three_requests_and_a_demand() {
 
 #[test]
 fn an_m_node_claims_both_ways_and_a_p_node_never_broadcasts() {
-    let mut m = one_name(NbtProfile::nt40(6), NodeType::M, &[(PRIMARY, FINE)]);
+    let mut m = one_name(sp6(), NodeType::M, &[(PRIMARY, GRANTS)]);
     m.run(at(2_999));
     assert!(m.sent.iter().all(|sent| sent.to.is_none()));
     m.run(at(3_000));
     assert_eq!(m.state(name("FILES")), by(PRIMARY));
-    let dead = [(PRIMARY, ServerBehavior::Nothing), (SECONDARY, ServerBehavior::Nothing)];
-    let mut p = one_name(NbtProfile::nt40(6), NodeType::P, &dead);
+    let mut p = one_name(sp6(), NodeType::P, BOTH_SILENT);
     p.run(at(MINUTE));
     assert_eq!(p.state(name("FILES")), Some(NameState::Registering));
     assert!(p.sent.iter().all(|sent| sent.to.is_some()));
@@ -96,8 +87,7 @@ fn an_m_node_claims_both_ways_and_a_p_node_never_broadcasts() {
 // rule: client/retry
 #[test]
 fn silent_servers_get_three_tries_each_then_the_subnet_then_a_retry() {
-    let dead = [(PRIMARY, ServerBehavior::Nothing), (SECONDARY, ServerBehavior::Nothing)];
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &dead);
+    let mut rig = one_name(sp6(), NodeType::H, BOTH_SILENT);
     rig.run(at(12_000));
     let (p, s) = (Some(PRIMARY), Some(SECONDARY));
     let sent = rig.about(name("FILES"), Opcode::Registration);
@@ -107,7 +97,7 @@ fn silent_servers_get_three_tries_each_then_the_subnet_then_a_retry() {
     assert_eq!(rig.state(name("FILES")), BY_BROADCAST);
     // No time to live has been granted, so the retry comes after an eighth of 16 minutes (Q154409).
     assert_eq!(rig.client.next_deadline(), Some(at(12_000 + 2 * MINUTE)));
-    rig.set(PRIMARY, FINE);
+    rig.set(PRIMARY, GRANTS);
     rig.run(at(12_000 + 2 * MINUTE));
     assert_eq!(rig.state(name("FILES")), by(PRIMARY));
 }
@@ -115,9 +105,9 @@ fn silent_servers_get_three_tries_each_then_the_subnet_then_a_retry() {
 // rule: client/failed-registration
 #[test]
 fn after_a_grant_a_lost_claim_is_retried_with_the_sweep() {
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &[(PRIMARY, FINE)]);
-    rig.set(PRIMARY, ServerBehavior::Nothing);
-    rig.input(NbtInput::AddName { name: name("LATE"), kind: NameUse::Unique });
+    let mut rig = one_name(sp6(), NodeType::H, &[(PRIMARY, GRANTS)]);
+    rig.set(PRIMARY, Silent);
+    rig.add_name("LATE");
     rig.run(at(7_500));
     assert_eq!(rig.state(name("LATE")), BY_BROADCAST);
     assert_eq!(rig.client.next_deadline(), Some(at(7_500 + 10 * MINUTE)));
@@ -126,18 +116,18 @@ fn after_a_grant_a_lost_claim_is_retried_with_the_sweep() {
 // rule: client/conflict
 #[test]
 fn a_refusal_is_a_conflict_with_an_event() {
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &[(PRIMARY, ServerBehavior::Refuses)]);
+    let mut rig = one_name(sp6(), NodeType::H, &[(PRIMARY, Refuses)]);
     assert_eq!(rig.state(name("FILES")), Some(NameState::Conflict));
     assert_eq!(rig.events(), [(4319, name("FILES"))]);
     assert_eq!(rig.client.next_deadline(), None, "not repeated by itself");
-    rig.set(PRIMARY, FINE);
+    rig.set(PRIMARY, GRANTS);
     rig.input(NbtInput::AddressChanged { address: OTHER, servers: &[PRIMARY] });
     assert_eq!(rig.state(name("FILES")), by(PRIMARY));
 }
 
 #[test]
 fn a_broadcast_claim_can_be_refused_by_anyone_who_names_it() {
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::B, &[]);
+    let mut rig = one_name(sp6(), NodeType::B, &[]);
     let id = rig.sent[0].id;
     let refuse = |rig: &mut Rig, id| {
         let entry = NbEntry { flags: NbFlags::default(), address: OTHER };
@@ -155,9 +145,8 @@ fn a_broadcast_claim_can_be_refused_by_anyone_who_names_it() {
 
 #[test]
 fn wack_stops_the_retry_timer() {
-    let mut rig =
-        one_name(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, ServerBehavior::Wacks(20))]);
-    rig.set(PRIMARY, FINE);
+    let mut rig = one_name(sp6(), NodeType::P, &[(PRIMARY, Wacks(20))]);
+    rig.set(PRIMARY, GRANTS);
     rig.run(at(19_999));
     assert_eq!(rig.sent.len(), 1, "nothing is sent again while the server asks for patience");
     rig.run(at(20_000));
@@ -167,7 +156,7 @@ fn wack_stops_the_retry_timer() {
 // rule: client/half-ttl, client/first-refresh
 #[test]
 fn names_are_refreshed_together_at_half_their_time_to_live() {
-    let mut rig = booted(NbtProfile::nt40(6), NodeType::H, &[(PRIMARY, FINE)]);
+    let mut rig = Rig::booted(sp6(), NodeType::H, &[(PRIMARY, GRANTS)]);
     rig.run(at(10_000));
     rig.sent.clear();
     assert_eq!(rig.client.next_deadline(), Some(at(HALF_TTL)));
@@ -181,11 +170,10 @@ fn names_are_refreshed_together_at_half_their_time_to_live() {
 // rule: ttl/client-floor, client/smallest-ttl
 #[test]
 fn a_time_to_live_has_a_floor_and_the_lowest_rules() {
-    let mut rig =
-        one_name(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, ServerBehavior::Grants(10))]);
+    let mut rig = one_name(sp6(), NodeType::P, &[(PRIMARY, Grants(10))]);
     assert_eq!(rig.client.next_deadline(), Some(at(150_000)));
-    rig.set(PRIMARY, FINE);
-    rig.input(NbtInput::AddName { name: name("LATE"), kind: NameUse::Unique });
+    rig.set(PRIMARY, GRANTS);
+    rig.add_name("LATE");
     rig.run(at(150_000));
     assert_eq!(rig.about(name("LATE"), Opcode::Refresh).len(), 1, "ruled by the other's");
     assert_eq!(rig.client.next_deadline(), Some(at(150_000 + HALF_TTL)));
@@ -194,7 +182,7 @@ fn a_time_to_live_has_a_floor_and_the_lowest_rules() {
 // rule: ttl/infinite
 #[test]
 fn a_time_to_live_of_zero_is_for_ever() {
-    let rig = one_name(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, ServerBehavior::Grants(0))]);
+    let rig = one_name(sp6(), NodeType::P, &[(PRIMARY, Grants(0))]);
     assert_eq!(rig.state(name("FILES")), by(PRIMARY));
     let never = rig.client.next_deadline().is_none_or(|at| at == SimTime::MAX);
     assert!(never, "nothing is to be refreshed");
@@ -203,8 +191,8 @@ fn a_time_to_live_of_zero_is_for_ever() {
 // rule: client/fail-over
 #[test]
 fn failover_probes_six_times_and_then_waits_for_the_refresh() {
-    let servers = [(PRIMARY, ServerBehavior::Nothing), (SECONDARY, FINE)];
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &servers);
+    let servers = [(PRIMARY, Silent), (SECONDARY, GRANTS)];
+    let mut rig = one_name(sp6(), NodeType::H, &servers);
     rig.run(at(4_500));
     assert_eq!(rig.state(name("FILES")), by(SECONDARY));
     assert_eq!(rig.switches(), [(4_500, SECONDARY)]);
@@ -223,7 +211,7 @@ fn failover_probes_six_times_and_then_waits_for_the_refresh() {
     assert_eq!(targets, [p, p, p, s]);
     assert_eq!(rig.state(name("FILES")), by(SECONDARY));
     assert_eq!(rig.client.next_deadline(), Some(at(9_000 + HALF_TTL + 10 * MINUTE)));
-    rig.set(PRIMARY, FINE);
+    rig.set(PRIMARY, GRANTS);
     rig.run(at(9_000 + HALF_TTL + 10 * MINUTE));
     assert_eq!(rig.state(name("FILES")), by(PRIMARY));
     assert_eq!(rig.client.current_server(), Some(PRIMARY));
@@ -231,10 +219,10 @@ fn failover_probes_six_times_and_then_waits_for_the_refresh() {
 
 #[test]
 fn a_probe_that_finds_the_primary_brings_all_names_back() {
-    let servers = [(PRIMARY, ServerBehavior::Nothing), (SECONDARY, FINE)];
-    let mut rig = booted(NbtProfile::nt40(6), NodeType::H, &servers);
+    let servers = [(PRIMARY, Silent), (SECONDARY, GRANTS)];
+    let mut rig = Rig::booted(sp6(), NodeType::H, &servers);
     rig.run(at(MINUTE));
-    rig.set(PRIMARY, FINE);
+    rig.set(PRIMARY, GRANTS);
     rig.run(at(4_500 + 10 * MINUTE));
     assert!(rig.client.owned_names().all(|held| Some(held.state) == by(PRIMARY)));
     assert_eq!(rig.client.next_deadline(), Some(at(4_500 + 10 * MINUTE + HALF_TTL)));
@@ -242,14 +230,13 @@ fn a_probe_that_finds_the_primary_brings_all_names_back() {
 
 #[test]
 fn a_failed_refresh_keeps_the_name_and_tries_each_sweep() {
-    let servers = [(PRIMARY, FINE), (SECONDARY, FINE)];
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &servers);
-    rig.set(PRIMARY, ServerBehavior::Nothing);
-    rig.set(SECONDARY, ServerBehavior::Nothing);
+    let mut rig = one_name(sp6(), NodeType::H, BOTH_GRANT);
+    rig.set(PRIMARY, Silent);
+    rig.set(SECONDARY, Silent);
     rig.run(at(HALF_TTL + 9_000));
     assert_eq!(rig.state(name("FILES")), by(PRIMARY));
     assert_eq!(rig.client.next_deadline(), Some(at(HALF_TTL + 9_000 + 10 * MINUTE)));
-    rig.set(PRIMARY, FINE);
+    rig.set(PRIMARY, GRANTS);
     rig.run(at(HALF_TTL + 9_000 + 10 * MINUTE));
     let expected = at(HALF_TTL + 9_000 + 10 * MINUTE) + ms(HALF_TTL);
     assert_eq!(rig.client.next_deadline(), Some(expected));
@@ -257,9 +244,9 @@ fn a_failed_refresh_keeps_the_name_and_tries_each_sweep() {
 
 #[test]
 fn windows_2000_asks_one_server_for_an_hour_then_the_other() {
-    let servers = [(PRIMARY, FINE), (SECONDARY, ServerBehavior::Nothing)];
+    let servers = [(PRIMARY, GRANTS), (SECONDARY, Silent)];
     let mut rig = one_name(NbtProfile::w2k(), NodeType::H, &servers);
-    rig.set(PRIMARY, ServerBehavior::Nothing);
+    rig.set(PRIMARY, Silent);
     rig.sent.clear();
     rig.run(at(HALF_TTL + 130 * MINUTE));
     let sent = rig.about(name("FILES"), Opcode::Refresh);
@@ -277,41 +264,39 @@ fn windows_2000_asks_one_server_for_an_hour_then_the_other() {
 // rule: client/shutdown
 #[test]
 fn shutdown_releases_what_the_version_releases() {
-    for (profile, released) in
-        [(NbtProfile::nt40(6), 5), (NbtProfile::nt351(), 2), (NbtProfile::nt40(0), 2)]
-    {
-        let mut rig = booted(profile, NodeType::H, &[(PRIMARY, FINE)]);
+    for (profile, released) in [(sp6(), 5), (NbtProfile::nt351(), 2), (NbtProfile::nt40(0), 2)] {
+        let mut rig = Rig::booted(profile, NodeType::H, &[(PRIMARY, GRANTS)]);
         rig.run(at(10_000));
         rig.sent.clear();
         rig.input(NbtInput::ShutDown);
         assert_eq!(rig.sent.len(), released); // without 00, 03 and 1C: Q140419
         assert!(rig.sent.iter().all(|sent| sent.opcode == Opcode::Release));
-        assert_eq!(rig.told.last().map(|told| told.1.clone()), Some(NbtOutput::Stopped));
+        assert_eq!(rig.outputs.last().map(|output| output.1.clone()), Some(NbtOutput::Stopped));
         assert_eq!(rig.client.next_deadline(), None);
     }
 }
 
 #[test]
 fn an_unanswered_release_counts_as_done() {
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, FINE)]);
-    rig.set(PRIMARY, ServerBehavior::Nothing);
+    let mut rig = one_name(sp6(), NodeType::P, &[(PRIMARY, GRANTS)]);
+    rig.set(PRIMARY, Silent);
     rig.input(NbtInput::ShutDown);
     rig.run(at(MINUTE));
     let sent = rig.about(name("FILES"), Opcode::Release);
     assert_eq!(sent.iter().map(|sent| sent.0).collect::<Vec<_>>(), [0, 1500, 3000]);
-    assert_eq!(rig.told.last(), Some(&(at(4_500), NbtOutput::Stopped)));
-    let mut h = one_name(NbtProfile::nt40(6), NodeType::H, &[(PRIMARY, FINE)]);
-    h.set(PRIMARY, ServerBehavior::Nothing);
+    assert_eq!(rig.outputs.last(), Some(&(at(4_500), NbtOutput::Stopped)));
+    let mut h = one_name(sp6(), NodeType::H, &[(PRIMARY, GRANTS)]);
+    h.set(PRIMARY, Silent);
     h.input(NbtInput::ShutDown);
     h.run(at(MINUTE));
     assert_eq!(h.about(name("FILES"), Opcode::Release).len(), 4, "the subnet is told too");
-    assert_eq!(h.told.last(), Some(&(at(5_250), NbtOutput::Stopped)));
+    assert_eq!(h.outputs.last(), Some(&(at(5_250), NbtOutput::Stopped)));
 }
 
 // rule: client/release-refresh
 #[test]
 fn release_refresh_releases_everywhere_and_registers_again_not_too_often() {
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &[(PRIMARY, FINE), (SECONDARY, FINE)]);
+    let mut rig = one_name(sp6(), NodeType::H, BOTH_GRANT);
     rig.sent.clear();
     rig.input(NbtInput::ReleaseRefresh);
     let sent: Vec<_> = rig.sent.iter().map(|sent| (sent.opcode, sent.to.unwrap())).collect();
@@ -328,7 +313,7 @@ fn release_refresh_releases_everywhere_and_registers_again_not_too_often() {
 
 #[test]
 fn a_new_address_gives_the_old_one_up() {
-    let mut rig = one_name(NbtProfile::w2k(), NodeType::H, &[(PRIMARY, FINE), (SECONDARY, FINE)]);
+    let mut rig = one_name(NbtProfile::w2k(), NodeType::H, BOTH_GRANT);
     rig.sent.clear();
     rig.input(NbtInput::AddressChanged { address: OTHER, servers: &[SECONDARY] });
     let sent: Vec<_> = rig.sent.iter().map(|sent| (sent.opcode, sent.to.unwrap())).collect();
@@ -338,18 +323,18 @@ fn a_new_address_gives_the_old_one_up() {
 
 #[test]
 fn another_node_type_registers_all_names_anew() {
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::B, &[(PRIMARY, FINE)]);
+    let mut rig = one_name(sp6(), NodeType::B, &[(PRIMARY, GRANTS)]);
     rig.run(at(MINUTE));
     assert_eq!(rig.state(name("FILES")), BY_BROADCAST);
-    let config = config(NbtProfile::nt40(6), NodeType::H);
+    let config = config(sp6(), NodeType::H);
     rig.input(NbtInput::Configure { config });
     assert_eq!(rig.state(name("FILES")), by(PRIMARY));
 }
 
 #[test]
 fn names_are_counted_and_users_come_and_go() {
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &[(PRIMARY, FINE)]);
-    rig.input(NbtInput::AddName { name: name("FILES"), kind: NameUse::Unique });
+    let mut rig = one_name(sp6(), NodeType::H, &[(PRIMARY, GRANTS)]);
+    rig.add_name("FILES");
     rig.input(NbtInput::RemoveName { name: name("FILES") });
     assert_eq!(rig.state(name("FILES")), by(PRIMARY));
     rig.input(NbtInput::RemoveName { name: name("FILES") });
@@ -363,9 +348,7 @@ fn names_are_counted_and_users_come_and_go() {
 // rule: member/one-per-request
 #[test]
 fn a_multihomed_host_claims_one_address_a_packet() {
-    let profile = NbtProfile::nt40(6);
-    let servers = [(PRIMARY, FINE)];
-    let mut rig = Rig::with(&workstation(), &[ME, THIRD], profile, NodeType::H, &servers);
+    let mut rig = Rig::with(&workstation(), &[ME, THIRD], sp6(), NodeType::H, &[(PRIMARY, GRANTS)]);
     rig.input(NbtInput::Boot);
     rig.run(at(MINUTE));
     assert_eq!(rig.about(name("DESK-1"), Opcode::MultihomedRegistration).len(), 2);
@@ -375,14 +358,14 @@ fn a_multihomed_host_claims_one_address_a_packet() {
 #[test]
 fn a_client_whose_only_server_fell_silent_may_stay_with_broadcasts() {
     let profile = NbtProfile { single_server_stays_b: true, ..NbtProfile::nt351() };
-    let mut rig = one_name(profile, NodeType::H, &[(PRIMARY, ServerBehavior::Nothing)]);
+    let mut rig = one_name(profile, NodeType::H, &[(PRIMARY, Silent)]);
     rig.run(at(MINUTE));
     assert_eq!((rig.state(name("FILES")), rig.client.next_deadline()), (BY_BROADCAST, None));
 }
 
 #[test]
 fn responses_of_a_wins_server_on_the_same_host_are_received() {
-    let mut rig = booted(NbtProfile::nt40(6), NodeType::H, &[(ME, FINE)]);
+    let mut rig = Rig::booted(sp6(), NodeType::H, &[(ME, GRANTS)]);
     rig.run(at(60_000));
     assert!(rig.client.owned_names().all(|held| Some(held.state) == by(ME)));
 }
@@ -391,7 +374,7 @@ fn responses_of_a_wins_server_on_the_same_host_are_received() {
 #[test]
 fn windows_for_workgroups_refreshes_whatever_is_granted() {
     let refreshes = |profile| {
-        let mut rig = one_name(profile, NodeType::P, &[(PRIMARY, FINE)]);
+        let mut rig = one_name(profile, NodeType::P, &[(PRIMARY, GRANTS)]);
         rig.run(at(3 * 16 * MINUTE + 1000));
         rig.about(name("FILES"), Opcode::Refresh).len()
     };
@@ -402,10 +385,10 @@ fn windows_for_workgroups_refreshes_whatever_is_granted() {
 #[test]
 fn one_failed_name_has_all_names_refreshed_every_ten_minutes() {
     let refreshes = |pack| {
-        let mut rig = one_name(NbtProfile::nt40(pack), NodeType::P, &[(PRIMARY, FINE)]);
-        rig.set(PRIMARY, ServerBehavior::Refuses);
-        rig.input(NbtInput::AddName { name: name("TAKEN"), kind: NameUse::Unique });
-        rig.set(PRIMARY, FINE);
+        let mut rig = one_name(NbtProfile::nt40(pack), NodeType::P, &[(PRIMARY, GRANTS)]);
+        rig.set(PRIMARY, Refuses);
+        rig.add_name("TAKEN");
+        rig.set(PRIMARY, GRANTS);
         rig.run(at(35 * MINUTE));
         assert_eq!(rig.state(name("TAKEN")), Some(NameState::Conflict));
         rig.about(name("FILES"), Opcode::Refresh)
@@ -418,8 +401,7 @@ fn one_failed_name_has_all_names_refreshed_every_ten_minutes() {
 #[test]
 fn a_normal_refresh_changes_servers_before_sp3() {
     let owners = |pack| {
-        let servers = [(PRIMARY, FINE), (SECONDARY, FINE)];
-        let mut rig = one_name(NbtProfile::nt40(pack), NodeType::P, &servers);
+        let mut rig = one_name(NbtProfile::nt40(pack), NodeType::P, BOTH_GRANT);
         rig.run(at(HALF_TTL + 15 * MINUTE));
         rig.switches()
     };
@@ -432,7 +414,7 @@ fn a_normal_refresh_changes_servers_before_sp3() {
 #[test]
 fn the_server_service_comes_back_without_its_name_in_nt351() {
     let comes_back = |profile| {
-        let mut rig = Rig::bare(profile, NodeType::P, &[(PRIMARY, FINE)]);
+        let mut rig = Rig::bare(profile, NodeType::P, &[(PRIMARY, GRANTS)]);
         let (files, kind) = (name("FILES#20"), NameUse::Unique);
         rig.input(NbtInput::AddName { name: files, kind });
         rig.input(NbtInput::RemoveName { name: files });
@@ -444,5 +426,5 @@ fn the_server_service_comes_back_without_its_name_in_nt351() {
         rig.state(files) == by(PRIMARY)
     };
     assert!(!comes_back(NbtProfile::nt351()), "Q139932");
-    assert!(comes_back(NbtProfile::nt40(6)));
+    assert!(comes_back(sp6()));
 }

@@ -3,10 +3,7 @@
 
 use super::*;
 
-const SILENT: [(Ipv4Addr, ServerBehavior); 2] =
-    [(PRIMARY, ServerBehavior::Nothing), (SECONDARY, ServerBehavior::Nothing)];
-
-fn give_up(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, ServerBehavior)]) -> u64 {
+fn give_up(profile: NbtProfile, node: NodeType, servers: &Servers) -> u64 {
     let mut rig = Rig::bare(profile, node, servers);
     let (millis, found, _) = rig.resolve(name("NOBODY"));
     assert_eq!(found, None);
@@ -15,23 +12,22 @@ fn give_up(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, ServerBeha
 
 #[test]
 fn giving_up_takes_as_long_as_the_node_type_says() {
-    let sp6 = || NbtProfile::nt40(6);
     assert_eq!(give_up(sp6(), NodeType::B, &[]), 2_250);
-    assert_eq!(give_up(sp6(), NodeType::P, &SILENT[..1]), 4_500);
-    assert_eq!(give_up(sp6(), NodeType::P, &SILENT), 9_000);
-    assert_eq!(give_up(sp6(), NodeType::H, &SILENT), 11_250);
-    assert_eq!(give_up(sp6(), NodeType::M, &SILENT), 11_250);
+    assert_eq!(give_up(sp6(), NodeType::P, &BOTH_SILENT[..1]), 4_500);
+    assert_eq!(give_up(sp6(), NodeType::P, BOTH_SILENT), 9_000);
+    assert_eq!(give_up(sp6(), NodeType::H, BOTH_SILENT), 11_250);
+    assert_eq!(give_up(sp6(), NodeType::M, BOTH_SILENT), 11_250);
 }
 
 #[test]
 fn after_all_servers_were_silent_only_the_subnet_is_asked_for_a_while() {
-    let mut rig = Rig::bare(NbtProfile::nt40(6), NodeType::H, &SILENT);
+    let mut rig = Rig::bare(sp6(), NodeType::H, BOTH_SILENT);
     assert_eq!(rig.resolve(name("A")).0, 11_250);
     assert_eq!(rig.resolve(name("B")).0, 2_250); // down since 9.0 s, until 24.0 s
     rig.run(at(23_999));
     assert_eq!(rig.resolve(name("C")), (2_250, None, AnswerSource::Broadcast));
     assert_eq!(rig.resolve(name("D")).0, 11_250);
-    let mut rig = Rig::bare(NbtProfile::nt40(6), NodeType::P, &SILENT);
+    let mut rig = Rig::bare(sp6(), NodeType::P, BOTH_SILENT);
     assert_eq!(rig.resolve(name("A")).0, 9_000);
     assert_eq!(rig.resolve(name("B")), (0, None, AnswerSource::NotAsked));
 }
@@ -39,13 +35,10 @@ fn after_all_servers_were_silent_only_the_subnet_is_asked_for_a_while() {
 // rule: client/35-secondary
 #[test]
 fn a_negative_response_forwards_the_query_depending_on_the_version() {
-    let both =
-        [(PRIMARY, ServerBehavior::Grants(DAYS_6)), (SECONDARY, ServerBehavior::Grants(DAYS_6))];
-    assert_eq!(give_up(NbtProfile::nt40(6), NodeType::H, &both), 2_250);
-    assert_eq!(give_up(NbtProfile::nt40(4), NodeType::H, &both), 5_250); // Q219357
-    assert_eq!(give_up(NbtProfile::nt40(4), NodeType::P, &both), 3_000);
-    let one_knows =
-        [(PRIMARY, ServerBehavior::Grants(DAYS_6)), (SECONDARY, ServerBehavior::Knows(OTHER))];
+    assert_eq!(give_up(sp6(), NodeType::H, BOTH_GRANT), 2_250);
+    assert_eq!(give_up(NbtProfile::nt40(4), NodeType::H, BOTH_GRANT), 5_250); // Q219357
+    assert_eq!(give_up(NbtProfile::nt40(4), NodeType::P, BOTH_GRANT), 3_000);
+    let one_knows = [(PRIMARY, GRANTS), (SECONDARY, Knows(OTHER))];
     let ask = |profile| {
         let mut rig = Rig::bare(profile, NodeType::P, &one_knows);
         let answer = rig.resolve(name("FILES"));
@@ -62,8 +55,8 @@ fn a_negative_response_forwards_the_query_depending_on_the_version() {
 
 #[test]
 fn the_list_is_as_long_as_the_version_reads() {
-    let three = [SILENT[0], SILENT[1], (THIRD, ServerBehavior::Knows(OTHER))];
-    let mut old = Rig::bare(NbtProfile::nt40(6), NodeType::P, &three);
+    let three = [BOTH_SILENT[0], BOTH_SILENT[1], (THIRD, Knows(OTHER))];
+    let mut old = Rig::bare(sp6(), NodeType::P, &three);
     assert_eq!(old.resolve(name("FILES")).1, None);
     let mut new = Rig::bare(NbtProfile::w2k(), NodeType::P, &three);
     assert_eq!(new.resolve(name("FILES")), (9_000, Some(OTHER), AnswerSource::Wins(THIRD)));
@@ -71,28 +64,27 @@ fn the_list_is_as_long_as_the_version_reads() {
 
 #[test]
 fn a_silent_server_in_use_is_left() {
-    let servers = [(PRIMARY, ServerBehavior::Nothing), (SECONDARY, ServerBehavior::Knows(OTHER))];
-    let mut rig = Rig::bare(NbtProfile::nt40(6), NodeType::H, &servers);
+    let servers = [(PRIMARY, Silent), (SECONDARY, Knows(OTHER))];
+    let mut rig = Rig::bare(sp6(), NodeType::H, &servers);
     assert_eq!(rig.resolve(name("A")), (4_500, Some(OTHER), AnswerSource::Wins(SECONDARY)));
     assert_eq!(rig.client.current_server(), Some(SECONDARY));
     assert_eq!(rig.resolve(name("B")).0, 0);
-    rig.set(PRIMARY, ServerBehavior::Knows(OTHER));
-    rig.set(SECONDARY, ServerBehavior::Nothing);
+    rig.set(PRIMARY, Knows(OTHER));
+    rig.set(SECONDARY, Silent);
     assert_eq!(rig.resolve(name("C")).0, 4_500);
     assert_eq!(rig.switches(), [(9_000, PRIMARY)]); // Q247559: at once, before the primary answered
 }
 
 #[test]
 fn wack_stops_the_retries() {
-    let mut rig =
-        Rig::bare(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, ServerBehavior::Wacks(7))]);
+    let mut rig = Rig::bare(sp6(), NodeType::P, &[(PRIMARY, Wacks(7))]);
     assert_eq!(rig.resolve(name("A")).0, 21_000);
 }
 
 #[test]
 fn answers_live_in_the_cache_for_their_time() {
-    for (profile, seconds) in [(NbtProfile::nt40(6), 660), (NbtProfile::w2k(), 600)] {
-        let mut rig = Rig::bare(profile, NodeType::H, &[(PRIMARY, ServerBehavior::Knows(OTHER))]);
+    for (profile, seconds) in [(sp6(), 660), (NbtProfile::w2k(), 600)] {
+        let mut rig = Rig::bare(profile, NodeType::H, &[(PRIMARY, Knows(OTHER))]);
         assert_eq!(rig.resolve(name("FILES")).2, AnswerSource::Wins(PRIMARY));
         rig.run(at(seconds * 1000 - 1));
         assert_eq!(rig.resolve(name("FILES")), (0, Some(OTHER), AnswerSource::Cache));
@@ -106,7 +98,7 @@ fn answers_live_in_the_cache_for_their_time() {
 #[test]
 fn the_cache_is_bounded_and_forgets_the_oldest() {
     let profile = NbtProfile { cache_capacity: 2, ..NbtProfile::w2k() };
-    let mut rig = Rig::bare(profile, NodeType::P, &[(PRIMARY, ServerBehavior::Knows(OTHER))]);
+    let mut rig = Rig::bare(profile, NodeType::P, &[(PRIMARY, Knows(OTHER))]);
     for (i, text) in ["B", "C", "A"].into_iter().enumerate() {
         rig.run(at(i as u64 * 1000));
         rig.resolve(name(text));
@@ -119,7 +111,7 @@ fn the_cache_is_bounded_and_forgets_the_oldest() {
 
 #[test]
 fn lookups_of_one_name_share_one_query() {
-    let mut rig = Rig::bare(NbtProfile::nt40(6), NodeType::B, &[]);
+    let mut rig = Rig::bare(sp6(), NodeType::B, &[]);
     rig.input(NbtInput::Resolve { request: 1, name: name("A") });
     rig.input(NbtInput::Resolve { request: 2, name: name("A") });
     let id = rig.sent[0].id;
@@ -133,18 +125,17 @@ fn lookups_of_one_name_share_one_query() {
     };
     answer(&mut rig, id.wrapping_add(9), "A");
     answer(&mut rig, id, "B");
-    assert_eq!((rig.told.len(), rig.client.stray_responses), (0, 2));
+    assert_eq!((rig.outputs.len(), rig.client.stray_responses), (0, 2));
     answer(&mut rig, id, "A");
-    assert_eq!(rig.told.len(), 2);
+    assert_eq!(rig.outputs.len(), 2);
     answer(&mut rig, id, "A");
-    assert_eq!((rig.told.len(), rig.client.stray_responses), (2, 3));
+    assert_eq!((rig.outputs.len(), rig.client.stray_responses), (2, 3));
     assert_eq!((rig.sent.len(), rig.client.next_deadline()), (1, None));
 }
 
 #[test]
 fn own_names_need_no_packet() {
-    let mut rig = Rig::new(NbtProfile::w2k(), NodeType::B, &[]);
-    rig.input(NbtInput::Boot);
+    let mut rig = Rig::booted(NbtProfile::w2k(), NodeType::B, &[]);
     rig.run(at(60_000));
     assert_eq!(rig.resolve(name("DESK-1")), (0, Some(ME), AnswerSource::Local));
 }
@@ -155,19 +146,19 @@ fn own_names_need_no_packet() {
 fn a_negative_response_is_accepted_only_for_the_queried_name() {
     let (asked, other) = (name("NOBODY"), name("SOMEBODY"));
     for counted in [0, 1] {
-        let mut rig = Rig::bare(NbtProfile::nt40(6), NodeType::P, &SILENT[..1]);
+        let mut rig = Rig::bare(sp6(), NodeType::P, &BOTH_SILENT[..1]);
         rig.input(NbtInput::Resolve { request: 5, name: asked });
         let query = rig.sent.last().expect("a query");
         let (id, flags) = (query.id, query.flags);
         let mut refuse = |name: &NetbiosName| {
-            rig.told.clear();
+            rig.outputs.clear();
             rig.datagram(PRIMARY, false, |out| {
                 let (who, scope) = (Responder::Server, ScopeId::none());
                 let rcode = Rcode::NameError;
                 compose::negative_query_response(id, who, rcode, name, &scope, flags, out);
                 out[7] = counted;
             });
-            rig.told.len()
+            rig.outputs.len()
         };
         assert_eq!(refuse(&other), 0, "answers counted: {counted}");
         assert_eq!(refuse(&asked), 1, "answers counted: {counted}");

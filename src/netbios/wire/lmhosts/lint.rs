@@ -53,9 +53,8 @@ fn intended_keyword(word: &str, next: &str) -> Option<String> {
     let capitals = word.to_ascii_uppercase();
     if let Some((key, name)) = word.split_once(':') {
         let key = key.to_ascii_uppercase();
-        let near = ["DOM", "SG"]
-            .into_iter()
-            .find(|known| key.len() > 1 && is_within_one_edit(&key, known));
+        let is_near = |known: &&str| key.len() > 1 && is_within_one_edit(&key, known);
+        let near = ["DOM", "SG"].into_iter().find(is_near);
         return near.filter(|_| !name.is_empty()).map(|near| format!("#{near}:{name}"));
     }
     match capitals.as_str() {

@@ -38,7 +38,7 @@ impl Message {
     /// Returns a [`ReplicationError`] if the message is truncated, its length field is wrong or a
     /// name is invalid.
     pub fn decode(bytes: &[u8]) -> Result<Message, ReplicationError> {
-        let mut reader = ReplicationReader::new(bytes);
+        let mut reader = Reader::new(bytes);
         let claimed = reader.u32()?;
         let actual = bytes.len() - LENGTH_LEN;
         if claimed as usize != actual {
@@ -156,7 +156,7 @@ fn push_owner(owner: &OwnerRecord, out: &mut Vec<u8>) {
     push_u32(owner.reserved, out);
 }
 
-pub(super) type ReplicationReader<'a> = ByteReader<'a, ReplicationError>;
+pub(super) type Reader<'a> = ByteReader<'a, ReplicationError>;
 
 impl BinaryFormatError for ReplicationError {
     const BIG_ENDIAN: bool = true;
@@ -165,27 +165,23 @@ impl BinaryFormatError for ReplicationError {
     }
 }
 
-fn read_start(reader: &mut ReplicationReader<'_>) -> Result<Start, ReplicationError> {
+fn read_start(reader: &mut Reader<'_>) -> Result<Start, ReplicationError> {
     Ok(Start { sender_handle: reader.u32()?, major: reader.u16()?, minor: reader.u16()? })
 }
 
-fn read_replication(
-    reader: &mut ReplicationReader<'_>,
-) -> Result<ReplicationBody, ReplicationError> {
+fn read_replication(reader: &mut Reader<'_>) -> Result<ReplicationBody, ReplicationError> {
     let opcode = reader.u32()?;
-    let owners =
-        |reader: &mut ReplicationReader<'_>| read_list(reader, OwnerRecord::LEN, read_owner);
+    let owners = |reader: &mut Reader<'_>| read_list(reader, OwnerRecord::LEN, read_owner);
     Ok(match opcode {
         MAP_REQUEST => ReplicationBody::MapRequest,
         MAP_RESPONSE => {
             ReplicationBody::MapResponse { owners: owners(reader)?, reserved: reader.u32()? }
         }
         RECORDS_REQUEST => ReplicationBody::RecordsRequest(read_owner(reader)?),
-        RECORDS_RESPONSE => ReplicationBody::RecordsResponse(read_list(
-            reader,
-            ReplicaRecord::LEN_MIN,
-            ReplicaRecord::decode,
-        )?),
+        RECORDS_RESPONSE => {
+            let records = read_list(reader, ReplicaRecord::LEN_MIN, ReplicaRecord::decode)?;
+            ReplicationBody::RecordsResponse(records)
+        }
         NOTIFICATION
         | NOTIFICATION_PROPAGATE
         | NOTIFICATION_PERSISTENT
@@ -203,9 +199,9 @@ fn read_replication(
 ///
 /// The count is untrusted, so no more memory is reserved than the remaining input could fill.
 fn read_list<T>(
-    reader: &mut ReplicationReader<'_>,
+    reader: &mut Reader<'_>,
     len_min: usize,
-    entry: impl Fn(&mut ReplicationReader<'_>) -> Result<T, ReplicationError>,
+    entry: impl Fn(&mut Reader<'_>) -> Result<T, ReplicationError>,
 ) -> Result<Vec<T>, ReplicationError> {
     let count = reader.u32()? as usize;
     let mut list = Vec::with_capacity(count.min(reader.remaining() / len_min));
@@ -215,7 +211,7 @@ fn read_list<T>(
     Ok(list)
 }
 
-fn read_owner(reader: &mut ReplicationReader<'_>) -> Result<OwnerRecord, ReplicationError> {
+fn read_owner(reader: &mut Reader<'_>) -> Result<OwnerRecord, ReplicationError> {
     Ok(OwnerRecord {
         owner: reader.ipv4()?,
         version_max: reader.u64()?,

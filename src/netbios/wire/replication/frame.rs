@@ -51,10 +51,7 @@ impl FrameReader {
 
     /// Appends received bytes to the buffer.
     pub fn feed(&mut self, bytes: &[u8]) {
-        if self.position > 0 {
-            self.buffer.drain(..self.position);
-            self.position = 0;
-        }
+        self.buffer.drain(..std::mem::take(&mut self.position));
         self.buffer.extend_from_slice(bytes);
     }
 

@@ -1,7 +1,7 @@
 //! The name record format used in replication (MS-WINSRA 2.2.10).
 
 use super::ReplicationError;
-use super::codec::ReplicationReader;
+use super::codec::Reader;
 use std::net::Ipv4Addr;
 use winstorm_wire::name::{NetbiosName, ScopeId, Suffix};
 use winstorm_wire::name_service::NodeType;
@@ -157,12 +157,10 @@ impl ReplicaRecord {
         out.extend_from_slice(&reserved.trailer);
     }
 
-    pub(super) fn decode(
-        reader: &mut ReplicationReader<'_>,
-    ) -> Result<ReplicaRecord, ReplicationError> {
+    pub(super) fn decode(reader: &mut Reader<'_>) -> Result<ReplicaRecord, ReplicationError> {
         let start = reader.position();
         let name_len = reader.u32()? as usize;
-        let (name, scope, not_exchanged) = decode_name(reader, name_len, start)?;
+        let (name, scope, not_swapped) = decode_name(reader, name_len, start)?;
         let mut padding = [0; 4];
         let used = padding_len(name_len);
         padding[..used].copy_from_slice(reader.take(used)?);
@@ -172,14 +170,8 @@ impl ReplicaRecord {
         let version = reader.u64()?;
         let (addresses, after_count) = decode_addresses(reader, flags)?;
         let trailer = reader.array()?;
-        let reserved = ReservedBytes {
-            padding,
-            before_flags,
-            group,
-            after_count,
-            trailer,
-            not_swapped: not_exchanged,
-        };
+        let reserved =
+            ReservedBytes { padding, before_flags, group, after_count, trailer, not_swapped };
         let usual = reserved == ReservedBytes::usual(&addresses);
         Ok(ReplicaRecord {
             name,
@@ -201,8 +193,10 @@ const fn padding_len(name_len: usize) -> usize {
     4 - name_len % 4
 }
 
+/// Reads the name field of the record at offset `start`. The returned flag is
+/// [`ReservedBytes::not_swapped`].
 fn decode_name(
-    reader: &mut ReplicationReader<'_>,
+    reader: &mut Reader<'_>,
     name_len: usize,
     start: usize,
 ) -> Result<(NetbiosName, ScopeId, bool), ReplicationError> {
@@ -215,26 +209,24 @@ fn decode_name(
     if reader.array()? != [0] {
         return Err(bad);
     }
-    let not_exchanged = raw[15] == Suffix::DOMAIN_MASTER.0 && raw[0] != raw[15];
+    let not_swapped = raw[15] == Suffix::DOMAIN_MASTER.0 && raw[0] != raw[15];
     if raw[0] == Suffix::DOMAIN_MASTER.0 {
         raw.swap(0, 15);
     }
     let scope = ScopeId::replicated(text).map_err(|_| bad)?;
-    Ok((NetbiosName::from_bytes(raw), scope, not_exchanged))
+    Ok((NetbiosName::from_bytes(raw), scope, not_swapped))
 }
 
+/// Reads the addresses of a record, and the reserved bytes that follow their count.
 fn decode_addresses(
-    reader: &mut ReplicationReader<'_>,
+    reader: &mut Reader<'_>,
     flags: u8,
 ) -> Result<(ReplicaAddresses, [u8; 3]), ReplicationError> {
     let kind = flags & 3;
-    if kind < 2 {
-        let address = reader.ipv4()?;
-        let addresses = match kind {
-            0 => ReplicaAddresses::Unique(address),
-            _ => ReplicaAddresses::NormalGroup(address),
-        };
-        return Ok((addresses, [0; 3]));
+    match kind {
+        0 => return Ok((ReplicaAddresses::Unique(reader.ipv4()?), [0; 3])),
+        1 => return Ok((ReplicaAddresses::NormalGroup(reader.ipv4()?), [0; 3])),
+        _ => {}
     }
     let [count] = reader.array()?;
     let after_count = reader.array()?;
