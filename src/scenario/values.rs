@@ -86,8 +86,7 @@ pub(crate) fn signed_range(text: &str) -> Parsed<(i64, i64)> {
 ///
 /// # Errors
 ///
-/// Returns an error if either end is malformed or exceeds 100,000 whole ppm, or the range is
-/// reversed.
+/// Returns an error if either end is malformed or exceeds 100,000 ppm, or the range is reversed.
 pub(crate) fn drift_range(text: &str) -> Parsed<(i64, i64)> {
     pair(text, "the range runs backwards", |text| {
         let text = text.trim();
@@ -96,7 +95,7 @@ pub(crate) fn drift_range(text: &str) -> Parsed<(i64, i64)> {
         };
         let (sign, digits) = sign(number);
         match decimal(digits.trim()) {
-            Some((mantissa, scale)) if mantissa / scale <= 100_000 => {
+            Some((mantissa, scale)) if mantissa <= 100_000 * scale => {
                 Ok(sign * (mantissa * 1000 / scale) as i64)
             }
             Some(_) => parse_error("a clock is off by 100000ppm at most"),
@@ -429,6 +428,7 @@ mod tests {
         assert_eq!(range("40ms..20ms").unwrap_err().meant.as_deref(), Some("20ms..40ms"));
         assert_eq!(signed("-30min"), Ok(-1_800_000_000_000));
         assert_eq!(drift_range("-20ppm..+50ppm"), Ok((-20_000, 50_000)));
+        assert!(drift_range("100000.0ppm").is_ok() && drift_range("100000.9ppm").is_err());
         assert_eq!(calendar("1998-03-02 00:00"), Ok(888_796_800));
         let refused = calendar("1998-03-02 08:00").expect_err("no date");
         assert_eq!(refused.meant.as_deref(), Some("1998-03-02"));
