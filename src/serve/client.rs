@@ -12,13 +12,13 @@
 #![allow(clippy::disallowed_types)] // A person waits in real time.
 
 use std::hash::{BuildHasher, RandomState};
-use std::io;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::time::{Duration, Instant};
 use thiserror::Error;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::pluralize;
+use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{
     DecodeError, NamePacket, NbEntry, NbFlags, NodeStatistics, NodeStatusName, NodeType, Opcode,
     Rcode, compose,
@@ -146,15 +146,16 @@ fn advice_on_binding(from: SocketAddrV4, kind: ErrorKind) -> &'static str {
 ///
 /// # Errors
 ///
-/// Returns [`ClientError::Local`] if the local address cannot be bound, and [`ClientError::Failed`] if
-/// sending fails or no valid response arrives. A negative response is a [`Reply`], not an error.
+/// Returns [`ClientError::Local`] if the local address cannot be bound, and
+/// [`ClientError::Failed`] if sending fails or no valid response arrives. A negative response is a
+/// [`Reply`], not an error.
 pub fn send_request(
-    asking: &ClientOptions,
+    options: &ClientOptions,
     request: &Request,
     name: &NetbiosName,
     scope: &ScopeId,
 ) -> Result<Reply, ClientError> {
-    let ClientOptions { server, from, timeout, tries } = *asking;
+    let ClientOptions { server, from, timeout, tries } = *options;
     let socket = UdpSocket::bind(from).map_err(|error| {
         let advice = advice_on_binding(from, error.kind());
         ClientError::Local(format!("cannot send from {from}: {error}; {advice}"))
@@ -176,17 +177,21 @@ pub fn send_request(
         std::net::IpAddr::V6(_) => Ipv4Addr::UNSPECIFIED,
     };
     let id = RandomState::new().hash_one(server) as u16;
-    let talk = Transaction { id, request, name, scope, socket, local, start: Instant::now() };
-    let (bytes, mut so_far) = (talk.compose(), TransactionProgress::default());
-    while so_far.tries < tries.max(1) {
-        so_far.tries += 1;
-        talk.socket.send(&bytes).map_err(failed)?;
-        if let Some(reply) = talk.wait(timeout, &mut so_far).map_err(failed)? {
+    let transaction =
+        Transaction { id, request, name, scope, socket, local, start: Instant::now() };
+    let (bytes, mut progress) = (transaction.compose(), Progress::default());
+    while progress.tries < tries.max(1) {
+        progress.tries += 1;
+        transaction.socket.send(&bytes).map_err(failed)?;
+        if let Some(reply) = transaction.wait(timeout, &mut progress).map_err(failed)? {
             return Ok(reply);
         }
     }
-    let requests = pluralize(so_far.tries.into(), "request");
-    Err(ClientError::Failed(format!("no answer from {server} to {requests}: {}", so_far.advice())))
+    let requests = pluralize(progress.tries.into(), "request");
+    Err(ClientError::Failed(format!(
+        "no answer from {server} to {requests}: {}",
+        progress.advice()
+    )))
 }
 
 /// The state of one request.
@@ -203,7 +208,7 @@ struct Transaction<'a> {
 /// The progress of a request that has not been answered yet: how often it was sent, and which other
 /// datagrams have arrived.
 #[derive(Default)]
-struct TransactionProgress {
+struct Progress {
     tries: u32,
     datagrams: usize,
     /// The wait requested by each WACK, in seconds.
@@ -212,11 +217,11 @@ struct TransactionProgress {
     malformed: Option<DecodeError>,
 }
 
-impl TransactionProgress {
+impl Progress {
     fn advice(&self) -> String {
         match (self.wacks.len(), self.malformed, self.datagrams) {
             (1.., ..) => "it asked to wait (WACK) and then fell silent".into(),
-            (_, Some(flaw), _) => format!("what came was malformed ({flaw})"),
+            (_, Some(error), _) => format!("what came was malformed ({error})"),
             (.., others @ 1..) => format!("{others} datagrams came that answer something else"),
             _ => {
                 "check address and firewall, or give it more time with --timeout and --tries".into()
@@ -230,27 +235,19 @@ impl Transaction<'_> {
     fn compose(&self) -> Vec<u8> {
         let Transaction { id, request, name, scope, local, .. } = *self;
         let mut bytes = Vec::new();
-        let claim = |address, nb_flags, ttl| compose::Claim {
-            id,
-            name,
-            scope,
-            nb_flags,
-            address,
-            ttl,
-            broadcast: false,
-        };
+        let broadcast = false;
+        let claim =
+            |address, nb_flags, ttl| Claim { id, name, scope, nb_flags, address, ttl, broadcast };
         match *request {
             Request::Query => compose::query(id, name, scope, false, &mut bytes),
             Request::Status => compose::node_status_request(id, name, scope, false, &mut bytes),
             Request::Register { address, flags, kind, ttl } => {
-                let claim = claim(address, flags, ttl);
-                match kind {
-                    RegisterKind::Plain => compose::registration(&claim, &mut bytes),
-                    RegisterKind::Refresh => compose::refresh(&claim, &mut bytes),
-                    RegisterKind::Multihomed => {
-                        compose::multihomed_registration(&claim, &mut bytes)
-                    }
-                }
+                let write = match kind {
+                    RegisterKind::Plain => compose::registration,
+                    RegisterKind::Refresh => compose::refresh,
+                    RegisterKind::Multihomed => compose::multihomed_registration,
+                };
+                write(&claim(address, flags, ttl), &mut bytes);
             }
             Request::Release { address, flags } => {
                 compose::release(&claim(address.unwrap_or(local), flags, 0), &mut bytes);
@@ -261,14 +258,10 @@ impl Transaction<'_> {
 
     /// Waits up to `timeout` for the response, or longer if a WACK requests it. Returns `None` if
     /// no response arrives.
-    fn wait(
-        &self,
-        timeout: SimDuration,
-        so_far: &mut TransactionProgress,
-    ) -> io::Result<Option<Reply>> {
+    fn wait(&self, timeout: SimDuration, progress: &mut Progress) -> io::Result<Option<Reply>> {
         let mut end = Instant::now() + duration(timeout);
         let mut buffer = [0; 65_536];
-        while so_far.datagrams < DATAGRAMS_MAX
+        while progress.datagrams < DATAGRAMS_MAX
             && let Some(left) = time_remaining(end)
         {
             self.socket.set_read_timeout(Some(left))?;
@@ -280,19 +273,19 @@ impl Transaction<'_> {
                     _ => return Err(error),
                 },
             };
-            so_far.datagrams += 1;
+            progress.datagrams += 1;
             match NamePacket::decode(&buffer[..len]) {
-                Err(flaw) => so_far.malformed = Some(flaw),
+                Err(error) => progress.malformed = Some(error),
                 Ok(packet) if !self.matches_request(&packet) => {}
                 Ok(packet) if packet.opcode() == Opcode::Wack => {
-                    if let Some(wack) = packet.answer.filter(|_| so_far.wacks.len() < WACKS_MAX) {
-                        so_far.wacks.push(wack.ttl);
+                    if let Some(wack) = packet.answer.filter(|_| progress.wacks.len() < WACKS_MAX) {
+                        progress.wacks.push(wack.ttl);
                         let pause = Duration::from_secs(wack.ttl.into()).min(WACK_MAX);
                         end = end.max(Instant::now() + pause);
                     }
                 }
                 Ok(packet) => {
-                    if let Some(reply) = self.reply(&packet, so_far) {
+                    if let Some(reply) = self.reply(&packet, progress) {
                         return Ok(Some(reply));
                     }
                 }
@@ -310,7 +303,7 @@ impl Transaction<'_> {
 
     /// Converts `packet` to a reply, or returns `None` if it is not a valid response to this kind
     /// of request.
-    fn reply(&self, packet: &NamePacket<'_>, so_far: &TransactionProgress) -> Option<Reply> {
+    fn reply(&self, packet: &NamePacket<'_>, progress: &Progress) -> Option<Reply> {
         let (opcode, record) = (packet.opcode(), packet.answer.as_ref());
         // A refresh is answered like a registration, although some servers echo the request's
         // opcode.
@@ -326,12 +319,10 @@ impl Transaction<'_> {
             Request::Release { .. } => opcode == Opcode::Release,
         };
         let rcode = packet.flags.rcode();
-        let status = match (self.request, record) {
-            (Request::Status, Some(record)) => record
-                .node_status()
-                .map(|it| Status { names: it.names().collect(), statistics: it.statistics() }),
-            _ => None,
-        };
+        let table =
+            record.filter(|_| *self.request == Request::Status).and_then(|it| it.node_status());
+        let status =
+            table.map(|it| Status { names: it.names().collect(), statistics: it.statistics() });
         let positive = rcode == Rcode::Ok;
         let lacks = match self.request {
             Request::Status => status.is_none(),
@@ -346,8 +337,8 @@ impl Transaction<'_> {
                 _ => record.map_or(Vec::new(), |record| record.entries().collect()),
             },
             status,
-            wacks: so_far.wacks.clone(),
-            tries: so_far.tries,
+            wacks: progress.wacks.clone(),
+            tries: progress.tries,
             elapsed: SimDuration::from_nanos(self.start.elapsed().as_nanos() as u64),
             local: self.local,
         })

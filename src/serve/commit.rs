@@ -55,7 +55,7 @@ pub(super) struct Committer {
     /// The batch that accumulates changes for the next commit.
     gathering: CommitBatch,
     /// An empty batch to be filled next.
-    spare: Option<CommitBatch>,
+    spare: CommitBatch,
 }
 
 /// The state owned by the database thread.
@@ -77,23 +77,21 @@ impl Committer {
     ///
     /// Returns an error if the thread cannot be spawned.
     pub(super) fn start(store: WinsStore, waker: Arc<Waker>) -> io::Result<Committer> {
-        let (work, orders) = sync_channel(2);
+        let (work, commands) = sync_channel(2);
         let (report, done) = sync_channel(1);
         // At most two results are outstanding: a backup that is running when the service stops, and
         // the final one.
-        let (reported, backed_up) = channel();
+        let (backup_done, backup_results) = channel();
         let thread = Builder::new().name("store".into()).spawn(move || {
             let mut writer =
                 StoreThread { store, running_checkpoint: None, operations: 0, backup_thread: None };
-            while let Ok(order) = orders.recv() {
-                match order {
-                    StoreCommand::Backup(path) => {
-                        writer.backup(path, reported.clone(), waker.clone())
-                    }
-                    StoreCommand::Commit(mut group) => {
-                        let outcome = writer.commit(&group);
-                        group.clear();
-                        if report.send((group, outcome)).is_err() {
+            for command in commands {
+                match command {
+                    StoreCommand::Backup(path) => writer.backup(path, &backup_done, waker.clone()),
+                    StoreCommand::Commit(mut batch) => {
+                        let outcome = writer.commit(&batch);
+                        batch.clear();
+                        if report.send((batch, outcome)).is_err() {
                             break;
                         }
                         // If waking fails, the event loop finds the result at its next deadline.
@@ -103,16 +101,8 @@ impl Committer {
             }
             writer.close()
         })?;
-        let (gathering, spare) = (CommitBatch::default(), Some(CommitBatch::default()));
-        Ok(Committer {
-            work,
-            done,
-            backup_results: backed_up,
-            pending_backups: 0,
-            thread,
-            gathering,
-            spare,
-        })
+        let (gathering, spare) = Default::default();
+        Ok(Committer { work, done, backup_results, pending_backups: 0, thread, gathering, spare })
     }
 
     /// Adds a change to the next commit.
@@ -124,11 +114,10 @@ impl Committer {
     /// Sends the accumulated changes to the database thread. Must not be called while a commit is
     /// in progress.
     pub(super) fn begin(&mut self) {
-        let next = self.spare.take().unwrap_or_default();
-        let group = std::mem::replace(&mut self.gathering, next);
-        // The channel is never full, because the caller waits for the result before starting
-        // another commit.
-        let _ = self.work.try_send(StoreCommand::Commit(group));
+        let batch = std::mem::replace(&mut self.gathering, std::mem::take(&mut self.spare));
+        // Sending blocks only while two backup requests are still queued. It fails only if the
+        // thread has ended, which `take_commit_outcome` reports.
+        let _ = self.work.send(StoreCommand::Commit(batch));
     }
 
     /// Requests a backup of everything committed so far. Returns `false` if a backup cannot be
@@ -142,17 +131,17 @@ impl Committer {
     /// Returns the result of the next finished backup, if any. If `wait` is set and a backup is
     /// pending, blocks until it finishes.
     pub(super) fn take_backup_result(&mut self, wait: bool) -> Option<BackupResult> {
-        let made =
+        let result =
             receive(&self.backup_results, wait && self.pending_backups > 0).and_then(Result::ok);
-        self.pending_backups -= usize::from(made.is_some());
-        made
+        self.pending_backups -= usize::from(result.is_some());
+        result
     }
 
     /// Returns the outcome of the commit in progress, or `None` if it has not finished. Blocks if
     /// `wait` is set.
     pub(super) fn take_commit_outcome(&mut self, wait: bool) -> Option<CommitOutcome> {
-        Some(receive(&self.done, wait)?.and_then(|(group, outcome)| {
-            self.spare = Some(group);
+        Some(receive(&self.done, wait)?.and_then(|(batch, outcome)| {
+            self.spare = batch;
             outcome
         }))
     }
@@ -171,50 +160,50 @@ impl Committer {
 }
 
 impl StoreThread {
-    fn commit(&mut self, group: &CommitBatch) -> CommitOutcome {
-        self.store.apply_all(group);
+    fn commit(&mut self, batch: &CommitBatch) -> CommitOutcome {
+        self.store.apply_all(batch);
         self.store.commit()?;
-        self.operations += group.items.len();
+        self.operations += batch.items.len();
         self.finish_checkpoint(self.operations > OPERATIONS_MAX)?;
         if self.running_checkpoint.is_some() || !self.store.checkpoint_due() {
             return Ok(false);
         }
         let Some(checkpoint) = self.store.begin_checkpoint() else { return Ok(false) };
-        let (tell, moving) = sync_channel(1);
+        let (sender, receiver) = sync_channel(1);
         let run = move || {
             let outcome = checkpoint.run();
-            let _ = tell.send((checkpoint, outcome));
+            let _ = sender.send((checkpoint, outcome));
         };
         let started = Builder::new().name("checkpoint".into()).spawn(run);
         started.map_err(|error| StoreError::Io(error.to_string()))?;
-        self.running_checkpoint = Some(moving);
+        self.running_checkpoint = Some(receiver);
         self.operations = 0;
         Ok(true)
     }
 
     /// Starts a backup on a separate thread.
-    fn backup(&mut self, path: PathBuf, reported: Sender<BackupResult>, waker: Arc<Waker>) {
-        let tell = reported.clone();
+    fn backup(&mut self, path: PathBuf, results: &Sender<BackupResult>, waker: Arc<Waker>) {
+        let sender = results.clone();
         let begun = self.store.begin_backup().map_err(|error| error.to_string());
         let earlier = self.backup_thread.take();
         let started = begun.and_then(|backup| {
             let write = move || {
                 let _ = earlier.map(JoinHandle::join);
-                let _ = tell.send(write_backup(backup, &path));
+                let _ = sender.send(write_backup(backup, &path));
                 let _ = waker.wake();
             };
             Builder::new().name("backup".into()).spawn(write).map_err(|error| error.to_string())
         });
         match started {
-            Ok(copying) => self.backup_thread = Some(copying),
-            Err(why) => drop(reported.send(Err(why))),
+            Ok(thread) => self.backup_thread = Some(thread),
+            Err(why) => drop(results.send(Err(why))),
         }
     }
 
     /// Completes the running checkpoint if it has finished. Blocks until then if `wait` is set.
     fn finish_checkpoint(&mut self, wait: bool) -> Result<(), StoreError> {
-        let Some(moving) = &self.running_checkpoint else { return Ok(()) };
-        let Some(received) = receive(moving, wait) else { return Ok(()) };
+        let Some(receiver) = &self.running_checkpoint else { return Ok(()) };
+        let Some(received) = receive(receiver, wait) else { return Ok(()) };
         let (checkpoint, outcome) = received?;
         self.running_checkpoint = None;
         outcome?;
@@ -237,7 +226,7 @@ fn thread_ended_error() -> StoreError {
 fn receive<T>(from: &Receiver<T>, wait: bool) -> Option<Result<T, StoreError>> {
     match if wait { from.recv().map_err(Into::into) } else { from.try_recv() } {
         Err(TryRecvError::Empty) => None,
-        reported => Some(reported.map_err(|_| thread_ended_error())),
+        received => Some(received.map_err(|_| thread_ended_error())),
     }
 }
 
@@ -270,7 +259,7 @@ mod tests {
         let copy = folder.path().join("copy");
         assert!(committer.back_up(copy.clone()) && committer.back_up(copy.clone()));
         assert_eq!(
-            [committer.take_backup_result(true), committer.take_backup_result(true)],
+            [(); 2].map(|()| committer.take_backup_result(true)),
             [Some(Ok(0)), Some(Ok(0))]
         );
         assert_eq!(committer.take_backup_result(true), None, "nothing more to wait for");

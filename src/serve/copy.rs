@@ -42,7 +42,7 @@ pub struct DatabaseCopy {
 ///
 /// Returns an error if the pull fails, `accept` rejects the copy, or the file cannot be written.
 pub fn copy_database(
-    pulling: PullOptions,
+    options: PullOptions,
     path: &Path,
     profile: &WinsProfile,
     accept: impl FnOnce(&DatabaseCopy) -> Result<(), ClientError>,
@@ -51,7 +51,7 @@ pub fn copy_database(
     let file = StoreFile::open(&part).map_err(|error| {
         ClientError::Failed(format!("cannot create {}: {error}", path.display()))
     })?;
-    let copied = fill(pulling, file.clone(), path, profile).and_then(|copy| {
+    let copied = fill(options, file.clone(), path, profile).and_then(|copy| {
         accept(&copy)?;
         let moved = fs::rename(&part, path).and_then(|()| sync_parent_dir(path));
         moved.map(|()| copy).map_err(|error| write_error(path, error))
@@ -60,7 +60,7 @@ pub fn copy_database(
 }
 
 fn fill(
-    pulling: PullOptions,
+    options: PullOptions,
     file: StoreFile,
     path: &Path,
     profile: &WinsProfile,
@@ -68,7 +68,7 @@ fn fill(
     file.set_len(0).map_err(|error| write_error(path, error))?;
     let mut store = WinsStore::open(file).map_err(|error| write_error(path, error))?;
     let (wall, mut records, mut statics) = (time_of_day(), 0, 0);
-    let map = pull(pulling, &mut |owner, pulled: Vec<ReplicaRecord>| {
+    let map = pull(options, &mut |owner, pulled: Vec<ReplicaRecord>| {
         for record in pulled.iter().filter_map(|it| from_wire(it, Owner(owner), profile, wall)) {
             put(&mut store, &record);
             records += 1;
@@ -81,14 +81,14 @@ fn fill(
     })?;
     // Storing the highest version of a skipped owner would prevent its records from ever being
     // pulled.
-    for known in map.iter().filter(|it| pulling.owner.is_none_or(|only| only == it.owner)) {
+    for known in map.iter().filter(|it| options.owner.is_none_or(|only| only == it.owner)) {
         let (owner, version) = (Owner(known.owner), VersionId(known.version_max));
         store.apply(&StoreOp::OwnerMaximum { owner, version }, &Outbox::default());
     }
-    let own = map.iter().find(|it| it.owner == *pulling.server.ip());
+    let own = map.iter().find(|it| it.owner == *options.server.ip());
     if own.is_none() {
         // A server that owns no records must still be identifiable in its copy.
-        let (owner, version) = (Owner(*pulling.server.ip()), VersionId::ZERO);
+        let (owner, version) = (Owner(*options.server.ip()), VersionId::ZERO);
         store.apply(&StoreOp::OwnerMaximum { owner, version }, &Outbox::default());
     }
     reserve_above(&mut store, VersionId(own.map_or(0, |it| it.version_max)));

@@ -12,7 +12,6 @@ use mio::net::UdpSocket;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use winstorm_base::{Now, Outbox};
 use winstorm_netbios::nameserver::{Effects, NameHost, RecordTransition, Scratch, is_request};
-use winstorm_netbios::nbt::NbtOutput;
 use winstorm_netbios::wins::{
     BackupReason, NameRecord, Observation, StoreOp, StreamId, WinsEvent, WinsOutput,
 };
@@ -69,21 +68,20 @@ impl LiveEffects {
         &mut self,
         op: &StoreOp,
         out: &Outbox<WinsOutput>,
-        turned: Option<RecordTransition>,
+        change: Option<RecordTransition>,
     ) {
-        let change = match *op {
+        let Some(hook) = &self.hook else { return };
+        let call = match *op {
             StoreOp::Put { record } => NameRecord::decode(out.bytes(record))
                 .ok()
-                .and_then(|record| HookCall::stored(&record, turned, self.now.wall)),
+                .and_then(|record| HookCall::stored(&record, change, self.now.wall)),
             StoreOp::Delete { key } => {
                 let name = out.bytes(key).first_chunk::<16>();
-                name.and_then(|&name| HookCall::deleted(&NetbiosName::from_bytes(name), turned))
+                name.and_then(|&name| HookCall::deleted(&NetbiosName::from_bytes(name), change))
             }
             _ => None,
         };
-        if let (Some(change), Some(hook)) = (change, &self.hook)
-            && !hook.enqueue(change)
-        {
+        if call.is_some_and(|call| !hook.enqueue(call)) {
             self.counters.hooks_lost += 1;
             if let Some(left_out) = self.hook_log.admit(self.now.time) {
                 tracing::warn!(left_out, "--on-change is too slow: changes are lost");
@@ -97,17 +95,11 @@ impl Effects for LiveEffects {
         &mut self.scratch
     }
 
-    fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>) {
-        // The host queries only its own WINS server, so all outgoing packets are responses.
-        if let NbtOutput::Send { to, bytes } = *output {
-            self.send(to, out.bytes(bytes));
-        }
-    }
-
     fn send(&mut self, to: SocketAddrV4, bytes: &[u8]) {
         // Requests go to the configured name service port; responses go to the requester's port.
-        let asks = is_request(bytes) && to.port() == PORT;
-        let to = SocketAddrV4::new(*to.ip(), if asks { self.name_port } else { to.port() });
+        let is_own_request = is_request(bytes) && to.port() == PORT;
+        let to =
+            SocketAddrV4::new(*to.ip(), if is_own_request { self.name_port } else { to.port() });
         // A full buffer or an unreachable client loses the response, just as the network might.
         // Clients retransmit.
         match self.socket.send_to(bytes, SocketAddr::V4(to)) {
@@ -130,11 +122,9 @@ impl Effects for LiveEffects {
         self.streams.close(stream, self.now.time);
     }
 
-    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, turned: Option<RecordTransition>) {
+    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, change: Option<RecordTransition>) {
         self.committer.gather(op, out);
-        if self.hook.is_some() {
-            self.notify_hook(op, out, turned);
-        }
+        self.notify_hook(op, out, change);
     }
 
     fn observe(&mut self, observation: &Observation) {
@@ -183,7 +173,6 @@ impl Effects for LiveEffects {
                     );
                 }
             }
-            // Lines skipped during an import are logged with file and reason when the file is read.
             Observation::State { name, kind, before, after } => {
                 tracing::debug!(name = %name.to_string_in(self.code_page), ?kind, ?before, ?after, "record");
             }

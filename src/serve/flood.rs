@@ -68,14 +68,11 @@ impl RateLimiter {
         let sets = self.buckets.len() / WAYS;
         let set = hash_bytes(&from.octets()) as usize % sets * WAYS;
         let ways = &mut self.buckets[set..set + WAYS];
-        let at = match ways.iter().position(|bucket| bucket.address == address) {
-            Some(at) => at,
-            None => {
-                let oldest = (0..WAYS).min_by_key(|&way| ways[way].last).unwrap_or(0);
-                ways[oldest] = Bucket { address, tokens: full, last: now };
-                oldest
-            }
-        };
+        let at = ways.iter().position(|bucket| bucket.address == address).unwrap_or_else(|| {
+            let oldest = (0..WAYS).min_by_key(|&way| ways[way].last).expect("a set has slots");
+            ways[oldest] = Bucket { address, tokens: full, last: now };
+            oldest
+        });
         &mut ways[at]
     }
 }
@@ -85,39 +82,39 @@ mod tests {
     use super::*;
     use winstorm_base::SimDuration;
 
-    fn admitted(gate: &mut RateLimiter, from: [u8; 4], at: SimTime, count: u32) -> u32 {
-        (0..count).filter(|_| gate.admits(from.into(), at)).count() as u32
+    fn admitted(limiter: &mut RateLimiter, from: [u8; 4], at: SimTime, count: u32) -> u32 {
+        (0..count).filter(|_| limiter.admits(from.into(), at)).count() as u32
     }
 
     #[test]
     fn an_address_gets_its_rate_and_others_do_not_notice() {
-        let mut gate = RateLimiter::new(100, false);
+        let mut limiter = RateLimiter::new(100, false);
         let start = SimTime(1_000_000_000);
-        assert_eq!(admitted(&mut gate, [10, 0, 0, 1], start, 1000), 200);
-        assert_eq!(admitted(&mut gate, [10, 0, 0, 2], start, 150), 150);
+        assert_eq!(admitted(&mut limiter, [10, 0, 0, 1], start, 1000), 200);
+        assert_eq!(admitted(&mut limiter, [10, 0, 0, 2], start, 150), 150);
         let later = start + SimDuration::from_millis(500);
-        assert_eq!(admitted(&mut gate, [10, 0, 0, 1], later, 1000), 50);
-        assert_eq!(admitted(&mut gate, [127, 0, 0, 1], start, 1000), 1000);
+        assert_eq!(admitted(&mut limiter, [10, 0, 0, 1], later, 1000), 50);
+        assert_eq!(admitted(&mut limiter, [127, 0, 0, 1], start, 1000), 1000);
         let mut strict = RateLimiter::new(100, true);
         assert_eq!(admitted(&mut strict, [127, 0, 0, 1], start, 1000), 200);
     }
 
     #[test]
     fn small_steps_of_time_earn_as_much_as_large_ones() {
-        let mut gate = RateLimiter::new(100, false);
-        admitted(&mut gate, [10, 0, 0, 1], SimTime(1), 200);
+        let mut limiter = RateLimiter::new(100, false);
+        admitted(&mut limiter, [10, 0, 0, 1], SimTime(1), 200);
         let through: u32 = (1..=1000)
-            .map(|n| admitted(&mut gate, [10, 0, 0, 1], SimTime(1 + n * 1_000_000), 5))
+            .map(|n| admitted(&mut limiter, [10, 0, 0, 1], SimTime(1 + n * 1_000_000), 5))
             .sum();
         assert_eq!(through, 100);
     }
 
     #[test]
     fn many_addresses_cost_no_memory() {
-        let mut gate = RateLimiter::new(10, false);
+        let mut limiter = RateLimiter::new(10, false);
         for n in 0..100_000u32 {
-            gate.admits(Ipv4Addr::from_bits(0x0A00_0000 + n), SimTime(u64::from(n)));
+            limiter.admits(Ipv4Addr::from_bits(0x0A00_0000 + n), SimTime(u64::from(n)));
         }
-        assert_eq!(gate.buckets.len(), SOURCES_MAX);
+        assert_eq!(limiter.buckets.len(), SOURCES_MAX);
     }
 }

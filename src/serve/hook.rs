@@ -14,8 +14,8 @@
 
 use super::platform::is_executable;
 use std::io;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::path::Path;
+use std::process::{Command, Stdio};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::{Builder, sleep};
 use std::time::Duration;
@@ -65,12 +65,12 @@ impl Hook {
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, why));
         }
         let (queue, changes) = sync_channel::<HookCall>(QUEUE_MAX);
-        let (tell, ended) = sync_channel(1);
+        let (sender, ended) = sync_channel(1);
         Builder::new().name("on-change".into()).spawn(move || {
-            for change in changes {
-                run(&program, &change);
+            for error in changes.iter().filter_map(|call| run(&program, &call).err()) {
+                tracing::warn!("--on-change {}: {error}", program.display());
             }
-            let _ = tell.send(());
+            let _ = sender.send(());
         })?;
         Ok(Hook { queue, ended })
     }
@@ -91,51 +91,47 @@ impl HookCall {
     /// Builds the call of the `--on-change` program for a record that has just been stored. Returns
     /// `None` if the program should not run for this change.
     ///
-    /// `turned` holds the record's old and new state, or is `None` if the state did not change.
+    /// `change` holds the record's old and new state, or is `None` if the state did not change.
     pub(super) fn stored(
         record: &NameRecord,
-        turned: Option<RecordTransition>,
+        change: Option<RecordTransition>,
         wall: WallTime,
     ) -> Option<HookCall> {
         let active = RecordState::Active;
-        let (operation, held) = match turned {
+        let (operation, held) = match change {
             None if record.state == active => ("refresh", true),
-            Some(turned) if record.state == active && turned.before != Some(active) => {
+            Some(change) if record.state == active && change.before != Some(active) => {
                 ("add", true)
             }
-            Some(turned) if turned.before == Some(active) => ("delete", false),
+            Some(change) if change.before == Some(active) => ("delete", false),
             _ => return None,
         };
-        let name = safe_name(&record.name)?;
         let ttl = match record.stamp {
             WallTime::NEVER => 0,
             stamp => WallTime(stamp.0.saturating_sub(wall.0)).secs(),
         };
-        let mut arguments =
-            base_arguments(operation, name, &record.name, if held { ttl } else { 0 });
+        let mut call = HookCall::new(operation, &record.name, if held { ttl } else { 0 })?;
         if held {
-            arguments.extend(record.members.as_slice().iter().map(|m| m.address.to_string()));
+            call.arguments.extend(record.members.as_slice().iter().map(|m| m.address.to_string()));
         }
-        Some(HookCall { arguments })
+        Some(call)
     }
 
     /// Returns the invocation for a deleted record, or `None` if the record was not active or its
     /// name is unsafe.
     pub(super) fn deleted(
         name: &NetbiosName,
-        turned: Option<RecordTransition>,
+        change: Option<RecordTransition>,
     ) -> Option<HookCall> {
-        let before = turned?.before;
-        if before != Some(RecordState::Active) {
-            return None;
-        }
-        Some(HookCall { arguments: base_arguments("delete", safe_name(name)?, name, 0) })
+        change.filter(|it| it.before == Some(RecordState::Active))?;
+        HookCall::new("delete", name, 0)
     }
-}
 
-fn base_arguments(operation: &str, base: &str, name: &NetbiosName, ttl: u64) -> Vec<String> {
-    let suffix = format!("{:02x}", name.suffix().0);
-    vec![operation.to_string(), base.to_string(), suffix, ttl.to_string()]
+    /// Creates a call without addresses, or returns `None` if the name is unsafe.
+    fn new(operation: &str, name: &NetbiosName, ttl: u64) -> Option<HookCall> {
+        let (base, suffix) = (safe_name(name)?.into(), format!("{:02x}", name.suffix().0));
+        Some(HookCall { arguments: vec![operation.into(), base, suffix, ttl.to_string()] })
+    }
 }
 
 /// Returns the name without padding, or `None` if it is not safe to pass to a shell script.
@@ -147,35 +143,26 @@ fn safe_name(name: &NetbiosName) -> Option<&str> {
     std::str::from_utf8(base).ok().filter(|_| fits)
 }
 
-/// Runs the program once and waits for it to exit.
-fn run(program: &PathBuf, change: &HookCall) {
+/// Runs the program once and waits for it to exit, or kills it after `TIME_MAX`.
+fn run(program: &Path, call: &HookCall) -> io::Result<()> {
     let mut command = Command::new(program);
-    command.args(&change.arguments);
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    match command.spawn() {
-        Ok(child) => reap(child, program),
-        Err(error) => tracing::warn!("--on-change {}: {error}", program.display()),
-    }
-}
-
-fn reap(mut child: Child, program: &Path) {
-    let (mut waited, mut look) = (Duration::ZERO, POLL_INTERVAL_MIN);
+    command.args(&call.arguments);
+    let mut child =
+        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+    let (mut waited, mut interval) = (Duration::ZERO, POLL_INTERVAL_MIN);
     while waited < TIME_MAX {
-        match child.try_wait() {
-            Ok(None) => {}
-            Ok(Some(status)) if status.success() => return,
-            Ok(Some(status)) => {
-                return tracing::warn!("--on-change {}: {status}", program.display());
-            }
-            Err(error) => return tracing::warn!("--on-change {}: {error}", program.display()),
+        match child.try_wait()? {
+            None => sleep(interval),
+            Some(status) if status.success() => return Ok(()),
+            Some(status) => return Err(io::Error::other(status.to_string())),
         }
-        sleep(look);
-        waited += look;
-        look = (look * 2).min(POLL_INTERVAL_MAX);
+        waited += interval;
+        interval = (interval * 2).min(POLL_INTERVAL_MAX);
     }
-    tracing::warn!("--on-change {}: stopped, it took too long", program.display());
+    // The program may have exited since the last check.
     let _ = child.kill();
     let _ = child.wait();
+    Err(io::Error::other("stopped, it took too long"))
 }
 
 #[cfg(test)]
@@ -207,30 +194,24 @@ mod tests {
         }
     }
 
-    fn hook_arguments(state: RecordState, turned: Option<RecordTransition>) -> Option<String> {
-        let wall = WallTime(30_000_000_000);
-        let change = HookCall::stored(&record(b"FILES-1", state), turned, wall);
-        change.map(|change| change.arguments.join(" "))
-    }
-
     #[test]
     fn the_program_receives_the_same_arguments_as_from_samba() {
         use RecordState::{Active, Released, Tombstone};
-        let to = |before: Option<RecordState>, after: RecordState| {
-            Some(RecordTransition { before, after: Some(after) })
-        };
-        assert_eq!(hook_arguments(Active, to(None, Active)).unwrap(), "add FILES-1 20 60 10.0.0.9");
-        assert_eq!(
-            hook_arguments(Active, to(Some(Released), Active)).unwrap(),
-            "add FILES-1 20 60 10.0.0.9"
-        );
-        assert_eq!(hook_arguments(Active, None).unwrap(), "refresh FILES-1 20 60 10.0.0.9");
-        assert_eq!(
-            hook_arguments(Released, to(Some(Active), Released)).unwrap(),
-            "delete FILES-1 20 0"
-        );
-        assert_eq!(hook_arguments(Tombstone, to(Some(Released), Tombstone)), None);
-        assert_eq!(hook_arguments(Tombstone, None), None);
+        let added = Some("add FILES-1 20 60 10.0.0.9");
+        for (before, after, expected) in [
+            (None, Active, added),
+            (Some(Released), Active, added),
+            (Some(Active), Active, Some("refresh FILES-1 20 60 10.0.0.9")),
+            (Some(Active), Released, Some("delete FILES-1 20 0")),
+            (Some(Released), Tombstone, None),
+            (Some(Tombstone), Tombstone, None),
+        ] {
+            let change =
+                (before != Some(after)).then_some(RecordTransition { before, after: Some(after) });
+            let call =
+                HookCall::stored(&record(b"FILES-1", after), change, WallTime(30_000_000_000));
+            assert_eq!(call.map(|call| call.arguments.join(" ")).as_deref(), expected);
+        }
         let name = record(b"FILES-1", Active).name;
         let gone = |before| {
             HookCall::deleted(&name, Some(RecordTransition { before: Some(before), after: None }))

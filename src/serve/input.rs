@@ -19,7 +19,7 @@ use winstorm_wire::name_service::NodeType;
 
 /// An input to the served host.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum HostInput<'a> {
+pub(crate) enum HostInput<'a> {
     /// The service starts.
     Start,
     /// Tells the host to register its own NetBIOS names. Send this input only after the WINS server
@@ -83,7 +83,7 @@ pub enum HostInput<'a> {
 ///
 /// Returns an error if a name in the settings is not a valid NetBIOS name. [`Settings::config`]
 /// detects this earlier.
-pub fn served_host(
+pub(crate) fn served_host(
     settings: &Settings,
     config: WinsConfig,
     loaded: LoadedStore,
@@ -98,8 +98,7 @@ pub fn served_host(
     let mut profile = NbtProfile::named(&settings.profile).unwrap_or_else(NbtProfile::w2k3);
     // All services of one process start at the same time.
     profile.service_spacing = SimDuration::ZERO;
-    let node_type = Some(NodeType::P);
-    let config = Arc::new(NbtConfig::new(profile, node_type));
+    let config = Arc::new(NbtConfig::new(profile, Some(NodeType::P)));
     let first_id = streams.stream("serve/host").next_u64() as u16;
     let address = settings.listen;
     let netbt = NbtClient::new(config, &identity, &[address], Arc::new([address]), first_id);
@@ -109,7 +108,7 @@ pub fn served_host(
 }
 
 /// Delivers `input` to the host.
-pub fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut impl Effects) {
+pub(crate) fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut impl Effects) {
     let input = match input {
         HostInput::Datagram { from, bytes } => {
             // A live server has no CPU queue; the only backlog is responses that wait for the disk.

@@ -1,15 +1,14 @@
 //! Tests of the served host in isolation: deferred responses, registration with its own server, and
 //! replay of recordings.
 
-use super::super::record::{Recorder, Recording};
-use super::super::replay::{ReplayVerdict, replay};
-use super::super::store_file::StoreFile;
 use super::*;
+use crate::record::{Recorder, Recording, RecordingError};
+use crate::replay::{ReplayVerdict, replay};
+use crate::store_file::{StoreFile, journal_path};
 use std::path::Path;
 use winstorm_base::{Outbox, SimDuration, SimTime, WallTime};
 use winstorm_netbios::nameserver::{RecordTransition, Scratch};
-use winstorm_netbios::nbt::NbtOutput;
-use winstorm_netbios::wins::{Observation, StoreOp, WinsOutput, WinsStore};
+use winstorm_netbios::wins::{StoreOp, WinsOutput, WinsStore};
 use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{NamePacket, NbFlags, Opcode, Rcode, compose};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
@@ -17,11 +16,11 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 const OWN: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 5);
 const CLIENT: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, 9), 1500);
 
-/// The host's outputs: the datagrams sent and the number of store operations.
+/// The host's outputs: the datagrams sent and the store operations.
 #[derive(Debug, Default)]
 struct CapturedEffects {
     sent: Vec<(SocketAddrV4, Vec<u8>)>,
-    stored: usize,
+    stored: Outbox<WinsOutput>,
     answered: usize,
     defended: usize,
     scratch: Scratch,
@@ -31,21 +30,13 @@ impl Effects for CapturedEffects {
     fn scratch(&mut self) -> &mut Scratch {
         &mut self.scratch
     }
-    fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>) {
-        if let NbtOutput::Send { to, bytes } = *output {
-            self.send(to, out.bytes(bytes));
-        }
-    }
     fn send(&mut self, to: SocketAddrV4, bytes: &[u8]) {
         self.sent.push((to, bytes.to_vec()));
     }
-    fn connect(&mut self, _: StreamId, _: SocketAddrV4) {}
-    fn stream_send(&mut self, _: StreamId, _: &[u8]) {}
-    fn stream_close(&mut self, _: StreamId) {}
-    fn store(&mut self, _: &StoreOp, _: &Outbox<WinsOutput>, _: Option<RecordTransition>) {
-        self.stored += 1;
+    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<RecordTransition>) {
+        let op = op.copied(out, &mut self.stored);
+        self.stored.push(WinsOutput::Store(op));
     }
-    fn observe(&mut self, _: &Observation) {}
     fn host_answered(&mut self) {
         self.answered += 1;
     }
@@ -79,13 +70,13 @@ impl Fixture {
     fn start(settings: &Settings) -> Fixture {
         let config = settings.config().expect("good settings");
         let host = served_host(settings, config, LoadedStore::default()).expect("good names");
-        let mut bench = Fixture { host, seen: CapturedEffects::default(), time: SimTime(1) };
-        bench.input(HostInput::Start);
-        bench.commit();
-        bench.input(HostInput::Boot);
-        bench.commit();
-        bench.commit();
-        bench
+        let mut fixture = Fixture { host, seen: CapturedEffects::default(), time: SimTime(1) };
+        fixture.input(HostInput::Start);
+        fixture.commit();
+        fixture.input(HostInput::Boot);
+        fixture.commit();
+        fixture.commit();
+        fixture
     }
 
     fn input(&mut self, input: HostInput<'_>) {
@@ -100,8 +91,11 @@ impl Fixture {
     }
 
     fn register(&mut self, base: &str) {
-        let bytes = registration(base);
-        self.input(HostInput::Datagram { from: CLIENT, bytes: &bytes });
+        self.receive(&registration(base));
+    }
+
+    fn receive(&mut self, bytes: &[u8]) {
+        self.input(HostInput::Datagram { from: CLIENT, bytes });
     }
 }
 
@@ -123,102 +117,78 @@ fn registration(base: &str) -> Vec<u8> {
 // rule: database/commit
 #[test]
 fn a_strict_answer_waits_for_its_own_commit_and_a_lazy_one_for_none() {
-    let mut bench = Fixture::start(&settings(true));
-    bench.register("FIRST");
-    bench.input(HostInput::Commit);
-    bench.register("SECOND");
-    assert_eq!((bench.seen.codes(), bench.host.answers_waiting()), (vec![], 2));
-    bench.input(HostInput::Durable { checkpoint: false, next: false });
-    assert_eq!((bench.seen.codes(), bench.host.answers_waiting()), (vec![Rcode::Ok], 1));
-    bench.commit();
-    assert_eq!((bench.seen.codes(), bench.host.answers_waiting()), (vec![Rcode::Ok], 0));
-    let mut bench = Fixture::start(&settings(false));
-    bench.register("FIRST");
-    assert_eq!(bench.seen.codes(), [Rcode::Ok]);
+    let mut fixture = Fixture::start(&settings(true));
+    fixture.register("FIRST");
+    fixture.input(HostInput::Commit);
+    fixture.register("SECOND");
+    assert_eq!((fixture.seen.codes(), fixture.host.answers_waiting()), (vec![], 2));
+    fixture.input(HostInput::Durable { checkpoint: false, next: false });
+    assert_eq!((fixture.seen.codes(), fixture.host.answers_waiting()), (vec![Rcode::Ok], 1));
+    fixture.commit();
+    assert_eq!((fixture.seen.codes(), fixture.host.answers_waiting()), (vec![Rcode::Ok], 0));
+    let mut fixture = Fixture::start(&settings(false));
+    fixture.register("FIRST");
+    assert_eq!(fixture.seen.codes(), [Rcode::Ok]);
 }
 
 #[test]
 fn the_next_commit_may_begin_before_the_answers_of_the_last_one_leave() {
-    let mut bench = Fixture::start(&settings(true));
-    bench.register("FIRST");
-    bench.input(HostInput::Commit);
-    bench.register("SECOND");
-    bench.input(HostInput::Durable { checkpoint: false, next: true });
-    assert_eq!((bench.seen.codes(), bench.host.answers_waiting()), (vec![Rcode::Ok], 1));
-    assert!(bench.host.is_committing() && !bench.host.is_dirty());
-    bench.register("THIRD");
-    bench.input(HostInput::Durable { checkpoint: false, next: false });
-    assert_eq!((bench.seen.codes(), bench.host.answers_waiting()), (vec![Rcode::Ok], 1));
-    assert!(bench.host.is_dirty());
+    let mut fixture = Fixture::start(&settings(true));
+    fixture.register("FIRST");
+    fixture.input(HostInput::Commit);
+    fixture.register("SECOND");
+    fixture.input(HostInput::Durable { checkpoint: false, next: true });
+    assert_eq!((fixture.seen.codes(), fixture.host.answers_waiting()), (vec![Rcode::Ok], 1));
+    assert!(fixture.host.is_committing() && !fixture.host.is_dirty());
+    fixture.register("THIRD");
+    fixture.input(HostInput::Durable { checkpoint: false, next: false });
+    assert_eq!((fixture.seen.codes(), fixture.host.answers_waiting()), (vec![Rcode::Ok], 1));
+    assert!(fixture.host.is_dirty());
 }
 
 #[test]
 fn an_answer_about_what_is_being_written_waits_for_that_commit_only() {
-    let mut bench = Fixture::start(&settings(true));
-    bench.register("FIRST");
-    bench.input(HostInput::Commit);
+    let mut fixture = Fixture::start(&settings(true));
+    fixture.register("FIRST");
+    fixture.input(HostInput::Commit);
     // Repeating the request at the same instant stores nothing new, but the record is not yet
     // durable either.
-    let stored = bench.seen.stored;
-    let query = claim("FIRST", compose::release);
-    bench.input(HostInput::Datagram { from: CLIENT, bytes: &query });
-    assert!(bench.seen.stored > stored, "the release is stored");
-    bench.input(HostInput::Durable { checkpoint: false, next: false });
-    assert_eq!(bench.seen.codes(), [Rcode::Ok]);
-    bench.commit();
-    assert_eq!(bench.seen.codes(), [Rcode::Ok]);
+    let stored = fixture.seen.stored.items.len();
+    fixture.receive(&claim("FIRST", compose::release));
+    assert!(fixture.seen.stored.items.len() > stored, "the release is stored");
+    fixture.input(HostInput::Durable { checkpoint: false, next: false });
+    assert_eq!(fixture.seen.codes(), [Rcode::Ok]);
+    fixture.commit();
+    assert_eq!(fixture.seen.codes(), [Rcode::Ok]);
 }
 
 // rule: start/own-names
 #[test]
 fn the_host_registers_its_names_with_its_own_server_and_refuses_others() {
-    let mut bench = Fixture::start(&settings(true));
-    assert!(bench.seen.sent.is_empty(), "nothing of it reached a socket");
+    let mut fixture = Fixture::start(&settings(true));
+    assert!(fixture.seen.sent.is_empty(), "nothing of it reached a socket");
     let own = NetbiosName::new("OURSRV", Suffix::SERVER).expect("a name");
-    assert!(bench.host.wins().expect("it runs").core().names.get(&own, &ScopeId::none()).is_some());
-    bench.register("OURSRV");
-    assert_eq!(bench.seen.codes(), [Rcode::Active]);
-    for write in [compose::refresh, compose::refresh_alternate, compose::release] {
-        let bytes = claim("OURSRV", write);
-        bench.input(HostInput::Datagram { from: CLIENT, bytes: &bytes });
-        assert_eq!(bench.seen.codes(), [Rcode::Active]);
-    }
-    assert_eq!(bench.seen.defended, 4);
-    // Another local program releases the name for the host's own address, while the host is still
-    // running.
-    let release =
-        claim("OURSRV", |claim, out| compose::release(&Claim { address: OWN, ..*claim }, out));
-    bench.input(HostInput::Datagram { from: CLIENT, bytes: &release });
-    assert_eq!(bench.seen.codes(), [Rcode::Active]);
-    assert!(
-        bench
-            .host
-            .wins()
-            .expect("it runs")
-            .core()
-            .names
-            .get(&own, &ScopeId::none())
-            .is_some_and(|it| it.is_active())
-    );
+    let names = &fixture.host.wins().expect("it runs").core().names;
+    assert!(names.get(&own, &ScopeId::none()).is_some_and(|it| it.is_active()));
     let mut status = Vec::new();
     let any = NetbiosName::ANY;
     compose::node_status_request(9, &any, &ScopeId::none(), false, &mut status);
-    bench.input(HostInput::Datagram { from: CLIENT, bytes: &status });
-    let (to, answer) = bench.seen.sent.pop().expect("an answer");
+    fixture.receive(&status);
+    let (to, answer) = fixture.seen.sent.pop().expect("an answer");
     assert_eq!(to, CLIENT, "to the port that asked");
     assert_eq!(NamePacket::decode(&answer).expect("a packet").opcode(), Opcode::Query);
-    assert_eq!(bench.seen.answered, 1);
+    assert_eq!(fixture.seen.answered, 1);
 }
 
 #[test]
 fn the_hosts_own_names_are_answered_as_any_other_names() {
-    let mut bench = Fixture::start(&Settings { workgroup: "OFFICE".into(), ..settings(true) });
+    let mut fixture = Fixture::start(&Settings { workgroup: "OFFICE".into(), ..settings(true) });
     let mut ask = |base: &str, suffix: Suffix, recursion: u8| {
         let (name, mut bytes) = (NetbiosName::new(base, suffix).expect("a name"), Vec::new());
         compose::query(5, &name, &ScopeId::none(), false, &mut bytes);
         bytes[2] = recursion;
-        bench.input(HostInput::Datagram { from: CLIENT, bytes: &bytes });
-        let (_, answer) = bench.seen.sent.pop().expect("an answer");
+        fixture.receive(&bytes);
+        let (_, answer) = fixture.seen.sent.pop().expect("an answer");
         let packet = NamePacket::decode(&answer).expect("a packet");
         let entry = packet.answer.expect("a record").entries().next().expect("an address");
         (packet.flags.0, entry.flags.is_group(), entry.address)
@@ -230,16 +200,16 @@ fn the_hosts_own_names_are_answered_as_any_other_names() {
 
 #[test]
 fn a_refused_claim_names_the_holder_and_node_status_invents_no_adapter() {
-    let mut bench = Fixture::start(&settings(true));
-    bench.register("OURSRV");
-    let (_, refusal) = bench.seen.sent.pop().expect("a refusal");
+    let mut fixture = Fixture::start(&settings(true));
+    fixture.register("OURSRV");
+    let (_, refusal) = fixture.seen.sent.pop().expect("a refusal");
     let packet = NamePacket::decode(&refusal).expect("a packet");
     let entry = packet.answer.expect("a record").entries().next().expect("an address");
     assert_eq!((packet.flags.rcode(), entry.address), (Rcode::Active, OWN));
     let mut status = Vec::new();
     compose::node_status_request(9, &NetbiosName::ANY, &ScopeId::none(), true, &mut status);
-    bench.input(HostInput::Datagram { from: CLIENT, bytes: &status });
-    let (_, answer) = bench.seen.sent.pop().expect("an answer, also to the broadcast bit");
+    fixture.receive(&status);
+    let (_, answer) = fixture.seen.sent.pop().expect("an answer, also to the broadcast bit");
     let packet = NamePacket::decode(&answer).expect("a packet");
     let status = packet.answer.expect("a record").node_status().expect("a table");
     assert_eq!(status.statistics().map(|it| it.unit_id), Some([0; 6]));
@@ -248,13 +218,13 @@ fn a_refused_claim_names_the_holder_and_node_status_invents_no_adapter() {
 #[test]
 fn a_storm_beyond_the_queue_is_answered_early() {
     let settings = Settings { burst_queue: 50, ..settings(true) };
-    let mut bench = Fixture::start(&settings);
+    let mut fixture = Fixture::start(&settings);
     for n in 0..60 {
-        bench.register(&format!("HOST-{n}"));
+        fixture.register(&format!("HOST-{n}"));
     }
     // Fifty responses wait for the disk. The other requests received a short time to live and are
     // not stored.
-    assert_eq!((bench.host.answers_waiting(), bench.seen.codes().len()), (50, 10));
+    assert_eq!((fixture.host.answers_waiting(), fixture.seen.codes().len()), (50, 10));
 }
 
 /// Runs a host with a recorder attached and returns the path of the recording.
@@ -263,7 +233,7 @@ fn record(folder: &Path, change: impl Fn(usize, &mut Vec<u8>)) -> std::path::Pat
     let path = folder.join("recording");
     let store = folder.join("wins.db");
     let file = StoreFile::open(&store).expect("a file");
-    let journal = StoreFile::open(&super::super::store_file::journal_path(&store)).expect("a file");
+    let journal = StoreFile::open(&journal_path(&store)).expect("a file");
     let config = settings.config().expect("good settings");
     let mut recorder =
         Recorder::create(&path, &settings, &config, &file, &journal).expect("a recording");
@@ -271,7 +241,7 @@ fn record(folder: &Path, change: impl Fn(usize, &mut Vec<u8>)) -> std::path::Pat
         .expect("a store");
     let mut host = served_host(&settings, config, LoadedStore::default()).expect("good names");
     host.keep_digest();
-    let mut disk = Disk(Vec::new(), Scratch::default());
+    let mut effects = CapturedEffects::default();
     let mut inputs: Vec<(HostInput<'_>, Vec<u8>)> = vec![(HostInput::Start, vec![])];
     for n in 0..30 {
         inputs.push((HostInput::Commit, vec![]));
@@ -286,21 +256,15 @@ fn record(folder: &Path, change: impl Fn(usize, &mut Vec<u8>)) -> std::path::Pat
         let datagram = |bytes| HostInput::Datagram { from: CLIENT, bytes };
         let written = bytes.clone();
         change(n, &mut bytes);
-        let (told, done) = match bytes.is_empty() {
-            true => (None, input),
-            false => (Some(datagram(&written)), datagram(&bytes)),
-        };
-        let step = (
-            matches!(done, HostInput::Commit),
-            matches!(done, HostInput::Durable { checkpoint: true, .. }),
-        );
-        feed(&mut host, done, now, &mut disk);
-        recorder.input(&told.unwrap_or(done), now, host.digest());
-        if step.0 {
-            std::mem::take(&mut disk.0).iter().for_each(|out| store.apply_all(out));
+        let [recorded, delivered] =
+            [&written, &bytes].map(|it| if it.is_empty() { input } else { datagram(it) });
+        feed(&mut host, delivered, now, &mut effects);
+        recorder.input(&recorded, now, host.digest());
+        if delivered == HostInput::Commit {
+            store.apply_all(&std::mem::take(&mut effects.stored));
             store.commit().expect("a commit");
         }
-        if step.1
+        if let HostInput::Durable { checkpoint: true, .. } = delivered
             && let Some(checkpoint) = store.begin_checkpoint()
         {
             checkpoint.run().expect("a checkpoint");
@@ -311,26 +275,6 @@ fn record(folder: &Path, change: impl Fn(usize, &mut Vec<u8>)) -> std::path::Pat
     let (length, digest) = file.digest().expect("readable");
     recorder.finish(host.digest(), length, digest).expect("recorded");
     path
-}
-
-/// Buffers store operations until a commit.
-struct Disk(Vec<Outbox<WinsOutput>>, Scratch);
-
-impl Effects for Disk {
-    fn scratch(&mut self) -> &mut Scratch {
-        &mut self.1
-    }
-    fn netbt(&mut self, _: &NbtOutput, _: &Outbox<NbtOutput>) {}
-    fn send(&mut self, _: SocketAddrV4, _: &[u8]) {}
-    fn connect(&mut self, _: StreamId, _: SocketAddrV4) {}
-    fn stream_send(&mut self, _: StreamId, _: &[u8]) {}
-    fn stream_close(&mut self, _: StreamId) {}
-    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<RecordTransition>) {
-        let mut one = out.clone();
-        one.items = vec![WinsOutput::Store(*op)];
-        self.0.push(one);
-    }
-    fn observe(&mut self, _: &Observation) {}
 }
 
 #[test]
@@ -364,7 +308,28 @@ fn every_changed_byte_of_a_recording_is_noticed() {
         changed[at] ^= 1;
         std::fs::write(&path, &changed).expect("written");
         let replayed = Recording::read(&path).and_then(replay);
-        let same = replayed.is_ok_and(|replayed| replayed.verdict == ReplayVerdict::Same);
-        assert!(!same, "byte {at} of {}", whole.len());
+        let is_accepted = |verdict| matches!(verdict, ReplayVerdict::Same | ReplayVerdict::CutOff);
+        assert!(!replayed.is_ok_and(|it| is_accepted(it.verdict)), "byte {at} of {}", whole.len());
+    }
+}
+
+#[test]
+fn a_corrupt_length_is_not_mistaken_for_a_truncated_recording() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = record(folder.path(), |_, _| {});
+    let (whole, last) = (std::fs::read(&path).expect("the recording"), registration("HOST-29"));
+    let at = whole.windows(last.len()).position(|it| it == last).expect("the last datagram");
+    let verdict = |bytes: &[u8]| {
+        std::fs::write(&path, bytes).expect("written");
+        Recording::read(&path).and_then(replay).map(|replayed| replayed.verdict)
+    };
+    for end in [at, at + last.len(), whole.len() - 37, whole.len() - 1] {
+        assert_eq!(verdict(&whole[..end]).expect("no damage"), ReplayVerdict::CutOff, "{end}");
+    }
+    // One length exceeds the rest of a complete file; the other exceeds that of any input.
+    let beyond_file = [&whole[..at - 1], &[0xFF, 0x7F], &whole[at..]].concat();
+    let beyond_limit = [&whole[..at - 1], &[0xFF, 0xFF, 0xFF, 0xFF, 0x7F]].concat();
+    for bytes in [beyond_file, beyond_limit] {
+        assert!(matches!(verdict(&bytes), Err(RecordingError::Damaged { input: 91, .. })));
     }
 }

@@ -24,7 +24,7 @@
 //! | `copy`, `takeover` | copies another server's database to a file, and starts from the copy |
 //! | `platform` | differences between Unix and Windows |
 //!
-//! Only this module and `cli` use sockets, threads, clocks and files.
+//! Only this crate and the command line use sockets, threads, clocks and files.
 //!
 //! # Guarantees
 //!
@@ -70,7 +70,6 @@ pub use backups::backup_generations;
 pub use browser::{BrowserOptions, serve_browser};
 pub use clock::time_of_day;
 pub use copy::{DatabaseCopy, copy_database};
-pub use input::{HostInput, feed, served_host};
 pub use live::serve;
 pub use log::{LogFormat, start as start_log};
 pub use options::{LiveOptions, ServeError};

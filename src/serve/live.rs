@@ -11,7 +11,7 @@ use super::clock::RealClock;
 use super::commit::Committer;
 use super::counters::LiveCounters;
 use super::effects::{DELETIONS_SHOWN, LiveEffects};
-use super::flood::RateLimiter;
+use super::flood::{DEFAULT_RATE, RateLimiter};
 use super::hook::Hook;
 use super::input::{HostInput, served_host};
 use super::log::{EventLog, LogLimiter};
@@ -27,8 +27,7 @@ use super::streams::StreamTable;
 use super::{log, metrics, sockets, takeover};
 use mio::net::TcpListener;
 use mio::{Events, Poll, Token, Waker};
-use std::io;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::net::{SocketAddr, SocketAddrV4};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -139,18 +138,18 @@ impl LiveServer {
         let version = config.profile.version;
         let host = served_host(settings, config, loaded)
             .map_err(|source| ServeError::Settings(vec![format!("--name {source}")]))?;
-        let machine = |what| move |error| ServeError::System(what, error);
-        let (poll, asked) = create_poll(&mut socket, &mut listener)
-            .map_err(machine("the machine gives no event queue"))?;
-        let registry = poll.registry().try_clone().map_err(machine("no event queue"))?;
-        let waker = Waker::new(poll.registry(), DISK).map_err(machine("no event queue"))?;
+        let system_error = |what| move |error| ServeError::System(what, error);
+        let (poll, signals) = create_poll(&mut socket, &mut listener)
+            .map_err(system_error("the machine gives no event queue"))?;
+        let registry = poll.registry().try_clone().map_err(system_error("no event queue"))?;
+        let waker = Waker::new(poll.registry(), DISK).map_err(system_error("no event queue"))?;
         let metrics =
             options.metrics.map(|at| MetricsPort::open(at, &registry, METRICS)).transpose()?;
         let committer = Committer::start(store, Arc::new(waker))
-            .map_err(machine("no thread for the database"))?;
+            .map_err(system_error("no thread for the database"))?;
         let mut clock = RealClock::start();
         let now = clock.now();
-        let outside = LiveEffects {
+        let effects = LiveEffects {
             code_page: settings.code_page,
             socket,
             address: settings.listen,
@@ -161,7 +160,7 @@ impl LiveServer {
             committer,
             recorder,
             counters: LiveCounters::default(),
-            events: EventLog::new(version),
+            events: EventLog::new(version, settings.code_page),
             backup_due: false,
             hook,
             hook_log: LogLimiter::default(),
@@ -173,16 +172,13 @@ impl LiveServer {
         let limit = options.flood_limit;
         let mut live = LiveServer {
             host,
-            effects: outside,
+            effects,
             clock,
             poll,
             listener,
             metrics,
-            signals: asked,
-            rate_limiter: RateLimiter::new(
-                limit.unwrap_or(super::flood::DEFAULT_RATE),
-                limit.is_some(),
-            ),
+            signals,
+            rate_limiter: RateLimiter::new(limit.unwrap_or(DEFAULT_RATE), limit.is_some()),
             flood_log: LogLimiter::default(),
             stream_log: LogLimiter::default(),
             options: options.clone(),
@@ -230,9 +226,9 @@ impl LiveServer {
             commit = if settings.strict { "strict" } else { "lazy" },
             "serving as {name} at {listen}, UDP port {names} and TCP port {replication}"
         );
-        let least = self.wins_server().core().profile.update_count_min;
-        if let Some(count) = settings.push_after.0.filter(|&count| count < least) {
-            tracing::warn!("--push-after {count} counts as {least}, the least of this version");
+        let minimum = self.wins_server().core().profile.update_count_min;
+        if let Some(count) = settings.push_after.0.filter(|&count| count < minimum) {
+            tracing::warn!("--push-after {count} counts as {minimum}, the least of this version");
         }
         self.warn_of_statics(settings);
         if !listen.is_loopback() {
@@ -246,7 +242,7 @@ impl LiveServer {
 
     /// Returns the WINS server, which is installed for the whole run.
     fn wins_server(&self) -> &WinsServer {
-        self.host.wins().expect("it was installed at the start and nothing removes it")
+        self.host.wins().expect("the server is installed at startup and never removed")
     }
 
     /// Logs a warning if static mappings will be replicated to any partner.
@@ -276,7 +272,7 @@ impl LiveServer {
         let mut events = Events::with_capacity(256);
         while !self.signals.stop.load(Ordering::Relaxed) {
             let timeout = self.timeout();
-            match self.poll.poll(&mut events, timeout) {
+            match self.poll.poll(&mut events, Some(timeout)) {
                 Ok(()) => {}
                 Err(error) if error.kind() == ErrorKind::Interrupted => continue,
                 Err(error) => return Err(ServeError::System("waiting for sockets", error)),
@@ -328,9 +324,8 @@ impl LiveServer {
     }
 
     fn update_clock(&mut self) -> Now {
-        let now = self.clock.now();
-        self.effects.now = now;
-        now
+        self.effects.now = self.clock.now();
+        self.effects.now
     }
 
     fn input(&mut self, input: HostInput<'_>) {
@@ -339,13 +334,13 @@ impl LiveServer {
     }
 
     /// Returns how long to wait for an event.
-    fn timeout(&mut self) -> Option<Duration> {
+    fn timeout(&mut self) -> Duration {
         if self.more_datagrams || self.more_connections || !self.ready.is_empty() {
-            return Some(Duration::ZERO);
+            return Duration::ZERO;
         }
         let deadlines = [self.host.next_deadline(), self.lazy_due].into_iter().flatten();
         let at = deadlines.fold(self.next_housekeeping, SimTime::min);
-        Some(Duration::from_nanos(at.since(self.update_clock().time).0))
+        Duration::from_nanos(at.since(self.update_clock().time).0)
     }
 
     fn receive_datagrams(&mut self) {
@@ -356,16 +351,19 @@ impl LiveServer {
         for _ in 0..BATCH {
             let (length, from) = match self.effects.socket.recv_from(&mut self.datagram) {
                 Ok((length, SocketAddr::V4(from))) => (length, from),
-                Ok(_) => continue,
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {
                     self.more_datagrams = false;
                     break;
                 }
-                Err(_) => continue,
+                // Other errors, such as an ICMP error for an earlier datagram, are transient.
+                _ => continue,
             };
             self.effects.counters.received += 1;
             if !self.rate_limiter.admits(*from.ip(), now.time) {
-                self.note_flood_drop(from, now.time);
+                self.effects.counters.flood_drops += 1;
+                if let Some(left_out) = self.flood_log.admit(now.time) {
+                    tracing::warn!(peer = %from.ip(), left_out, "too many requests from one address: dropped");
+                }
                 continue;
             }
             let input = HostInput::Datagram { from, bytes: &self.datagram[..length] };
@@ -373,25 +371,16 @@ impl LiveServer {
         }
     }
 
-    fn note_flood_drop(&mut self, from: SocketAddrV4, now: SimTime) {
-        self.effects.counters.flood_drops += 1;
-        if let Some(left_out) = self.flood_log.admit(now) {
-            tracing::warn!(peer = %from.ip(), left_out, "too many requests from one address: dropped");
-        }
-    }
-
     fn accept_connections(&mut self) {
-        if !self.more_connections {
+        if !std::mem::take(&mut self.more_connections) {
             return;
         }
-        self.more_connections = false;
         loop {
             let wins = self.host.wins();
             let partners = wins.map_or(&[][..], |wins| wins.replication().partners());
             let is_partner = |peer| partners.iter().any(|partner| partner.address == peer);
             let now = self.effects.now.time;
-            let accepted = self.effects.streams.accept(&self.listener, is_partner, now);
-            match accepted {
+            match self.effects.streams.accept(&self.listener, is_partner, now) {
                 None => return,
                 Some((peer, Ok(stream))) => {
                     self.effects.counters.accepted += 1;
@@ -470,13 +459,8 @@ impl LiveServer {
 
     fn show_counters(&self) {
         let LiveEffects { counters, streams, now, .. } = &self.effects;
-        log::counters(
-            counters,
-            self.wins_server(),
-            streams.len(),
-            self.host.answers_waiting(),
-            now.time,
-        );
+        let waiting = self.host.answers_waiting();
+        log::counters(counters, self.wins_server(), streams.len(), waiting, now.time);
     }
 }
 
@@ -535,15 +519,15 @@ impl LiveServer {
         if begins && let Some(path) = &self.options.backup {
             self.effects.backup_due = !self.effects.committer.back_up(path.clone());
         }
-        while let Some(made) = self.effects.committer.take_backup_result(wait) {
+        while let Some(result) = self.effects.committer.take_backup_result(wait) {
             let path = self.options.backup.clone().unwrap_or_default();
-            let ok = made.is_ok();
-            match &made {
+            let ok = result.is_ok();
+            match &result {
                 Ok(records) => tracing::info!(records, "backup in {}", path.display()),
                 Err(why) => tracing::error!("--backup {}: {why}", path.display()),
             }
             self.backup_failed =
-                made.err().map(|why| ServeError::Backup(path, io::Error::other(why)));
+                result.err().map(|why| ServeError::Backup(path, io::Error::other(why)));
             self.input(HostInput::BackupDone { ok });
         }
     }
@@ -609,6 +593,7 @@ impl LiveServer {
             if self.effects.streams.is_empty() {
                 return;
             }
+            // If polling fails, the unsent bytes are dropped, as they are after the timeout.
             let _ = self.poll.poll(&mut events, Some(DRAIN_TIMEOUT / 5));
             self.update_clock();
             for event in &events {

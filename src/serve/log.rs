@@ -11,6 +11,7 @@ use tracing_subscriber::layer::{Layer, SubscriberExt};
 use tracing_subscriber::util::SubscriberInitExt;
 use winstorm_base::{EscapingWriter, SimDuration, SimTime, escape_controls, escape_json_controls};
 use winstorm_netbios::wins::{EventSubject, WinsEvent, WinsServer, WinsVersion};
+use winstorm_wire::CodePage;
 
 /// The minimum interval between two log lines about the same kind of event. Lines within the
 /// interval are suppressed, and the next line that is written reports their number.
@@ -82,12 +83,14 @@ impl LogLimiter {
 #[derive(Debug)]
 pub(super) struct EventLog {
     version: WinsVersion,
+    /// The code page in which names are shown.
+    page: CodePage,
     limits: BTreeMap<WinsEvent, LogLimiter>,
 }
 
 impl EventLog {
-    pub(super) fn new(version: WinsVersion) -> EventLog {
-        EventLog { version, limits: BTreeMap::new() }
+    pub(super) fn new(version: WinsVersion, page: CodePage) -> EventLog {
+        EventLog { version, page, limits: BTreeMap::new() }
     }
 
     /// Logs `event` with the event ID that this WINS version uses.
@@ -99,23 +102,20 @@ impl EventLog {
         }
         let Some(left_out) = self.limits.entry(event).or_default().admit(now) else { return };
         let id = event.number(self.version);
-        let words = event.message();
+        let message = event.message();
         let left_out = (left_out > 0).then_some(left_out);
-        let (name, peer) = (about.name.map(display), about.peer.map(display));
+        let name = about.name.map(|name| display(name.to_string_in(self.page)));
+        let peer = about.peer.map(display);
         match event {
-            WinsEvent::DatabaseError => {
-                tracing::error!(id, name, peer, left_out, "{words}");
-            }
+            WinsEvent::DatabaseError => tracing::error!(id, name, peer, left_out, "{message}"),
             WinsEvent::NotificationAccepted
             | WinsEvent::ConfigurationChanged
             | WinsEvent::RangeEmpty
             | WinsEvent::OwnScavenged
             | WinsEvent::TombstonesScavenged
             | WinsEvent::OwnerRemoved
-            | WinsEvent::ShuttingDown => {
-                tracing::info!(id, name, peer, left_out, "{words}")
-            }
-            _ => tracing::warn!(id, name, peer, left_out, "{words}"),
+            | WinsEvent::ShuttingDown => tracing::info!(id, name, peer, left_out, "{message}"),
+            _ => tracing::warn!(id, name, peer, left_out, "{message}"),
         }
     }
 }
@@ -174,6 +174,19 @@ pub(super) fn counters(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn events_show_names_in_the_code_page() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        let subscriber = tracing_subscriber::fmt().with_writer(file.reopen().expect("a file"));
+        let name = Some(winstorm_wire::NetbiosName::from_bytes(*b"M\x9ALLER          "));
+        tracing::subscriber::with_default(subscriber.finish(), || {
+            let mut log = EventLog::new(WinsVersion::W2k3, CodePage::DEFAULT);
+            log.write(WinsEvent::MalformedPacket, EventSubject { name, peer: None }, SimTime::ZERO);
+        });
+        let line = std::fs::read_to_string(file.path()).expect("a log");
+        assert!(line.contains("MÜLLER<20>"), "{line}");
+    }
 
     #[test]
     fn a_flood_of_events_gives_one_line_a_second_with_their_number() {

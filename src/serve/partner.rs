@@ -8,16 +8,15 @@
 #![allow(clippy::disallowed_types)] // A person waits in real time.
 
 use super::client::{ClientError, duration, time_remaining};
-use socket2::{Domain, Protocol, SockAddr, Socket, Type};
+use socket2::{Domain, Protocol, Socket, Type};
 use std::fmt::Display;
-use std::io;
-use std::io::{ErrorKind, Read, Write};
+use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Instant;
 use winstorm_base::SimDuration;
 use winstorm_netbios::wire::replication::{
-    FrameReader, Message, OwnerRecord, ReplicaRecord, ReplicationBody, StopReason, VERSION_MAJOR,
-    VERSION_MINOR_W2K,
+    FrameReader, Message, OwnerRecord, ReplicaRecord, ReplicationBody, Start, StopReason,
+    VERSION_MAJOR, VERSION_MINOR_W2K,
 };
 
 /// The maximum number of owners accepted in an owner-version map.
@@ -60,6 +59,7 @@ pub struct PullOptions {
 }
 
 impl PullOptions {
+    /// Returns `option`, a hint about a command-line flag, if the user can give that flag.
     fn advise(&self, option: &'static str) -> &'static str {
         if self.has_options { option } else { "" }
     }
@@ -87,7 +87,7 @@ fn advice_on_connecting(kind: ErrorKind) -> &'static str {
 /// An established replication association.
 #[derive(Debug)]
 struct Puller {
-    pulling: PullOptions,
+    options: PullOptions,
     socket: Socket,
     frames: FrameReader,
     /// The peer's association handle, included in outgoing messages.
@@ -98,36 +98,32 @@ struct Puller {
 
 impl Puller {
     /// Connects and opens an association.
-    fn open(pulling: PullOptions) -> Result<Puller, ClientError> {
-        let (server, from) = (pulling.server, pulling.from);
+    fn open(options: PullOptions) -> Result<Puller, ClientError> {
+        let (server, from) = (options.server, options.from);
         let bind = |error| {
-            let advice = pulling.advise("; give --from an address of this machine");
+            let advice = options.advise("; give --from an address of this machine");
             ClientError::Local(format!("cannot connect from {from}: {error}{advice}"))
         };
         let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP)).map_err(bind)?;
-        socket.bind(&SockAddr::from(from)).map_err(bind)?;
-        socket.connect_timeout(&SockAddr::from(server), duration(pulling.timeout)).map_err(
-            |error| {
-                let advice = advice_on_connecting(error.kind());
-                ClientError::Failed(format!("cannot connect to {server}: {error}; {advice}"))
-            },
-        )?;
+        socket.bind(&from.into()).map_err(bind)?;
+        socket.connect_timeout(&server.into(), duration(options.timeout)).map_err(|error| {
+            let advice = advice_on_connecting(error.kind());
+            ClientError::Failed(format!("cannot connect to {server}: {error}; {advice}"))
+        })?;
         let frames = FrameReader::default();
         let mut puller =
-            Puller { pulling, socket, frames, peer_handle: 0, unsolicited: 0, records: 0 };
+            Puller { options, socket, frames, peer_handle: 0, unsolicited: 0, records: 0 };
         puller.send(&Message::start_request(HANDLE, VERSION_MINOR_W2K))?;
-        match puller.receive()? {
-            ReplicationBody::StartResponse(start) if start.major == VERSION_MAJOR => {
-                puller.peer_handle = start.sender_handle;
-                Ok(puller)
-            }
-            ReplicationBody::StartResponse(start) => {
-                let (major, minor) = (start.major, start.minor);
-                Err(puller
-                    .protocol_error(format!("it answers with version {major}.{minor}, not 2")))
-            }
-            _ => Err(puller.protocol_error("it does not answer the start of an association")),
+        let ReplicationBody::StartResponse(Start { sender_handle, major, minor }) =
+            puller.receive()?
+        else {
+            return Err(puller.protocol_error("it does not answer the start of an association"));
+        };
+        if major != VERSION_MAJOR {
+            let what = format!("it answers with version {major}.{minor}, not 2");
+            return Err(puller.protocol_error(what));
         }
+        Ok(Puller { peer_handle: sender_handle, ..puller })
     }
 
     /// Requests the owner-version map and returns it in the server's order.
@@ -151,7 +147,7 @@ impl Puller {
     ) -> Result<(), ClientError> {
         let (mut from, upto) = (1, owner.version_max);
         for _ in 0..ROUNDS_MAX {
-            if upto == 0 || from > upto {
+            if from > upto {
                 return Ok(());
             }
             let wanted = OwnerRecord::new(owner.owner, from, upto);
@@ -171,9 +167,9 @@ impl Puller {
                 return Ok(());
             };
             self.records += records.len() as u64;
-            if self.records > self.pulling.records_max {
-                let advice = self.pulling.advise("; --limit takes more");
-                return Err(self.limit_error(self.pulling.records_max, "records", advice));
+            if self.records > self.options.records_max {
+                let advice = self.options.advise("; --limit takes more");
+                return Err(self.limit_error(self.options.records_max, "records", advice));
             }
             sink(owner.owner, records).map_err(ClientError::Failed)?;
             let Some(next) = highest.checked_add(1) else { return Ok(()) };
@@ -191,7 +187,7 @@ impl Puller {
     fn send(&mut self, message: &Message) -> Result<(), ClientError> {
         let mut bytes = Vec::new();
         message.encode(&mut bytes);
-        let timeout = Some(duration(self.pulling.timeout));
+        let timeout = Some(duration(self.options.timeout));
         self.socket.set_write_timeout(timeout).map_err(|error| self.connection_error(error))?;
         self.socket.write_all(&bytes).or_else(|error| match error.kind() {
             // The peer has already closed the connection; its last messages are still in the
@@ -203,9 +199,9 @@ impl Puller {
 
     /// Receives the next message for this association, skipping unsolicited ones.
     fn receive(&mut self) -> Result<ReplicationBody, ClientError> {
-        let end = Instant::now() + duration(self.pulling.timeout);
+        let end = Instant::now() + duration(self.options.timeout);
         loop {
-            let server = self.pulling.server;
+            let server = self.options.server;
             let frame = self.frames.next_frame().map_err(|error| {
                 ClientError::Failed(format!("{server} does not speak WINS replication: {error}"))
             })?;
@@ -217,11 +213,9 @@ impl Puller {
                 .map_err(|error| self.server_error(format!("sent a malformed message: {error}")))?;
             match message.body {
                 ReplicationBody::Stop(reason) => {
-                    let why = describe_stop_reason(reason);
-                    return Err(self.server_error(format!(
-                        "ended the association ({why}): {}",
-                        self.rejection_advice()
-                    )));
+                    let (why, advice) = (describe_stop_reason(reason), self.rejection_advice());
+                    let what = format!("ended the association ({why}): {advice}");
+                    return Err(self.server_error(what));
                 }
                 ReplicationBody::Notification(_)
                 | ReplicationBody::UnknownOpcode { .. }
@@ -231,15 +225,14 @@ impl Puller {
             }
             self.unsolicited += 1;
             if self.unsolicited > UNSOLICITED_MAX {
-                return Err(self.protocol_error(format!(
-                    "more than {UNSOLICITED_MAX} messages nobody asked for"
-                )));
+                let what = format!("more than {UNSOLICITED_MAX} messages nobody asked for");
+                return Err(self.protocol_error(what));
             }
         }
     }
 
     fn read_more(&mut self, end: Instant) -> Result<(), ClientError> {
-        let (timeout, pending) = (self.pulling.timeout, self.frames.pending_len());
+        let (timeout, pending) = (self.options.timeout, self.frames.pending_len());
         let mut piece = [0; READ_CHUNK_LEN];
         let read = time_remaining(end).ok_or(ErrorKind::TimedOut.into()).and_then(|left| {
             self.socket.set_read_timeout(Some(left))?;
@@ -259,7 +252,7 @@ impl Puller {
             ),
             Err((ErrorKind::WouldBlock | ErrorKind::TimedOut, _)) => format!(
                 "sent no whole message within {timeout} ({pending} bytes of one){}",
-                self.pulling.advise("; see --timeout")
+                self.options.advise("; see --timeout")
             ),
             Err((_, error)) => return Err(self.connection_error(error)),
         };
@@ -270,8 +263,8 @@ impl Puller {
     /// responding.
     fn rejection_advice(&self) -> String {
         let local = self.socket.local_addr().ok().and_then(|it| it.as_socket_ipv4());
-        let or = self.pulling.advise(", or use --from");
-        let (own, server) = (*local.unwrap_or(self.pulling.from).ip(), self.pulling.server.ip());
+        let or = self.options.advise(", or use --from");
+        let (own, server) = (*local.unwrap_or(self.options.from).ip(), self.options.server.ip());
         format!(
             "most servers answer configured partners only, so enter this machine's address among \
              the partners of the server{or}
@@ -288,11 +281,11 @@ type: 0x2
 
     /// Returns an error that describes what the server did instead of responding.
     fn server_error(&self, what: String) -> ClientError {
-        ClientError::Failed(format!("{} {what}", self.pulling.server))
+        ClientError::Failed(format!("{} {what}", self.options.server))
     }
 
     fn connection_error(&self, error: io::Error) -> ClientError {
-        ClientError::Failed(format!("the connection to {} broke: {error}", self.pulling.server))
+        ClientError::Failed(format!("the connection to {} broke: {error}", self.options.server))
     }
 
     /// Returns the error for a well-formed message that is out of sequence or has impossible
@@ -308,7 +301,7 @@ type: 0x2
 
 /// Pulls a WINS server's owner-version map and records by replication, and returns the map.
 ///
-/// The records of every owner, or only those of `pulling.owner`, are passed to `sink` as they
+/// The records of every owner, or only those of `options.owner`, are passed to `sink` as they
 /// arrive. The association is then ended.
 ///
 /// # Errors
@@ -317,18 +310,18 @@ type: 0x2
 /// the selected owner is not in the map, or `sink` fails. Records passed to `sink` before the error
 /// are not rolled back.
 pub fn pull(
-    pulling: PullOptions,
+    options: PullOptions,
     sink: &mut dyn FnMut(Ipv4Addr, Vec<ReplicaRecord>) -> Result<(), String>,
 ) -> Result<Vec<OwnerRecord>, ClientError> {
-    let mut puller = Puller::open(pulling)?;
+    let mut puller = Puller::open(options)?;
     let map = puller.pull_map()?;
-    let wanted = |owner: &&OwnerRecord| pulling.owner.is_none_or(|only| only == owner.owner);
-    if let Some(owner) = pulling.owner
+    let wanted = |owner: &&OwnerRecord| options.owner.is_none_or(|only| only == owner.owner);
+    if let Some(owner) = options.owner
         && !map.iter().any(|known| known.owner == owner)
     {
         puller.close();
         let what = format!("nothing of owner {owner}; without --owner its map is shown");
-        return Err(ClientError::NotFound(format!("{} has {what}", pulling.server)));
+        return Err(ClientError::NotFound(format!("{} has {what}", options.server)));
     }
     for owner in map.iter().filter(wanted) {
         puller.pull_records(owner, sink)?;

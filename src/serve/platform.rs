@@ -12,8 +12,7 @@ mod system {
     use mio::{Interest, Registry, Token};
     use signal_hook::consts::{SIGINT, SIGTERM, SIGUSR1};
     use std::fs::{File, Metadata};
-    use std::io;
-    use std::io::Read;
+    use std::io::{self, Read};
     use std::os::unix::fs::{FileExt, MetadataExt};
     use std::path::Path;
     use std::sync::Arc;
@@ -77,8 +76,7 @@ mod system {
 mod system {
     use mio::{Registry, Token};
     use std::fs::{File, Metadata};
-    use std::io;
-    use std::io::ErrorKind;
+    use std::io::{self, ErrorKind};
     use std::os::windows::fs::FileExt;
     use std::path::Path;
     use std::sync::Arc;
@@ -124,12 +122,11 @@ mod system {
 
     /// A waker that does nothing. The event loops notice Ctrl-C when they next wake up.
     #[derive(Debug)]
-    pub(crate) struct NoWaker;
-    pub(crate) use NoWaker as SignalWaker;
+    pub(crate) struct SignalWaker;
 
-    impl NoWaker {
+    impl SignalWaker {
         pub(crate) fn new(_: &Registry, _: Token, _: Arc<AtomicBool>) -> io::Result<Self> {
-            Ok(NoWaker)
+            Ok(SignalWaker)
         }
 
         pub(crate) fn clear(&mut self) {}

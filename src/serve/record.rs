@@ -28,11 +28,10 @@ use super::settings::Settings;
 use super::store_file::{StoreFile, digest_of};
 use serde::{Deserialize, Serialize};
 use std::fs::File;
-use std::io;
-use std::io::Write;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use thiserror::Error;
-use winstorm_base::{Digest, Now, SimTime};
+use winstorm_base::{Digest, NAMED_BYTES_MAX, Now, SimTime};
 use winstorm_netbios::wins::{StoreError, WinsConfig};
 
 const MAGIC: &[u8; 15] = b"WINSTORM-SERVE\n";
@@ -42,8 +41,11 @@ const FORMAT: u8 = 2;
 const BUFFER_BYTES: usize = 256 << 10;
 /// Maximum header length, in bytes, that a recording may declare.
 const HEADER_MAX: u32 = 1 << 20;
-/// The maximum length in bytes of a single recorded input.
-const INPUT_MAX: u64 = 16 << 20;
+/// The maximum length in bytes of a single recorded input, which is that of a file of static
+/// mappings.
+const INPUT_MAX: u64 = NAMED_BYTES_MAX;
+/// The length in bytes of the entry that ends a complete recording.
+const TRAILER_LEN: usize = 1 + 4 * 8 + 4;
 
 const WALL_CHANGED: u8 = 0x80;
 const START: u8 = 1;
@@ -161,7 +163,7 @@ pub(crate) struct Recorder {
     pub(super) path: PathBuf,
     file: File,
     buffer: Vec<u8>,
-    so_far: RecordingCursor,
+    cursor: RecordingCursor,
     /// The error that ended the recording. Later inputs are not written.
     pub(super) failed: Option<io::Error>,
 }
@@ -198,31 +200,26 @@ impl Recorder {
             content.read_all(|bytes| file.write_all(bytes))?;
         }
         let buffer = Vec::with_capacity(BUFFER_BYTES + 4096);
-        Ok(Recorder {
-            path: path.into(),
-            file,
-            buffer,
-            so_far: RecordingCursor::default(),
-            failed: None,
-        })
+        let (path, cursor) = (path.into(), RecordingCursor::default());
+        Ok(Recorder { path, file, buffer, cursor, failed: None })
     }
 
     /// Records an input that the host has processed, with the digest of everything the host has
     /// done so far.
     pub(crate) fn input(&mut self, input: &HostInput<'_>, now: Now, digest: u64) {
-        let Recorder { buffer, so_far, .. } = self;
+        let Recorder { buffer, cursor, .. } = self;
         let begin = buffer.len();
         let offset = now.wall.0.wrapping_sub(now.time.0) as i64;
-        let changed = if offset == so_far.offset { 0 } else { WALL_CHANGED };
+        let changed = if offset == cursor.offset { 0 } else { WALL_CHANGED };
         buffer.push(kind(input).0 | changed);
-        push_varint(now.time.since(so_far.time).0, buffer);
+        push_varint(now.time.since(cursor.time).0, buffer);
         if changed != 0 {
-            push_varint(zigzag(offset.wrapping_sub(so_far.offset)), buffer);
+            push_varint(zigzag(offset.wrapping_sub(cursor.offset)), buffer);
         }
         push_payload(input, buffer);
-        (so_far.time, so_far.offset) = (now.time, offset);
-        so_far.inputs += 1;
-        buffer.extend(so_far.check(&buffer[begin..]).to_le_bytes());
+        (cursor.time, cursor.offset) = (now.time, offset);
+        cursor.inputs += 1;
+        buffer.extend(cursor.check(&buffer[begin..]).to_le_bytes());
         buffer.extend((digest as u32).to_le_bytes());
         if buffer.len() >= BUFFER_BYTES {
             self.flush();
@@ -247,15 +244,12 @@ impl Recorder {
     pub(crate) fn finish(mut self, digest: u64, store_len: u64, store: u64) -> io::Result<u64> {
         let begin = self.buffer.len();
         self.buffer.push(END);
-        for number in [self.so_far.inputs, digest, store_len, store] {
+        for number in [self.cursor.inputs, digest, store_len, store] {
             self.buffer.extend_from_slice(&number.to_le_bytes());
         }
-        self.buffer.extend(self.so_far.check(&self.buffer[begin..]).to_le_bytes());
+        self.buffer.extend(self.cursor.check(&self.buffer[begin..]).to_le_bytes());
         self.flush();
-        match self.failed {
-            Some(error) => Err(error),
-            None => self.file.sync_all().map(|()| self.so_far.inputs),
-        }
+        self.failed.map_or_else(|| self.file.sync_all(), Err).map(|()| self.cursor.inputs)
     }
 }
 

@@ -5,9 +5,7 @@
 //! same commits, so the final file must be identical.
 
 use super::input::{HostInput, feed, served_host};
-use super::record::{
-    Recording, RecordingEntry, RecordingError, RecordingTrailer, config_digest, kind,
-};
+use super::record::{Recording, RecordingEntry, RecordingError, config_digest, kind};
 use super::store_file::digest_of;
 use super::tap::ReplayTap;
 use redb::StorageBackend;
@@ -17,8 +15,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::{fmt, io};
 use winstorm_base::{Outbox, SimTime};
 use winstorm_netbios::nameserver::{Effects, RecordTransition, Scratch};
-use winstorm_netbios::nbt::NbtOutput;
-use winstorm_netbios::wins::{Observation, StoreError, StoreOp, StreamId, WinsOutput, WinsStore};
+use winstorm_netbios::wins::{StoreError, StoreOp, StreamId, WinsOutput, WinsStore};
 use winstorm_wire::SniffedPacket;
 
 /// The result of a replay.
@@ -28,11 +25,11 @@ pub struct ReplayReport {
     pub inputs: u64,
     /// The number of datagrams sent, including responses.
     pub sent: u64,
-    /// Time from the first input to the last.
+    /// The time of the last input, measured from the server's start.
     pub time: SimTime,
     /// A digest of all outputs that the host produced during the replay.
     pub digest: u64,
-    /// The database file at the end; empty when the replay ended early.
+    /// The database file after the last input that was replayed.
     pub store: Vec<u8>,
     /// The result of the comparison with the recording.
     pub verdict: ReplayVerdict,
@@ -107,43 +104,41 @@ pub fn replay_tapped(
         .map_err(|error| RecordingError::Settings(error.to_string()))?;
     host.keep_digest();
     let tap = ReplayTap::new(settings.listen, each);
-    let mut outside = ReplayEffects { store, tap, sent: 0, scratch: Scratch::default() };
+    let mut effects = ReplayEffects { store, tap, sent: 0, scratch: Scratch::default() };
+    let differs = |input, time, what: &str| {
+        ReplayVerdict::Differs(ReplayDifference { input, time, what: what.into() })
+    };
+    // Ends with the trailer, or with the verdict of a replay that stops early.
     let end = loop {
         match recording.next_entry()? {
             RecordingEntry::End(end) => break Ok(end),
             RecordingEntry::CutOff => break Err(ReplayVerdict::CutOff),
             RecordingEntry::Input { number, now, input, digest } => {
-                outside.replay_store_work(input)?;
-                outside.tap.input(input, now.wall);
-                feed(&mut host, input, now, &mut outside);
+                effects.replay_store_work(input)?;
+                effects.tap.input(input, now.wall);
+                feed(&mut host, input, now, &mut effects);
                 if host.digest() as u32 != digest {
-                    let (time, what) = (now.time, kind(&input).1.into());
-                    break Err(ReplayVerdict::Differs(ReplayDifference {
-                        input: number,
-                        time,
-                        what,
-                    }));
+                    break Err(differs(number, now.time, kind(&input).1));
                 }
             }
         }
     };
     // Closing the database writes its last bytes.
-    outside.store.close()?;
+    effects.store.close()?;
     let store = std::mem::take(&mut *file.bytes());
     let (inputs, time) = recording.progress();
     let (digest, replayed) = (host.digest(), digest_of(&store));
     let verdict = match end {
         Err(early) => early,
         Ok(end) if end.digest != digest => {
-            let what = "everything done until the end".to_string();
-            ReplayVerdict::Differs(ReplayDifference { input: end.inputs, time, what })
+            differs(end.inputs, time, "everything done until the end")
         }
-        Ok(RecordingTrailer { store: recorded, .. }) if recorded != replayed => {
-            ReplayVerdict::OtherStore { recorded, replayed }
+        Ok(end) if end.store != replayed => {
+            ReplayVerdict::OtherStore { recorded: end.store, replayed }
         }
         Ok(_) => ReplayVerdict::Same,
     };
-    Ok(ReplayReport { inputs, sent: outside.sent, time, digest, store, verdict, other_config })
+    Ok(ReplayReport { inputs, sent: effects.sent, time, digest, store, verdict, other_config })
 }
 
 /// A stand-in for the network and the disk while a recording is replayed. Responses are counted
@@ -177,11 +172,6 @@ impl Effects for ReplayEffects<'_> {
     fn scratch(&mut self) -> &mut Scratch {
         &mut self.scratch
     }
-    fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>) {
-        if let NbtOutput::Send { to, bytes } = *output {
-            self.send(to, out.bytes(bytes));
-        }
-    }
     fn send(&mut self, to: SocketAddrV4, bytes: &[u8]) {
         self.tap.packet(to, true, None, bytes);
         self.sent += 1;
@@ -198,7 +188,6 @@ impl Effects for ReplayEffects<'_> {
     fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<RecordTransition>) {
         self.store.apply(op, out);
     }
-    fn observe(&mut self, _: &Observation) {}
 }
 
 /// A database file in memory.

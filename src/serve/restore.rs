@@ -4,8 +4,7 @@ use super::platform::sync_folder;
 use super::store_file::{StoreFile, append_to_path, folder_of, has_content, journal_path};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
-use winstorm_netbios::wins;
-use winstorm_netbios::wins::{StoreError, StoreOptions};
+use winstorm_netbios::wins::{self, StoreError, StoreOptions};
 
 /// Replaces the damaged database `store` with one built from `backup` and from all newer intact
 /// data in the damaged file and its journal, so that changes acknowledged since the backup are
@@ -64,7 +63,7 @@ pub(super) fn unused_path(store: &Path, end: &str) -> PathBuf {
         _ => append_to_path(store, &format!("{end}-{number}")),
     });
     let is_free = |path: &PathBuf| !path.exists() && !journal_path(path).exists();
-    names.find(is_free).unwrap_or_default()
+    names.find(is_free).expect("one of the numbered names is free")
 }
 
 /// Makes the entries of the directory that contains `file` durable.

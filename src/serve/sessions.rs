@@ -14,28 +14,28 @@ const READS_MAX: usize = 64;
 type SessionCallback<'a> = &'a mut dyn FnMut(u32, SessionEvent<'_>);
 
 impl StreamTable {
-    /// Handles a ready socket: sends pending bytes and reports all received data to `hear`.
-    pub(super) fn handle_ready(&mut self, token: Token, now: SimTime, hear: SessionCallback<'_>) {
+    /// Handles a ready socket: sends pending bytes and reports all received data to `report`.
+    pub(super) fn handle_ready(&mut self, token: Token, now: SimTime, report: SessionCallback<'_>) {
         let Some(slot) = self.slot_of(token) else { return };
         self.writable(slot, now);
-        self.emit_events(hear);
+        self.emit_events(report);
         let mut buffer = [0; 1 << 16];
         for _ in 0..READS_MAX {
             let Some((stream, len)) = self.read(slot, &mut buffer, now) else { return };
-            hear(stream.0, SessionEvent::Data(&buffer[..len]));
+            report(stream.0, SessionEvent::Data(&buffer[..len]));
         }
         self.end(slot);
     }
 
-    /// Reports the streams that have connected or closed to `hear`.
-    pub(super) fn emit_events(&mut self, hear: SessionCallback<'_>) {
+    /// Reports the streams that have connected or closed to `report`.
+    pub(super) fn emit_events(&mut self, report: SessionCallback<'_>) {
         for event in self.pending_events.drain(..) {
             match event {
-                HostInput::StreamConnected { stream } => hear(stream.0, SessionEvent::Connected),
+                HostInput::StreamConnected { stream } => report(stream.0, SessionEvent::Connected),
                 HostInput::StreamRefused { stream } | HostInput::StreamClosed { stream } => {
-                    hear(stream.0, SessionEvent::Closed);
+                    report(stream.0, SessionEvent::Closed);
                 }
-                other => unreachable!("a table of streams does not say {other:?}"),
+                other => unreachable!("the stream table queues only stream events, not {other:?}"),
             }
         }
     }

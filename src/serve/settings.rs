@@ -161,9 +161,8 @@ impl Settings {
     fn validation_errors(&self) -> Vec<String> {
         let mut errors = Vec::new();
         if self.listen.is_unspecified() || !is_host_address(self.listen) {
-            let why = "it is also the owner of what is registered here";
-            errors
-                .push(format!("--listen {}: give one address of this machine; {why}", self.listen));
+            let (listen, why) = (self.listen, "it is also the owner of what is registered here");
+            errors.push(format!("--listen {listen}: give one address of this machine; {why}"));
         }
         for (option, text) in [("--name", &self.name), ("--workgroup", &self.workgroup)] {
             if let Err(source) = NetbiosName::new_in(text, Suffix::WORKSTATION, self.code_page) {
@@ -328,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_served_is_refused_with_its_reason() {
+    fn invalid_settings_are_rejected_with_a_reason() {
         assert!(settings().config().is_ok());
         let own = Settings { partners: vec![settings().listen], ..settings() };
         assert!(error_text(&own).contains("10.0.0.5 is this server itself"));

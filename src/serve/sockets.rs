@@ -7,9 +7,8 @@
 //! each other's datagrams; Linux allows this, but this module refuses it.
 
 use mio::net::{TcpListener, TcpStream, UdpSocket};
-use socket2::{Domain, Protocol, SockAddr, Socket, TcpKeepalive, Type};
-use std::io;
-use std::io::ErrorKind;
+use socket2::{Domain, Protocol, Socket, TcpKeepalive, Type};
+use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 
@@ -39,18 +38,18 @@ pub(super) fn name_socket(at: SocketAddrV4) -> Result<UdpSocket, String> {
     udp(at, true).map_err(|error| explain("UDP port", at, hint, "--name-port", error))
 }
 
-/// Opens a non-blocking UDP socket. If `alone` is set, fails when another socket is bound to the
+/// Opens a non-blocking UDP socket. If `exclusive` is set, fails when another socket is bound to the
 /// same address and port.
-pub(super) fn udp(at: SocketAddrV4, alone: bool) -> io::Result<UdpSocket> {
+pub(super) fn udp(at: SocketAddrV4, exclusive: bool) -> io::Result<UdpSocket> {
     let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
     // Ignore failures: smaller buffers only mean that more of a storm is dropped.
     let _ = socket.set_recv_buffer_size(RECEIVE_BUFFER_BYTES);
     let _ = socket.set_send_buffer_size(SEND_BUFFER_BYTES);
     // Without the OS socket table, other users of the address cannot be detected.
     let shared = sockets_at(at).is_some();
-    socket.set_reuse_address(shared || !alone)?;
-    socket.bind(&SockAddr::from(at))?;
-    if alone && shared && sockets_at(at).is_none_or(|count| count > 1) {
+    socket.set_reuse_address(shared || !exclusive)?;
+    socket.bind(&at.into())?;
+    if exclusive && shared && sockets_at(at).is_none_or(|count| count > 1) {
         return Err(ErrorKind::AddrInUse.into());
     }
     socket.set_nonblocking(true)?;
@@ -83,7 +82,7 @@ pub(super) fn tcp(at: SocketAddrV4) -> io::Result<TcpListener> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP))?;
     // Keep lingering connections of an earlier run from blocking the port.
     socket.set_reuse_address(true)?;
-    socket.bind(&SockAddr::from(at))?;
+    socket.bind(&at.into())?;
     socket.listen(BACKLOG)?;
     socket.set_nonblocking(true)?;
     Ok(TcpListener::from_std(socket.into()))
@@ -96,12 +95,12 @@ pub(super) fn tcp(at: SocketAddrV4) -> io::Result<TcpListener> {
 /// Returns an error if the OS rejects the attempt immediately.
 pub(super) fn connect(from: Ipv4Addr, to: SocketAddrV4) -> io::Result<TcpStream> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP))?;
-    socket.bind(&SockAddr::from(SocketAddrV4::new(from, 0)))?;
+    socket.bind(&SocketAddrV4::new(from, 0).into())?;
     socket.set_nonblocking(true)?;
     prepare(&socket);
     let is_under_way =
         |e: &io::Error| e.raw_os_error() == Some(EINPROGRESS) || e.kind() == ErrorKind::WouldBlock;
-    match socket.connect(&SockAddr::from(to)) {
+    match socket.connect(&to.into()) {
         Err(error) if !is_under_way(&error) => Err(error),
         _ => Ok(TcpStream::from_std(socket.into())),
     }
@@ -145,7 +144,7 @@ mod tests {
         let everywhere = |port: u16| {
             let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
             socket.set_reuse_address(true)?;
-            socket.bind(&SockAddr::from(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, port)))?;
+            socket.bind(&SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, port).into())?;
             Ok::<_, io::Error>(std::net::UdpSocket::from(socket))
         };
         let received = |socket: socket2::SockRef<'_>| {
@@ -175,9 +174,7 @@ mod tests {
         let at = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 137);
         let error = |kind: ErrorKind| explain("UDP port", at, "", "--name-port", kind.into());
         let denied = error(ErrorKind::PermissionDenied);
-        assert!(
-            denied.contains("setcap") && denied.contains("sudo") && denied.contains("--name-port")
-        );
+        assert!(["setcap", "sudo", "--name-port"].iter().all(|word| denied.contains(word)));
         assert!(error(ErrorKind::AddrInUse).contains("127.0.0.1:137 is in use"));
         assert!(error(ErrorKind::AddrNotAvailable).contains("no address of this machine"));
     }

@@ -79,7 +79,8 @@ pub(super) fn open_store(
         }
         Err(error) => {
             if error.is_foreign() && !had_journal {
-                let _ = std::fs::remove_file(beside); // empty, and beside somebody else's file
+                // Do not leave an empty journal next to another program's file.
+                let _ = std::fs::remove_file(beside);
             }
             Err(store_error(error))
         }
@@ -185,8 +186,8 @@ pub(super) fn create_poll(
     let registry = poll.registry();
     registry.register(names, NAMES, Interest::READABLE)?;
     registry.register(replication, REPLICATION, Interest::READABLE)?;
-    let asked = SignalFlags::new(registry, SIGNALS)?;
-    Ok((poll, asked))
+    let signals = SignalFlags::new(registry, SIGNALS)?;
+    Ok((poll, signals))
 }
 
 /// Reads and validates the files of static mappings, and returns their contents.
@@ -204,9 +205,10 @@ pub(super) fn read_statics(files: &[PathBuf], page: CodePage) -> Result<Vec<Vec<
         if let Some(more @ 1..) = skips.len().checked_sub(SKIPS_SHOWN) {
             tracing::warn!("--static {}: {more} more lines are left out", file.display());
         }
-        let warnings = lmhosts_warnings(&text, page);
-        for LmhostsWarning { line, message: what, .. } in warnings.iter().take(SKIPS_SHOWN) {
-            tracing::warn!("--static {}: line {line}: {what}", file.display());
+        let mut warnings = lmhosts_warnings(&text, page);
+        for LmhostsWarning { line, message, .. } in warnings.iter_mut().take(SKIPS_SHOWN) {
+            page.decode_escapes(message);
+            tracing::warn!("--static {}: line {line}: {message}", file.display());
         }
         if let Some(more @ 1..) = warnings.len().checked_sub(SKIPS_SHOWN) {
             tracing::warn!("--static {}: {more} more lines are such", file.display());

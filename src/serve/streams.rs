@@ -11,8 +11,7 @@ use super::sockets;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
 use std::collections::BTreeMap;
-use std::io;
-use std::io::{ErrorKind, Read, Write};
+use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddr, SocketAddrV4};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::wins::StreamId;
@@ -69,7 +68,9 @@ struct PeerStream {
 #[derive(Debug, Default)]
 struct InboundFraming {
     length: [u8; LENGTH_LEN],
+    /// The number of bytes of the length prefix that have arrived.
     got: usize,
+    /// The number of bytes of the message body that have not arrived.
     left: u64,
     /// The arrival time of the message's first byte.
     began: SimTime,
@@ -90,14 +91,8 @@ pub(super) struct StreamTable {
 
 impl StreamTable {
     pub(super) fn new(registry: Registry, first_token: usize) -> StreamTable {
-        StreamTable {
-            registry,
-            first_token,
-            slots: Vec::new(),
-            by_id: BTreeMap::new(),
-            accepted: 0,
-            pending_events: Vec::new(),
-        }
+        let (slots, by_id, pending_events) = Default::default();
+        StreamTable { registry, first_token, slots, by_id, accepted: 0, pending_events }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -192,8 +187,7 @@ impl StreamTable {
     pub(super) fn writable(&mut self, slot: usize, now: SimTime) {
         let Some(stream) = self.slots[slot].as_mut() else { return };
         if !stream.connected {
-            let failed = stream.socket.take_error().is_ok_and(|error| error.is_some());
-            if failed {
+            if stream.socket.take_error().is_ok_and(|error| error.is_some()) {
                 return self.end(slot);
             }
             if stream.socket.peer_addr().is_err() {
@@ -234,6 +228,7 @@ impl StreamTable {
 
     /// Sends `bytes`, buffering whatever the socket does not accept yet.
     pub(super) fn send(&mut self, id: StreamId, bytes: &[u8], now: SimTime) {
+        // The peer may have closed the stream before the host has learned of it.
         let Some(&slot) = self.by_id.get(&id) else { return };
         let Some(stream) = self.slots[slot].as_mut() else { return };
         if stream.out_at == stream.out.len() {
@@ -269,14 +264,10 @@ impl StreamTable {
     /// Closes a stream on behalf of the host. Pending bytes are still sent.
     pub(super) fn close(&mut self, id: StreamId, now: SimTime) {
         let Some(slot) = self.by_id.remove(&id) else { return };
-        if let Some(stream) = self.slots[slot].as_mut() {
-            stream.closing = true;
-        }
-        self.flush(slot, now);
+        let Some(stream) = self.slots[slot].as_mut() else { return };
+        stream.closing = true;
         // A stream that never connected cannot send its pending bytes.
-        if self.slots[slot].as_ref().is_some_and(|stream| !stream.connected) {
-            self.remove(slot);
-        }
+        if stream.connected { self.flush(slot, now) } else { drop(self.remove(slot)) }
     }
 
     /// Removes a stream that has ended or is being aborted, and queues an event unless the host
@@ -294,6 +285,7 @@ impl StreamTable {
 
     fn remove(&mut self, slot: usize) -> Option<PeerStream> {
         let mut stream = self.slots[slot].take()?;
+        // Both calls can fail if the peer has reset the connection; the socket is dropped anyway.
         let _ = self.registry.deregister(&mut stream.socket);
         let _ = stream.socket.shutdown(Shutdown::Both);
         if self.by_id.get(&stream.id) == Some(&slot) {
@@ -304,15 +296,15 @@ impl StreamTable {
 
     /// Closes stalled streams. Returns the peer address and the reason for each.
     pub(super) fn close_stalled(&mut self, now: SimTime) -> Vec<(Ipv4Addr, &'static str)> {
-        let mut given_up = Vec::new();
+        let mut closed = Vec::new();
         for slot in 0..self.slots.len() {
             let Some(stream) = self.slots[slot].as_ref() else { continue };
             if let Some(why) = stream.stall_reason(now) {
-                given_up.push((stream.peer, why));
+                closed.push((stream.peer, why));
                 self.end(slot);
             }
         }
-        given_up
+        closed
     }
 }
 
@@ -400,8 +392,8 @@ mod tests {
         peer.write_all(&[0, 0, 0, 9, 1]).expect("sent");
         read(&mut table, SimTime(2));
         assert!(table.close_stalled(SimTime(2) + STALL_MAX).is_empty());
-        let given_up = table.close_stalled(SimTime(3) + STALL_MAX);
-        assert_eq!(given_up, [(PEER, "left a message half")]);
+        let closed = table.close_stalled(SimTime(3) + STALL_MAX);
+        assert_eq!(closed, [(PEER, "left a message half")]);
         assert_eq!(table.pending_events, [HostInput::StreamClosed { stream: StreamId(0) }]);
     }
 
@@ -416,16 +408,16 @@ mod tests {
             peer.write_all(&[7]).expect("sent");
             read(&mut table, now);
         }
-        let given_up = table.close_stalled(now);
-        assert_eq!(given_up, [(PEER, "takes too long over a message")]);
+        let closed = table.close_stalled(now);
+        assert_eq!(closed, [(PEER, "takes too long over a message")]);
     }
 
     #[test]
     fn only_partners_may_stay_idle() {
         for partner in [true, false] {
             let (_poll, mut table, _peer) = accepted(partner);
-            let given_up = table.close_stalled(SimTime(2) + NON_PARTNER_IDLE_MAX);
-            assert_eq!(given_up.is_empty(), partner);
+            let closed = table.close_stalled(SimTime(2) + NON_PARTNER_IDLE_MAX);
+            assert_eq!(closed.is_empty(), partner);
         }
     }
 
@@ -437,8 +429,8 @@ mod tests {
             table.send(StreamId(0), &much, SimTime(5));
         }
         assert!(table.close_stalled(SimTime(5) + STALL_MAX).is_empty());
-        let given_up = table.close_stalled(SimTime(6) + STALL_MAX);
-        assert_eq!(given_up, [(PEER, "takes nothing of what waits for it")]);
+        let closed = table.close_stalled(SimTime(6) + STALL_MAX);
+        assert_eq!(closed, [(PEER, "takes nothing of what waits for it")]);
     }
 
     #[test]

@@ -63,8 +63,8 @@ pub(super) fn prepare(
         ))),
         _ => Ok(()),
     };
-    let in_its_place = settings.listen == old;
-    let from = if in_its_place { Ipv4Addr::UNSPECIFIED } else { settings.listen };
+    let takes_address = settings.listen == old;
+    let from = if takes_address { Ipv4Addr::UNSPECIFIED } else { settings.listen };
     let copy = || match copy_database(pull_options(settings, old, from), store, profile, accept) {
         Ok(DatabaseCopy { map, records, statics }) => {
             held.set(statics);
@@ -78,7 +78,7 @@ pub(super) fn prepare(
         Err(error) => Err(ServeError::TakeOver(old, error)),
     };
     copy()?;
-    if in_its_place {
+    if takes_address {
         wait_for_address(settings, copy)?;
         inherit(options, profile).map_err(store_error)?;
     }
@@ -141,13 +141,13 @@ fn wait_for_address(
     settings: &Settings,
     copy: impl Fn() -> Result<(), ServeError>,
 ) -> Result<(), ServeError> {
-    let looks_per_copy = settings.pull_interval.min(COPY_INTERVAL_MAX).0 / ADDRESS_POLL_INTERVAL.0;
+    let polls_per_copy = settings.pull_interval.min(COPY_INTERVAL_MAX).0 / ADDRESS_POLL_INTERVAL.0;
     while is_held_elsewhere(settings) {
         let listen = settings.listen;
         tracing::info!(
             "waiting for {listen}: stop the old server, then give this machine its address"
         );
-        for _ in 0..looks_per_copy {
+        for _ in 0..polls_per_copy {
             std::thread::sleep(duration(ADDRESS_POLL_INTERVAL));
             if !is_held_elsewhere(settings) {
                 return Ok(());
@@ -203,11 +203,8 @@ fn known_to_partners(
 ) -> Vec<NameRecord> {
     let (own, wall, mut late) = (settings.listen, time_of_day(), Vec::new());
     for &partner in &settings.partners {
-        let ours = PullOptions {
-            owner: Some(own),
-            timeout: PARTNER_TIMEOUT,
-            ..pull_options(settings, partner, own)
-        };
+        let all = pull_options(settings, partner, own);
+        let ours = PullOptions { owner: Some(own), timeout: PARTNER_TIMEOUT, ..all };
         let pulled = pull(ours, &mut |_, records| {
             let newer = records.iter().filter(|it| it.version > copied.0);
             late.extend(newer.filter_map(|it| from_wire(it, Owner(own), profile, wall)));

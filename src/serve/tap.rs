@@ -24,10 +24,7 @@ pub(super) struct ReplayTap<'a> {
 }
 
 impl<'a> ReplayTap<'a> {
-    pub(crate) fn new(
-        server: Ipv4Addr,
-        each: &'a mut dyn FnMut(&SniffedPacket<'_>),
-    ) -> ReplayTap<'a> {
+    pub(crate) fn new(server: Ipv4Addr, each: &'a mut dyn FnMut(&SniffedPacket<'_>)) -> Self {
         ReplayTap { each, server, time: WallTime(0), packets: 0, streams: BTreeMap::new() }
     }
 
@@ -64,6 +61,8 @@ impl<'a> ReplayTap<'a> {
         self.packet(peer, is_sent, Some((sequence, false)), bytes);
     }
 
+    /// Reports a packet to or from `peer`. For a TCP segment, `tcp` holds the sequence number and
+    /// the SYN flag.
     pub(crate) fn packet(
         &mut self,
         peer: SocketAddrV4,
@@ -75,9 +74,7 @@ impl<'a> ReplayTap<'a> {
             SocketAddrV4::new(self.server, tcp.map_or(name_service::PORT, |_| replication::PORT));
         let (from, to) = if is_sent { (own, peer) } else { (peer, own) };
         self.packets += 1;
-        (self.each)(&SniffedPacket {
-            tcp,
-            ..SniffedPacket::datagram(self.packets, self.time, from, to, bytes)
-        });
+        let packet = SniffedPacket::datagram(self.packets, self.time, from, to, bytes);
+        (self.each)(&SniffedPacket { tcp, ..packet });
     }
 }

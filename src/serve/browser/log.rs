@@ -5,44 +5,33 @@ use winstorm_base::keyword_of;
 use winstorm_browser::{
     BrowserObservation, ListKind, describe_election_cause, describe_election_step,
 };
-use winstorm_wire::CodePage;
+use winstorm_wire::{CodePage, NetbiosName};
 
 pub(super) fn observed(observation: &BrowserObservation) {
+    use BrowserObservation::*;
+    let text = |name: NetbiosName| name.text_in(CodePage::DEFAULT);
     match *observation {
-        BrowserObservation::Role(role) => info!("its role is now: {}", keyword_of(role)),
-        BrowserObservation::Election(why) => {
-            info!("forces an election: {}", describe_election_cause(why))
+        Role(role) => info!("its role is now: {}", keyword_of(role)),
+        Election(why) => info!("forces an election: {}", describe_election_cause(why)),
+        ForeignElection(group) => info!("forces an election in {}", text(group)),
+        NoDomainMaster => debug!("finds no domain master browser"),
+        Contest(turn) => info!("{}", describe_election_step(turn, "its domain")),
+        Fetched(from, Ok(())) => info!("has fetched the lists of {}", text(from)),
+        Fetched(from, Err(why)) => {
+            let mut line = format!("{} gives no list: {why}", text(from));
+            CodePage::DEFAULT.decode_escapes(&mut line);
+            warn!("{line}");
         }
-        BrowserObservation::ForeignElection(group) => {
-            info!("forces an election in {}", group.text_in(CodePage::DEFAULT))
-        }
-        BrowserObservation::NoDomainMaster => debug!("finds no domain master browser"),
-        BrowserObservation::Contest(turn) => {
-            info!("{}", describe_election_step(turn, "its domain"))
-        }
-        BrowserObservation::Fetched(from, Ok(())) => {
-            info!("has fetched the lists of {}", from.text_in(CodePage::DEFAULT))
-        }
-        BrowserObservation::Fetched(from, Err(why)) => {
-            warn!("{} gives no list: {why}", from.text_in(CodePage::DEFAULT))
-        }
-        BrowserObservation::Event(event, about) => {
-            let about = about
-                .map_or(String::new(), |name| format!(" ({})", name.text_in(CodePage::DEFAULT)));
+        Event(event, about) => {
+            let about = about.map_or(String::new(), |name| format!(" ({})", text(name)));
             warn!("event {}: {}{about}", event as u16, event.message());
         }
-        BrowserObservation::Announced(name, _) => {
-            debug!("hears {} announce itself", name.text_in(CodePage::DEFAULT))
-        }
-        BrowserObservation::Sent(kind, _) => debug!("sends {}", keyword_of(kind)),
-        BrowserObservation::Listed(list, ref changes) => {
+        Announced(name, _) => debug!("hears {} announce itself", text(name)),
+        Sent(kind, _) => debug!("sends {}", keyword_of(kind)),
+        Listed(list, ref changes) => {
             let what = if list == ListKind::Servers { "server" } else { "workgroup" };
-            for (name, is_in) in changes {
-                debug!(
-                    "{} {what} {}",
-                    if *is_in { "lists" } else { "drops" },
-                    name.text_in(CodePage::DEFAULT)
-                );
+            for &(name, is_in) in changes {
+                debug!("{} {what} {}", if is_in { "lists" } else { "drops" }, text(name));
             }
         }
     }

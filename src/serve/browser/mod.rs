@@ -23,8 +23,7 @@ use super::streams::StreamTable;
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token};
 use ports::{NameEffects, SubnetPort};
-use std::io;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::atomic::Ordering;
 use winstorm_base::{Machine, Now, Outbox, RngFactory, SimDuration, earliest};
@@ -62,37 +61,36 @@ struct LiveBrowser<'a> {
 /// Returns an error if a name is invalid or already in use, the address is not local, or a port
 /// cannot be opened.
 pub fn serve_browser(options: &BrowserOptions) -> Result<(), ServeError> {
-    let (address, problem) = (options.listen, |why| ServeError::Settings(vec![why]));
-    let machine = |error| ServeError::System("the network cannot be used", error);
+    let (address, usage_error) = (options.listen, |why| ServeError::Settings(vec![why]));
+    let system_error = |error| ServeError::System("the network cannot be used", error);
     let (names, browser) = options
         .state_machines(RngFactory::new(time_of_day().0))
-        .map_err(|error| problem(error.to_string()))?;
-    let own = local_subnets().map_err(machine)?.into_iter().find(|(own, _)| *own == address);
+        .map_err(|error| usage_error(error.to_string()))?;
+    let own = local_subnets().map_err(system_error)?.into_iter().find(|(own, _)| *own == address);
     let (_, subnet) = own.ok_or_else(|| {
-        problem(format!(
+        usage_error(format!(
             "--listen {address}: no interface of this machine that can broadcast has this address"
         ))
     })?;
-    let poll = Poll::new().map_err(machine)?;
+    let poll = Poll::new().map_err(system_error)?;
     let at = |port| SocketAddrV4::new(address, port);
     let open = |port| {
-        SubnetPort::open(at(port), subnet.broadcast(), (poll.registry(), PORTS))
+        SubnetPort::open(at(port), subnet.broadcast(), poll.registry())
             .map_err(|error| port_error(at(port), error))
     };
     let ports = &[open(name_service::PORT)?, open(datagram::PORT)?];
     let listener =
         sockets::tcp(at(SESSION_PORT)).map_err(|error| port_error(at(SESSION_PORT), error))?;
-    let streams = StreamTable::new(poll.registry().try_clone().map_err(machine)?, PORTS.0 + 1);
+    let streams = StreamTable::new(poll.registry().try_clone().map_err(system_error)?, PORTS.0 + 1);
     let (effects, out) = (NameEffects::new(&ports[0]), Outbox::default());
     tracing::info!("{} of {} starts at {address} on {subnet}", options.name, options.workgroup);
     let mut live = LiveBrowser { address, names, effects, browser, out, ports, listener, streams };
-    live.run(poll).map_err(machine)?;
-    match live.effects.name_is_taken {
-        true => {
-            Err(problem(format!("another machine is called {}: give another --name", options.name)))
-        }
-        false => Ok(()),
+    live.run(poll).map_err(system_error)?;
+    if live.effects.name_is_taken {
+        let name = &options.name;
+        return Err(usage_error(format!("another machine is called {name}: give another --name")));
     }
+    Ok(())
 }
 
 fn port_error(at: SocketAddrV4, error: io::Error) -> ServeError {
@@ -130,11 +128,8 @@ impl LiveBrowser<'_> {
                 tracing::info!("stopped");
                 return Ok(());
             }
-            let due = [
-                self.names.next_deadline(),
-                self.browser.next_deadline(),
-                has_more.then_some(now.time),
-            ];
+            let more = has_more.then_some(now.time);
+            let due = [self.names.next_deadline(), self.browser.next_deadline(), more];
             let sleep = earliest(&due).map_or(SLEEP_MAX, |at| at.since(now.time).min(SLEEP_MAX));
             match poll.poll(&mut events, Some(duration(sleep))) {
                 Err(error) if error.kind() != ErrorKind::Interrupted => return Err(error),
@@ -148,21 +143,16 @@ impl LiveBrowser<'_> {
     fn run_iteration(&mut self, events: &Events, now: Now) -> bool {
         let [names, datagrams] = self.ports;
         let more_names = names.receive(|from, broadcast, bytes| {
-            self.names.handle_netbt(
-                NbtInput::Datagram { from, broadcast, bytes },
-                now,
-                &mut self.effects,
-            );
+            let input = NbtInput::Datagram { from, broadcast, bytes };
+            self.names.handle_netbt(input, now, &mut self.effects);
         });
         let more_datagrams = datagrams.receive(|_, broadcast, bytes| {
             self.deliver(BrowserInput::Datagram { adapter: 0, broadcast, bytes }, now);
         });
         while let Some((_, accepted)) = self.streams.accept(&self.listener, |_| false, now.time) {
             if let Ok(StreamId(stream)) = accepted {
-                self.deliver(
-                    BrowserInput::Stream(stream, SessionEvent::Accepted { adapter: 0 }),
-                    now,
-                );
+                let event = SessionEvent::Accepted { adapter: 0 };
+                self.deliver(BrowserInput::Stream(stream, event), now);
             }
         }
         for event in events {

@@ -6,9 +6,8 @@ use clap::Args;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{RngFactory, SuspendedRngStream};
-use winstorm_browser::{
-    BrowserConfig, BrowserHost, BrowserProfile, BrowserVersion, DomainRole, MaintainServerList,
-};
+use winstorm_browser::MaintainServerList::{Auto, Yes};
+use winstorm_browser::{BrowserConfig, BrowserHost, BrowserProfile, BrowserVersion, DomainRole};
 use winstorm_netbios::nameserver::NameHost;
 use winstorm_netbios::nbt::{Identity, NbtClient, NbtConfig, NbtProfile, Role};
 use winstorm_wire::{CodePage, NameError};
@@ -70,11 +69,7 @@ impl BrowserOptions {
         let profile = BrowserProfile {
             os_level: self.os_level,
             preferred_master: Some(self.preferred_master),
-            maintain_server_list: if self.backup {
-                MaintainServerList::Yes
-            } else {
-                MaintainServerList::Auto
-            },
+            maintain_server_list: if self.backup { Yes } else { Auto },
             comment: self.comment.clone(),
             ..BrowserProfile::new(BrowserVersion::W2k3, 0, role)
         };

@@ -1,14 +1,14 @@
 //! The browser's sockets, and the NetBT effects that use them.
 
+use super::PORTS;
 use crate::sockets;
 use mio::net::UdpSocket;
-use mio::{Interest, Registry, Token};
+use mio::{Interest, Registry};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use winstorm_base::Outbox;
-use winstorm_netbios::nameserver::{Effects, RecordTransition, Scratch};
+use winstorm_netbios::nameserver::{Effects, Scratch};
 use winstorm_netbios::nbt::{NameState, NbtOutput};
-use winstorm_netbios::wins::{Observation, StoreOp, StreamId, WinsOutput};
 use winstorm_wire::Suffix;
 use winstorm_wire::name_calls::NameReply;
 
@@ -20,8 +20,10 @@ const DATAGRAM_MAX: usize = 4096;
 /// A UDP port on one subnet. It needs two sockets, because a socket bound to a unicast address
 /// receives no broadcasts.
 pub(super) struct SubnetPort {
-    own: (SocketAddrV4, UdpSocket),
-    all: (SocketAddrV4, UdpSocket),
+    address: SocketAddrV4,
+    unicast: UdpSocket,
+    broadcast_address: SocketAddrV4,
+    broadcast: UdpSocket,
 }
 
 /// Sends NetBT's packets and collects the results that the rest of the host needs.
@@ -35,37 +37,38 @@ pub(super) struct NameEffects<'a> {
 
 impl SubnetPort {
     pub(super) fn open(
-        at: SocketAddrV4,
+        address: SocketAddrV4,
         broadcast: Ipv4Addr,
-        (registry, token): (&Registry, Token),
+        registry: &Registry,
     ) -> io::Result<SubnetPort> {
-        let everybody = SocketAddrV4::new(broadcast, at.port());
-        let (mut own, mut all) = (sockets::udp(at, true)?, sockets::udp(everybody, false)?);
-        own.set_broadcast(true)?;
-        registry.register(&mut own, token, Interest::READABLE)?;
-        registry.register(&mut all, token, Interest::READABLE)?;
-        Ok(SubnetPort { own: (at, own), all: (everybody, all) })
+        let broadcast_address = SocketAddrV4::new(broadcast, address.port());
+        let mut unicast = sockets::udp(address, true)?;
+        let mut broadcast = sockets::udp(broadcast_address, false)?;
+        unicast.set_broadcast(true)?;
+        registry.register(&mut unicast, PORTS, Interest::READABLE)?;
+        registry.register(&mut broadcast, PORTS, Interest::READABLE)?;
+        Ok(SubnetPort { address, unicast, broadcast_address, broadcast })
     }
 
     /// Sends `bytes` to `to`, or broadcasts them if `to` is `None`. A datagram that the OS rejects
     /// is lost, as on any network.
     pub(super) fn send(&self, to: Option<SocketAddrV4>, bytes: &[u8]) {
-        let to = to.unwrap_or(self.all.0);
-        if let Err(error) = self.own.1.send_to(bytes, to.into()) {
+        let to = to.unwrap_or(self.broadcast_address);
+        if let Err(error) = self.unicast.send_to(bytes, to.into()) {
             tracing::debug!("cannot send to {to}: {error}");
         }
     }
 
-    /// Calls `hear` with the sender, the broadcast flag and the payload of each received datagram,
+    /// Calls `handle` with the sender, the broadcast flag and the payload of each received datagram,
     /// except this host's own broadcasts. Returns `true` if more datagrams may be waiting.
-    pub(super) fn receive(&self, mut hear: impl FnMut(SocketAddrV4, bool, &[u8])) -> bool {
+    pub(super) fn receive(&self, mut handle: impl FnMut(SocketAddrV4, bool, &[u8])) -> bool {
         let (mut buffer, mut has_more) = ([0; DATAGRAM_MAX], false);
-        for (socket, broadcast) in [(&self.own.1, false), (&self.all.1, true)] {
+        for (socket, broadcast) in [(&self.unicast, false), (&self.broadcast, true)] {
             for count in 1..=BATCH_MAX {
                 let Ok((len, SocketAddr::V4(from))) = socket.recv_from(&mut buffer) else { break };
                 has_more |= count == BATCH_MAX;
-                if !broadcast || from != self.own.0 {
-                    hear(from, broadcast, &buffer[..len]);
+                if !broadcast || from != self.address {
+                    handle(from, broadcast, &buffer[..len]);
                 }
             }
         }
@@ -75,13 +78,8 @@ impl SubnetPort {
 
 impl NameEffects<'_> {
     pub(super) fn new(port: &SubnetPort) -> NameEffects<'_> {
-        NameEffects {
-            port,
-            scratch: Scratch::default(),
-            replies: Vec::new(),
-            has_stopped: false,
-            name_is_taken: false,
-        }
+        let (scratch, replies) = Default::default();
+        NameEffects { port, scratch, replies, has_stopped: false, name_is_taken: false }
     }
 }
 
@@ -108,11 +106,4 @@ impl Effects for NameEffects<'_> {
             _ => {}
         }
     }
-
-    // The remaining effects belong to a WINS server, which does not run here.
-    fn connect(&mut self, _: StreamId, _: SocketAddrV4) {}
-    fn stream_send(&mut self, _: StreamId, _: &[u8]) {}
-    fn stream_close(&mut self, _: StreamId) {}
-    fn store(&mut self, _: &StoreOp, _: &Outbox<WinsOutput>, _: Option<RecordTransition>) {}
-    fn observe(&mut self, _: &Observation) {}
 }

@@ -7,6 +7,8 @@ use std::ops::Range;
 use winstorm_base::{BinaryFormatError, ByteReader, WallTime};
 use winstorm_netbios::wins::StreamId;
 
+const BAD_LENGTH: &str = "its length is impossible";
+
 /// An entry in a recording.
 #[derive(Debug)]
 pub(crate) enum RecordingEntry<'a> {
@@ -34,7 +36,7 @@ pub struct Recording {
     store: Range<usize>,
     journal: Range<usize>,
     at: usize,
-    so_far: RecordingCursor,
+    cursor: RecordingCursor,
 }
 
 /// The reason why an entry could not be parsed.
@@ -90,14 +92,8 @@ impl Recording {
             }
         };
         let (store, journal) = (content(header.store)?, content(header.journal)?);
-        Ok(Recording {
-            header,
-            store,
-            journal,
-            at: reader.position(),
-            bytes,
-            so_far: RecordingCursor::default(),
-        })
+        let (at, cursor) = (reader.position(), RecordingCursor::default());
+        Ok(Recording { header, bytes, store, journal, at, cursor })
     }
 
     /// Returns the database file as it was when the recording started.
@@ -122,8 +118,12 @@ impl Recording {
     ///
     /// Returns [`RecordingError::Damaged`] if this entry or an earlier one is corrupt.
     pub(crate) fn next_entry(&mut self) -> Result<RecordingEntry<'_>, RecordingError> {
-        let (input, at) = (self.so_far.inputs + 1, self.at as u64);
-        self.entry().or_else(|unread| match unread {
+        let (input, at) = (self.cursor.inputs + 1, self.at as u64);
+        let is_complete = self.has_trailer();
+        self.entry().or_else(|error| match error {
+            BadEntry::Short if is_complete => {
+                Err(RecordingError::Damaged { input, at, why: BAD_LENGTH })
+            }
             BadEntry::Short => Ok(RecordingEntry::CutOff),
             BadEntry::Damaged(why) => Err(RecordingError::Damaged { input, at, why }),
         })
@@ -131,11 +131,22 @@ impl Recording {
 
     /// Returns the number of inputs read so far and the time of the last one.
     pub fn progress(&self) -> (u64, SimTime) {
-        (self.so_far.inputs, self.so_far.time)
+        (self.cursor.inputs, self.cursor.time)
+    }
+
+    /// Returns whether the unread bytes end with a trailer, in which case the file is not truncated.
+    ///
+    /// The trailer's checksum depends on all entries before it, so the trailer is recognized by its
+    /// first byte and by a number of inputs that the unread bytes could hold.
+    fn has_trailer(&self) -> bool {
+        let unread = &self.bytes[self.at..];
+        let Some([END, fields @ ..]) = unread.last_chunk::<TRAILER_LEN>() else { return false };
+        let possible = self.cursor.inputs..self.cursor.inputs + unread.len() as u64;
+        fields.first_chunk().is_some_and(|&inputs| possible.contains(&u64::from_le_bytes(inputs)))
     }
 
     fn entry(&mut self) -> Result<RecordingEntry<'_>, BadEntry> {
-        let (bytes, so_far) = (&self.bytes[self.at..], &mut self.so_far);
+        let (bytes, cursor) = (&self.bytes[self.at..], &mut self.cursor);
         let changed = BadEntry::Damaged("it is not what was written");
         let r = &mut ByteReader::<BadEntry>::new(bytes);
         let kind = r.u8()?;
@@ -146,23 +157,23 @@ impl Recording {
                 store_len: r.u64()?,
                 store: r.u64()?,
             };
-            let is_sound = so_far.check(&bytes[..r.position()]) == r.u32()?;
+            let is_sound = cursor.check(&bytes[..r.position()]) == r.u32()?;
             return is_sound.then_some(RecordingEntry::End(end)).ok_or(changed);
         }
-        so_far.time = SimTime(so_far.time.0.saturating_add(varint(r)?));
+        cursor.time = SimTime(cursor.time.0.saturating_add(varint(r)?));
         if kind & WALL_CHANGED != 0 {
-            so_far.offset = so_far.offset.wrapping_add(unzigzag(varint(r)?));
+            cursor.offset = cursor.offset.wrapping_add(unzigzag(varint(r)?));
         }
         let input = input(kind & !WALL_CHANGED, r)?;
         let (entry, check, digest) = (&bytes[..r.position()], r.u32()?, r.u32()?);
-        if so_far.check(entry) != check {
+        if cursor.check(entry) != check {
             return Err(changed);
         }
         self.at += r.position();
-        so_far.inputs += 1;
-        let wall = WallTime(so_far.time.0.wrapping_add(so_far.offset as u64));
-        let now = Now { time: so_far.time, wall };
-        Ok(RecordingEntry::Input { number: so_far.inputs, now, input, digest })
+        cursor.inputs += 1;
+        let wall = WallTime(cursor.time.0.wrapping_add(cursor.offset as u64));
+        let now = Now { time: cursor.time, wall };
+        Ok(RecordingEntry::Input { number: cursor.inputs, now, input, digest })
     }
 }
 
@@ -198,7 +209,7 @@ fn input<'a>(kind: u8, r: &mut ByteReader<'a, BadEntry>) -> Result<HostInput<'a>
 /// Reads a length-prefixed byte string.
 fn length_prefixed<'a>(r: &mut ByteReader<'a, BadEntry>) -> Result<&'a [u8], BadEntry> {
     let length = varint(r)?;
-    if length > INPUT_MAX { Err(BadEntry::Short) } else { r.take(length as usize) }
+    if length > INPUT_MAX { Err(BadEntry::Damaged(BAD_LENGTH)) } else { r.take(length as usize) }
 }
 
 fn varint(r: &mut ByteReader<'_, BadEntry>) -> Result<u64, BadEntry> {
@@ -240,6 +251,7 @@ mod tests {
         let from = SocketAddrV4::new(Ipv4Addr::new(10, 1, 2, 3), 1137);
         let inputs = [
             HostInput::Start,
+            HostInput::Boot,
             HostInput::Stop,
             HostInput::Datagram { from, bytes: &[1, 2, 3] },
             HostInput::StreamOpened { stream, peer: *from.ip() },
@@ -258,10 +270,7 @@ mod tests {
         for before in inputs {
             let mut payload = Vec::new();
             push_payload(&before, &mut payload);
-            let Ok(after) = input(kind(&before).0, &mut ByteReader::new(&payload)) else {
-                panic!("{before:?} is lost")
-            };
-            assert_eq!(format!("{before:?}"), format!("{after:?}"));
+            assert_eq!(input(kind(&before).0, &mut ByteReader::new(&payload)).ok(), Some(before));
         }
     }
 }

@@ -10,9 +10,8 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4, UdpSocket};
 use winstorm_base::Prefix;
 use winstorm_browser::wire::browse::{BrowseFrame, peek_frame, to_netbios_name};
-use winstorm_browser::wire::datagram;
 use winstorm_browser::wire::datagram::{
-    DataSection, DatagramBody, DatagramFlags, DatagramKind, DatagramPacket,
+    self, DataSection, DatagramBody, DatagramFlags, DatagramKind, DatagramPacket,
 };
 use winstorm_browser::wire::mailslot::{BROWSE, MailslotStyle, MailslotWrite};
 use winstorm_wire::name_service::{NamePacket, NodeType, Rcode, TYPE_NB, TYPE_NBSTAT, compose};
@@ -28,27 +27,29 @@ const TRIES: u8 = 2;
 /// their status. The remaining rounds allow for retries.
 const ROUNDS_MAX: usize = 8;
 /// Maximum number of queries. Follow-up queries beyond the limit are not sent.
-const QUESTIONS_MAX: usize = 1 << 16;
+const QUERIES_MAX: usize = 1 << 16;
 /// Receive buffer size, enough for all hosts of a large subnet to respond at once. The kernel may
 /// grant less.
 const RECEIVE_BUFFER_BYTES: usize = 4 << 20;
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum DiscoveryQuery {
+enum Query {
+    /// A name query.
     Holders(NetbiosName),
+    /// A node status request.
     Status,
     /// A request for the backup list of the master browser that holds this `<1D>` name.
     Backups(NetbiosName),
 }
 
 pub(super) struct HostDiscovery<'a> {
-    order: &'a SurveyOptions,
+    options: &'a SurveyOptions,
     broadcasts: Vec<Ipv4Addr>,
     socket: UdpSocket,
     id: u16,
     wins_responded: bool,
     /// The remaining attempts for each query and destination.
-    questions: BTreeMap<(DiscoveryQuery, Ipv4Addr), u8>,
+    queries: BTreeMap<(Query, Ipv4Addr), u8>,
     hosts: BTreeMap<Ipv4Addr, SurveyedHost>,
     /// The browser names in each master's backup list.
     backups: BTreeMap<Ipv4Addr, BTreeSet<NetbiosName>>,
@@ -58,7 +59,7 @@ impl<'a> HostDiscovery<'a> {
     /// Creates a discovery that queries the `broadcasts` addresses and every host address in
     /// `swept`.
     pub(super) fn new(
-        order: &'a SurveyOptions,
+        options: &'a SurveyOptions,
         broadcasts: Vec<Ipv4Addr>,
         swept: &[Prefix],
     ) -> io::Result<HostDiscovery<'a>> {
@@ -68,19 +69,9 @@ impl<'a> HostDiscovery<'a> {
         let each = |it: &'_ Prefix| {
             Vec::from_iter((it.network()..=it.broadcast()).filter(|&ip| it.has_host(ip)))
         };
-        let questions =
-            swept.iter().flat_map(each).map(|ip| ((DiscoveryQuery::Status, ip), TRIES)).collect();
-        let (id, (hosts, backups)) = (time_of_day().0 as u16, Default::default());
-        Ok(HostDiscovery {
-            order,
-            broadcasts,
-            socket,
-            id,
-            wins_responded: false,
-            questions,
-            hosts,
-            backups,
-        })
+        let queries = swept.iter().flat_map(each).map(|ip| ((Query::Status, ip), TRIES)).collect();
+        let (id, (wins_responded, hosts, backups)) = (time_of_day().0 as u16, Default::default());
+        Ok(Self { options, broadcasts, socket, id, wins_responded, queries, hosts, backups })
     }
 
     /// Runs the discovery. Returns the responding hosts in address order, and whether the WINS
@@ -91,14 +82,14 @@ impl<'a> HostDiscovery<'a> {
         self.ask_subnets(NetbiosName::ANY);
         self.ask_subnets(NetbiosName::MSBROWSE);
         self.ask_about(to_netbios_name(b"WORKGROUP", Suffix::WORKSTATION));
-        self.order.workgroups.iter().for_each(|&workgroup| self.ask_about(workgroup));
+        self.options.workgroups.iter().for_each(|&workgroup| self.ask_about(workgroup));
         for _ in 0..ROUNDS_MAX {
-            let open = self.questions.iter().filter(|(_, left)| **left > 0);
+            let open = self.queries.iter().filter(|(_, left)| **left > 0);
             // Treat a host to which sending fails as one that does not respond.
-            if open.filter(|((inquiry, to), _)| self.send(*inquiry, *to).is_ok()).count() == 0 {
+            if open.filter(|((query, to), _)| self.send(*query, *to).is_ok()).count() == 0 {
                 break;
             }
-            self.questions.values_mut().for_each(|left| *left = left.saturating_sub(1));
+            self.queries.values_mut().for_each(|left| *left = left.saturating_sub(1));
             self.listen()?;
         }
         for host in self.hosts.values_mut() {
@@ -107,39 +98,35 @@ impl<'a> HostDiscovery<'a> {
         Ok((self.hosts.into_values().collect(), self.wins_responded))
     }
 
-    fn add_query(&mut self, inquiry: DiscoveryQuery, to: Ipv4Addr) {
-        if self.questions.len() < QUESTIONS_MAX {
-            self.questions.entry((inquiry, to)).or_insert(TRIES);
+    fn add_query(&mut self, query: Query, to: Ipv4Addr) {
+        if self.queries.len() < QUERIES_MAX {
+            self.queries.entry((query, to)).or_insert(TRIES);
         }
     }
 
     fn ask_subnets(&mut self, name: NetbiosName) {
-        self.broadcasts
-            .clone()
-            .into_iter()
-            .for_each(|to| self.add_query(DiscoveryQuery::Holders(name), to));
+        for to in self.broadcasts.clone() {
+            self.add_query(Query::Holders(name), to);
+        }
     }
 
     fn ask_about(&mut self, workgroup: NetbiosName) {
         self.ask_subnets(workgroup);
-        if let Some(wins) = self.order.wins {
-            self.add_query(
-                DiscoveryQuery::Holders(workgroup.with_suffix(Suffix::DOMAIN_MASTER)),
-                wins,
-            );
+        if let Some(wins) = self.options.wins {
+            self.add_query(Query::Holders(workgroup.with_suffix(Suffix::DOMAIN_MASTER)), wins);
         }
     }
 
-    fn send(&self, inquiry: DiscoveryQuery, to: Ipv4Addr) -> io::Result<usize> {
-        let (id, scope, bytes) = (self.id, &self.order.scope, &mut Vec::new());
-        match inquiry {
-            DiscoveryQuery::Holders(name) => {
+    fn send(&self, query: Query, to: Ipv4Addr) -> io::Result<usize> {
+        let (id, scope, bytes) = (self.id, &self.options.scope, &mut Vec::new());
+        match query {
+            Query::Holders(name) => {
                 compose::query(id, &name, scope, self.broadcasts.contains(&to), bytes)
             }
-            DiscoveryQuery::Status => {
+            Query::Status => {
                 compose::node_status_request(id, &NetbiosName::ANY, scope, false, bytes)
             }
-            DiscoveryQuery::Backups(master) => return self.ask_for_backups(master, to),
+            Query::Backups(master) => return self.ask_for_backups(master, to),
         }
         self.socket.send_to(bytes, (to, name_service::PORT))
     }
@@ -154,27 +141,17 @@ impl<'a> HostDiscovery<'a> {
         let [frame, data, bytes] = &mut <[Vec<u8>; 3]>::default();
         BrowseFrame::GetBackupListRequest { count: 16, token: self.id.into() }.encode(frame);
         MailslotWrite::new(MailslotStyle::NtBrowser, BROWSE, frame).encode(data);
-        let scoped = |name| (name, self.order.scope.clone());
+        let scoped = |name| (name, self.options.scope.clone());
         let section = DataSection { from: scoped(SURVEY_CLIENT_NAME), to: scoped(master), data };
-        let body = DatagramBody::Whole {
-            kind: DatagramKind::Unique,
-            length_counts_header: false,
-            section,
-        };
-        DatagramPacket {
-            flags: DatagramFlags::for_node_type(NodeType::B),
-            id: self.id,
-            source,
-            body,
-            trailing: &[],
-        }
-        .encode(bytes);
+        let (kind, flags) = (DatagramKind::Unique, DatagramFlags::for_node_type(NodeType::B));
+        let body = DatagramBody::Whole { kind, length_counts_header: false, section };
+        DatagramPacket { flags, id: self.id, source, body, trailing: &[] }.encode(bytes);
         self.socket.send_to(bytes, (to, datagram::PORT))
     }
 
     fn listen(&mut self) -> io::Result<()> {
         let (mut clock, mut buffer) = (RealClock::start(), [0; 1 << 16]);
-        let end = clock.now().time + self.order.timeout;
+        let end = clock.now().time + self.options.timeout;
         while let Some(left) = Some(end.since(clock.now().time)).filter(|left| !left.is_zero()) {
             self.socket.set_read_timeout(Some(duration(left)))?;
             if let Ok((len, SocketAddr::V4(from))) = self.socket.recv_from(&mut buffer) {
@@ -194,11 +171,9 @@ impl<'a> HostDiscovery<'a> {
             return None;
         };
         let master = self.hosts.get(&from)?.workgroup.with_suffix(Suffix::LOCAL_MASTER);
-        *self.questions.get_mut(&(DiscoveryQuery::Backups(master), from))? = 0;
-        self.backups.insert(
-            from,
-            names.iter().map(|name| to_netbios_name(name, Suffix::WORKSTATION)).collect(),
-        );
+        *self.queries.get_mut(&(Query::Backups(master), from))? = 0;
+        let names = names.iter().map(|name| to_netbios_name(name, Suffix::WORKSTATION));
+        self.backups.insert(from, names.collect());
         Some(())
     }
 
@@ -206,24 +181,22 @@ impl<'a> HostDiscovery<'a> {
     fn handle_name_response(&mut self, from: Ipv4Addr, bytes: &[u8]) -> Option<()> {
         let packet = NamePacket::decode(bytes).ok()?;
         let is_of_wins =
-            Some(from) == self.order.wins && packet.name()?.0.suffix() == Suffix::DOMAIN_MASTER;
+            Some(from) == self.options.wins && packet.name()?.0.suffix() == Suffix::DOMAIN_MASTER;
         self.wins_responded |= is_of_wins;
         let record =
             packet.answer.filter(|_| packet.id == self.id && packet.flags.rcode() == Rcode::Ok)?;
         match record.rr_type {
             TYPE_NB if is_of_wins => {
-                self.add_query(DiscoveryQuery::Status, record.entries().next()?.address)
+                self.add_query(Query::Status, record.entries().next()?.address)
             }
-            TYPE_NB => self.add_query(DiscoveryQuery::Status, from),
+            TYPE_NB => self.add_query(Query::Status, from),
             TYPE_NBSTAT => {
-                *self.questions.get_mut(&(DiscoveryQuery::Status, from))? = 0;
+                *self.queries.get_mut(&(Query::Status, from))? = 0;
                 let host = SurveyedHost::new(from, record.node_status()?.names())?;
                 self.ask_about(host.workgroup);
                 if host.is_master {
-                    self.add_query(
-                        DiscoveryQuery::Backups(host.workgroup.with_suffix(Suffix::LOCAL_MASTER)),
-                        from,
-                    );
+                    let master = host.workgroup.with_suffix(Suffix::LOCAL_MASTER);
+                    self.add_query(Query::Backups(master), from);
                 }
                 self.hosts.insert(from, host);
             }

@@ -36,8 +36,8 @@ impl ListSource for NoLists {
 }
 
 /// Fetches the lists of the browsers that have not been queried yet.
-pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], order: &SurveyOptions) -> io::Result<()> {
-    let timeout = SimDuration(order.timeout.0.saturating_mul(FETCH_ROUNDS));
+pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], options: &SurveyOptions) -> io::Result<()> {
+    let timeout = SimDuration(options.timeout.0.saturating_mul(FETCH_ROUNDS));
     let profile = SessionProfile {
         smb1: true,
         anonymous: true,
@@ -47,17 +47,16 @@ pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], order: &SurveyOptions) -> 
     };
     let (mut sessions, mut out) =
         (ListSessions::new(profile, SURVEY_CLIENT_NAME), Outbox::default());
-    sessions.scope = order.scope.clone();
+    sessions.scope = options.scope.clone();
     let (mut poll, mut events, mut clock) =
         (Poll::new()?, Events::with_capacity(256), RealClock::start());
     let mut streams = StreamTable::new(poll.registry().try_clone()?, 0);
     let (mut now, mut open) = (clock.now().time, 0);
     let end = now + timeout;
-    for (request, host) in
-        (0..).zip(&mut *hosts).filter(|(_, it)| it.is_browser() && it.lists.is_none())
-    {
+    let due = (0..).zip(&mut *hosts).filter(|(_, it)| it.is_browser() && it.lists.is_none());
+    for (request, host) in due {
         host.lists = Some(Err(FetchFailure::TimedOut));
-        sessions.fetch(order_for(request, host), now, &mut out);
+        sessions.fetch(fetch_request(request, host), now, &mut out);
         open += 1;
     }
     while open > 0 && now < end {
@@ -81,7 +80,7 @@ pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], order: &SurveyOptions) -> 
                 SessionOutput::Close { stream } => streams.close(StreamId(stream), now),
                 SessionOutput::Fetched { request, lists } => {
                     hosts[request as usize].lists =
-                        Some(lists.map(|lists| BrowserLists::new(&lists, order.code_page)));
+                        Some(lists.map(|lists| BrowserLists::new(&lists, options.code_page)));
                     open -= 1;
                 }
             }
@@ -91,14 +90,9 @@ pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], order: &SurveyOptions) -> 
     Ok(())
 }
 
-fn order_for(request: u32, host: &SurveyedHost) -> FetchRequest {
+fn fetch_request(request: u32, host: &SurveyedHost) -> FetchRequest {
     let question = |types| ListQuestion { types, domain: Some(host.workgroup) };
     let questions = [ServerType::ALL, ServerType::DOMAIN_ENUM].map(question).into();
-    FetchRequest {
-        request,
-        adapter: 0,
-        server: host.name.with_suffix(Suffix::SERVER),
-        address: host.address,
-        questions,
-    }
+    let server = host.name.with_suffix(Suffix::SERVER);
+    FetchRequest { request, adapter: 0, server, address: host.address, questions }
 }

@@ -70,7 +70,7 @@ pub(super) struct SurveyedHost {
 pub(super) struct BrowserLists {
     servers: BTreeMap<NetbiosName, (ServerType, String)>,
     workgroups: Vec<String>,
-    is_cut: bool,
+    is_truncated: bool,
 }
 
 impl BrowserLists {
@@ -79,14 +79,12 @@ impl BrowserLists {
         let entries = |place| lists.get(place).into_iter().flat_map(FetchedList::iter);
         let name = |text| to_netbios_name(text, Suffix::WORKSTATION);
         let letter = |&byte: &u8| page.decode(byte).filter(|c| !c.is_control()).unwrap_or('?');
+        let servers = entries(0usize)
+            .map(|it| (name(it.name), (it.server_type, it.comment.iter().map(letter).collect())));
         BrowserLists {
-            servers: entries(0usize)
-                .map(|it| {
-                    (name(it.name), (it.server_type, it.comment.iter().map(letter).collect()))
-                })
-                .collect(),
+            servers: servers.collect(),
             workgroups: entries(1).map(|it| name(it.name).text_in(page)).collect(),
-            is_cut: lists.iter().any(|list| list.is_truncated),
+            is_truncated: lists.iter().any(|list| list.is_truncated),
         }
     }
 }
@@ -98,13 +96,12 @@ impl SurveyedHost {
         address: Ipv4Addr,
         names: impl Iterator<Item = NodeStatusName>,
     ) -> Option<SurveyedHost> {
-        let held = Vec::from_iter(
-            names.filter(|it| !it.flags.is_conflict() && !it.flags.is_deregistering()),
-        );
+        let held = names.filter(|it| !it.flags.is_conflict() && !it.flags.is_deregistering());
+        let held = Vec::from_iter(held);
         let find = |suffix, is_group| {
             let found = held
                 .iter()
-                .find(|it| (it.name.suffix(), it.flags.is_group()) == (suffix, is_group));
+                .find(|it| it.name.suffix() == suffix && it.flags.is_group() == is_group);
             found.map(|it| it.name.with_suffix(Suffix::WORKSTATION))
         };
         let (server, master) = (find(Suffix::SERVER, false), find(Suffix::LOCAL_MASTER, false));
@@ -143,7 +140,7 @@ impl SurveyedHost {
             },
             servers: self
                 .fetched_lists()
-                .map(|lists| lists.servers.keys().map(NetbiosName::text).collect()),
+                .map(|lists| lists.servers.keys().map(|it| it.text_in(page)).collect()),
             workgroups: self.fetched_lists().map(|lists| lists.workgroups.clone()),
         }
     }
@@ -165,18 +162,15 @@ pub(super) fn workgroups(
     let workgroup = |name: NetbiosName| {
         let mut members = Vec::from_iter(hosts.iter().filter(|host| host.workgroup == name));
         members.sort_by_key(|host| (!host.is_domain_master, !host.is_master));
-        let mut problems = Vec::from_iter(
-            subnets.iter().filter_map(|&on| master_count_problem(&members, on, page)),
-        );
+        let counts = subnets.iter().filter_map(|&on| master_count_problem(&members, on, page));
+        let mut problems = Vec::from_iter(counts);
         let servers = servers(page, &members, subnets, &mut problems);
         let browsers =
             members.iter().filter(|host| host.is_browser()).map(|host| host.as_browser(page));
         Workgroup { name: name.text_in(page), browsers: browsers.collect(), servers, problems }
     };
-    BTreeSet::from_iter(hosts.iter().map(|host| host.workgroup))
-        .into_iter()
-        .map(workgroup)
-        .collect()
+    let names = BTreeSet::from_iter(hosts.iter().map(|host| host.workgroup));
+    names.into_iter().map(workgroup).collect()
 }
 
 fn master_count_problem(
@@ -185,16 +179,12 @@ fn master_count_problem(
     page: CodePage,
 ) -> Option<String> {
     let there = || members.iter().filter(|host| subnet.contains(host.address));
-    let masters = BTreeSet::from_iter(
-        there().filter(|host| host.is_master).map(|host| host.name.text_in(page)),
-    );
+    let masters = there().filter(|host| host.is_master).map(|host| host.name.text_in(page));
+    let masters = Vec::from_iter(BTreeSet::from_iter(masters));
     match masters.len() {
         0 => there().next().map(|_| format!("nobody is master browser on {subnet}")),
         1 => None,
-        count => Some(format!(
-            "{subnet} has {count} master browsers: {}",
-            Vec::from_iter(masters).join(", ")
-        )),
+        count => Some(format!("{subnet} has {count} master browsers: {}", masters.join(", "))),
     }
 }
 
@@ -236,14 +226,16 @@ fn servers(
             near().filter(|it| it.is_master).flat_map(|it| it.listed()).map(|(name, _)| *name);
         let due = near().filter(|it| it.is_server).map(|it| it.name).chain(known);
         let missing = BTreeSet::from_iter(due.filter(|name| !lists.servers.contains_key(name)));
-        missing
-            .iter()
-            .for_each(|name| all.entry(*name).or_default().missing_from.push(browser.clone()));
-        problems
-            .extend(lists.is_cut.then(|| format!("{browser} hands out only a part of its list")));
-        let names = Vec::from_iter(missing.iter().map(NetbiosName::text)).join(", ");
-        problems
-            .extend((!missing.is_empty()).then(|| format!("the list of {browser} lacks {names}")));
+        for name in &missing {
+            all.entry(*name).or_default().missing_from.push(browser.clone());
+        }
+        if lists.is_truncated {
+            problems.push(format!("{browser} hands out only a part of its list"));
+        }
+        if !missing.is_empty() {
+            let names = Vec::from_iter(missing.iter().map(|it| it.text_in(page))).join(", ");
+            problems.push(format!("the list of {browser} lacks {names}"));
+        }
     }
     all.into_iter()
         .map(|(name, server)| SurveyedServer { name: name.text_in(page), ..server })
@@ -285,6 +277,16 @@ mod tests {
         assert_eq!(problems(&[host(b'A', 2, None)]), ["nobody is master browser on 10.0.2.0/24"]);
         let two = [host(b'A', 1, Some("AB")), host(b'B', 1, Some("AB"))];
         assert_eq!(problems(&two), ["10.0.1.0/24 has 2 master browsers: A, B"]);
+    }
+
+    #[test]
+    fn names_are_shown_in_the_code_page() {
+        let mut hosts = [host(b'A', 1, Some("A")), host(0x8E, 1, None)];
+        assert_eq!(problems(&hosts), ["the list of A lacks Ä"]);
+        let name = hosts[1].name;
+        let servers = [(name, Default::default())].into();
+        hosts[0].lists = Some(Ok(BrowserLists { servers, ..BrowserLists::default() }));
+        assert_eq!(hosts[0].as_browser(CodePage::DEFAULT).servers, Some(vec!["Ä".into()]));
     }
 
     #[test]

@@ -60,21 +60,21 @@ pub struct Survey {
 ///
 /// Returns an error if there is no subnet to query, a remote subnet is too large, or a socket
 /// operation fails.
-pub fn survey(order: &SurveyOptions) -> Result<Survey, ClientError> {
+pub fn survey(options: &SurveyOptions) -> Result<Survey, ClientError> {
     let failed =
         |error: io::Error| ClientError::Failed(format!("the network cannot be asked: {error}"));
     let own =
         Vec::from_iter(local_subnets().map_err(failed)?.into_iter().map(|(_, subnet)| subnet));
-    let mut subnets = if order.subnets.is_empty() { own.clone() } else { order.subnets.clone() };
+    let mut subnets =
+        if options.subnets.is_empty() { own.clone() } else { options.subnets.clone() };
     subnets.sort_by_key(|subnet| (subnet.network(), subnet.bits()));
     subnets.dedup_by(|later, first| later.overlaps(*first));
     if subnets.is_empty() {
-        return Err(ClientError::Local(
-            "this machine is on no subnet with broadcasts: name one with --subnet".into(),
-        ));
+        let message = "this machine is on no subnet with broadcasts: name one with --subnet";
+        return Err(ClientError::Local(message.into()));
     }
     let (small, large): (Vec<Prefix>, _) =
-        order.subnets.iter().partition(|it| it.bits() >= SWEEP_BITS_MIN);
+        options.subnets.iter().partition(|it| it.bits() >= SWEEP_BITS_MIN);
     if let Some(far) = large.iter().find(|subnet| !own.contains(subnet)) {
         return Err(ClientError::Local(format!(
             "{far} is no subnet of this machine, and too large to ask address by address: name \
@@ -83,19 +83,22 @@ pub fn survey(order: &SurveyOptions) -> Result<Survey, ClientError> {
     }
     let near =
         subnets.iter().filter(|subnet| own.contains(subnet)).map(|subnet| subnet.broadcast());
-    let canvass = HostDiscovery::new(order, near.collect(), &small).map_err(failed)?;
-    let (mut hosts, has_heard_wins) = canvass.hosts().map_err(failed)?;
-    let silent = order.subnets.iter().filter(|on| hosts.iter().all(|it| !on.contains(it.address)));
+    let discovery = HostDiscovery::new(options, near.collect(), &small).map_err(failed)?;
+    let (mut hosts, wins_responded) = discovery.hosts().map_err(failed)?;
+    let silent =
+        options.subnets.iter().filter(|on| hosts.iter().all(|it| !on.contains(it.address)));
     let silent = silent.map(|on| format!("nobody answered on {on}: check routes and UDP port 137"));
-    let wins = order.wins.filter(|_| !has_heard_wins);
+    let wins = options.wins.filter(|_| !wins_responded);
     let problems =
         silent.chain(wins.map(|at| format!("WINS server {at} did not answer"))).collect();
-    hosts.retain(|host| order.workgroups.is_empty() || order.workgroups.contains(&host.workgroup));
-    fetch::fetch_lists(&mut hosts, order).map_err(failed)?;
+    hosts.retain(|host| {
+        options.workgroups.is_empty() || options.workgroups.contains(&host.workgroup)
+    });
+    fetch::fetch_lists(&mut hosts, options).map_err(failed)?;
     // A master's browse list reveals further backup browsers, if its backup list omitted them or
     // was sent to port 138.
     findings::mark_backups(&mut hosts);
-    fetch::fetch_lists(&mut hosts, order).map_err(failed)?;
-    let workgroups = findings::workgroups(&hosts, &subnets, order.code_page);
+    fetch::fetch_lists(&mut hosts, options).map_err(failed)?;
+    let workgroups = findings::workgroups(&hosts, &subnets, options.code_page);
     Ok(Survey { subnets, workgroups, problems })
 }

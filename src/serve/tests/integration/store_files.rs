@@ -3,6 +3,7 @@
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use tempfile::TempDir;
 use winstorm_base::{Outbox, WallTime};
 use winstorm_netbios::wins::{
     Member, Members, NameKind, NameRecord, Origin, Owner, RecordState, SalvageReport, StoreError,
@@ -65,16 +66,18 @@ fn count(store: &WinsStore) -> usize {
     store.load().unwrap().records.len()
 }
 
-/// Creates a closed database of 500 records and a backup of its first 300. Returns both paths.
-fn create_store_and_backup(folder: &Path) -> (PathBuf, PathBuf) {
-    let (path, backup) = (folder.join("wins.db"), folder.join("wins.bak"));
+/// Creates a closed database of 500 records and a backup of its first 300. Returns the
+/// temporary directory and both paths.
+fn create_store_and_backup() -> (TempDir, PathBuf, PathBuf) {
+    let folder = tempfile::tempdir().unwrap();
+    let (path, backup) = (folder.path().join("wins.db"), folder.path().join("wins.bak"));
     let mut store = open(&path).unwrap();
     fill(&mut store, 0..300);
     let begun = store.begin_backup().unwrap();
     fill(&mut store, 300..500);
     assert_eq!(begun.write(StoreFile::create_new(&backup).unwrap()).unwrap(), 300);
     store.close().unwrap();
-    (path, backup)
+    (folder, path, backup)
 }
 
 fn damage(path: &Path) -> Vec<u8> {
@@ -119,8 +122,7 @@ fn after_an_orderly_stop_the_file_is_complete_and_after_a_kill_the_journal_is_re
 
 #[test]
 fn a_damaged_store_is_refused_untouched_and_salvaged_beside_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let (path, _) = create_store_and_backup(folder.path());
+    let (folder, path, _) = create_store_and_backup();
     let bytes = damage(&path);
     assert!(matches!(open(&path), Err(StoreError::Damaged(_))));
     let beside = folder.path().join("salvaged.db");
@@ -133,8 +135,7 @@ fn a_damaged_store_is_refused_untouched_and_salvaged_beside_it() {
 
 #[test]
 fn a_damaged_store_is_replaced_by_its_backup_and_the_counter_jumps() {
-    let folder = tempfile::tempdir().unwrap();
-    let (path, backup) = create_store_and_backup(folder.path());
+    let (folder, path, backup) = create_store_and_backup();
     let bytes = damage(&path);
     let (records, kept) = restore(&path, &backup, &options()).unwrap();
     let store = open(&path).unwrap();
@@ -151,8 +152,7 @@ fn a_damaged_store_is_replaced_by_its_backup_and_the_counter_jumps() {
 
 #[test]
 fn a_backup_takes_nothing_from_a_whole_journal() {
-    let folder = tempfile::tempdir().unwrap();
-    let (path, backup) = create_store_and_backup(folder.path());
+    let (_folder, path, backup) = create_store_and_backup();
     let mut store = open(&path).unwrap();
     fill(&mut store, 500..600);
     // Emulate a kill: the last hundred records are only in the journal, and not in the backup.
@@ -171,19 +171,15 @@ fn a_backup_takes_nothing_from_a_whole_journal() {
     assert!(second != kept && kept.exists() && second.exists());
     // An invalid backup leaves everything unchanged.
     let bytes = damage(&path);
-    fs::write(
-        &backup,
-        "some text that is longer than a header, or else it would be no test ".repeat(99),
-    )
-    .unwrap();
+    let text = "some text that is longer than a header, or else it would be no test ";
+    fs::write(&backup, text.repeat(99)).unwrap();
     assert!(matches!(restore(&path, &backup, &options()), Err(StoreError::Foreign)));
     assert_eq!(fs::read(&path).unwrap(), bytes);
 }
 
 #[test]
 fn losses_are_reported_only_where_they_are_known() {
-    let folder = tempfile::tempdir().unwrap();
-    let (path, _) = create_store_and_backup(folder.path());
+    let (folder, path, _) = create_store_and_backup();
     drop(open(&path).unwrap());
     fs::remove_file(journal_path(&path)).unwrap();
     let salvaged = rescue(&path, &folder.path().join("without-journal.db"));
@@ -197,8 +193,7 @@ fn losses_are_reported_only_where_they_are_known() {
 
 #[test]
 fn foreign_truncated_and_borrowed_files_are_refused_untouched() {
-    let folder = tempfile::tempdir().unwrap();
-    let (path, _) = create_store_and_backup(folder.path());
+    let (_folder, path, _) = create_store_and_backup();
     let whole = fs::read(&path).unwrap();
     for (bytes, what) in [
         (b"[subnet]\n".repeat(2000), "no WINS database"),
