@@ -38,8 +38,8 @@ pub(super) fn name_socket(at: SocketAddrV4) -> Result<UdpSocket, String> {
     udp(at, true).map_err(|error| explain("UDP port", at, hint, "--name-port", error))
 }
 
-/// Opens a non-blocking UDP socket. If `exclusive` is set, fails when another socket is bound to the
-/// same address and port.
+/// Opens a non-blocking UDP socket. If `exclusive` is set, fails when another socket is bound to
+/// the same address and port.
 pub(super) fn udp(at: SocketAddrV4, exclusive: bool) -> io::Result<UdpSocket> {
     let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
     // Ignore failures: smaller buffers only mean that more of a storm is dropped.

@@ -59,8 +59,8 @@ impl SubnetPort {
         }
     }
 
-    /// Calls `handle` with the sender, the broadcast flag and the payload of each received datagram,
-    /// except this host's own broadcasts. Returns `true` if more datagrams may be waiting.
+    /// Calls `handle` with the sender, the broadcast flag and the payload of each datagram, except
+    /// this host's own broadcasts. Returns `true` if more datagrams may be waiting.
     pub(super) fn receive(&self, mut handle: impl FnMut(SocketAddrV4, bool, &[u8])) -> bool {
         let (mut buffer, mut has_more) = ([0; DATAGRAM_MAX], false);
         for (socket, broadcast) in [(&self.unicast, false), (&self.broadcast, true)] {

@@ -134,7 +134,7 @@ impl Recording {
         (self.cursor.inputs, self.cursor.time)
     }
 
-    /// Returns whether the unread bytes end with a trailer, in which case the file is not truncated.
+    /// Returns whether the unread bytes end with a trailer, so that the file is not truncated.
     ///
     /// The trailer's checksum depends on all entries before it, so the trailer is recognized by its
     /// first byte and by a number of inputs that the unread bytes could hold.

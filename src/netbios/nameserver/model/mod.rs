@@ -183,16 +183,14 @@ impl NetbiosNameService {
         }
     }
 
-    /// Returns the manually configured name servers `configured`. If `configured` is empty, returns the name
-    /// servers from the DHCP lease.
+    /// Returns the manually `configured` name servers or, if there are none, those of the lease.
     fn servers(&self, configured: &Arc<[Ipv4Addr]>) -> Arc<[Ipv4Addr]> {
         let lease = self.lease.as_ref().filter(|_| configured.is_empty());
         lease.map_or(configured, |lease| &lease.name_servers).clone()
     }
 
     /// Returns the NetBT configuration that results from applying the DHCP lease's node type and
-    /// scope to `configured`. A node type or scope that is configured on the host takes precedence over
-    /// the lease.
+    /// scope to `configured`. A node type or scope that is set on the host takes precedence.
     fn config(&self, configured: Arc<NbtConfig>, cx: &mut HostContext<'_>) -> Arc<NbtConfig> {
         let Some(LeaseOptions { node_type, scope, .. }) = self.lease.as_deref() else {
             return configured;

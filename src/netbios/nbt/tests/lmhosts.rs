@@ -119,7 +119,7 @@ proptest! {
         rig.input(NbtInput::Resolve { request: 1, name: name("FILES") });
         rig.run(at(stops_at));
         rig.input(NbtInput::ShutDown);
-        let ends = rig.outputs.iter().filter(|output| matches!(output.1, NbtOutput::Resolved { .. }));
+        let ends = rig.outputs.iter().filter(|it| matches!(it.1, NbtOutput::Resolved { .. }));
         prop_assert_eq!((ends.count(), rig.client.next_deadline()), (1, None));
     }
 }
