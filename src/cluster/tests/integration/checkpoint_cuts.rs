@@ -14,22 +14,13 @@ use std::collections::BTreeMap;
 /// replaces the old file with a new one.
 const SCENARIO: &str = include_str!("data/checkpoint_cuts_scenario.toml");
 
-/// The power cuts to test, as `(time, previous value, seed multiplier)`.
+/// The power cuts to test, as `(time, seeds)`.
 ///
-/// The test changes the registry values from 1 to 2, and two seconds later to 3. The time is in
-/// milliseconds after the first change. The previous value is the one saved before the change that
-/// the cut affects. Some cuts are run with more seeds, because the seed determines which writes are
-/// torn and most runs tear none.
-const CUTS: [(u32, u32, u64); 8] = [
-    (490, 1, 1),
-    (506, 1, 10),
-    (515, 1, 4),
-    (540, 1, 1),
-    (2490, 2, 1),
-    (2506, 2, 10),
-    (2515, 2, 4),
-    (2540, 2, 1),
-];
+/// The time is in milliseconds after the registry values change from 1 to 2. They change to 3 at
+/// 2,000 ms. Cuts during a write get more seeds, because the seed determines which writes are torn
+/// and most runs tear none.
+const CUTS: [(u32, u64); 8] =
+    [(490, 1), (506, 10), (515, 4), (540, 1), (2490, 1), (2506, 10), (2515, 4), (2540, 1)];
 
 /// Returns the text of the test scenario. The power is cut `at` milliseconds after the 6-minute
 /// mark, which is when the registry values change to 2.
@@ -71,15 +62,16 @@ data = {number}
     text
 }
 
-/// Runs the scenario for every power cut in `CUTS`, and counts how often each outcome occurs.
+/// Runs the scenario for every power cut in `cuts`, and counts how often each outcome occurs.
 ///
 /// An outcome is a tuple. The first two fields are the restored values `A` and `Z`, each minus its
 /// value in the preceding state. The third is `true` if a violation was reported.
-fn sweep(host: &str, cluster: &str, times: u64) -> BTreeMap<(u32, u32, bool), u32> {
+fn sweep(host: &str, cluster: &str, cuts: &[(u32, u64)]) -> BTreeMap<(u32, u32, bool), u32> {
     let mut seen = BTreeMap::new();
-    for (at, before, seeds) in CUTS {
+    for &(at, seeds) in cuts {
+        let before = if at < 2000 { 1 } else { 2 };
         let text = scenario_text(host, cluster, at);
-        for seed in 1..=seeds * times {
+        for seed in 1..=seeds {
             let when = format!("{cluster}, {at} ms, seed {seed}");
             let result = run_seed(&text, seed);
             assert!(holds(&result, "the other node takes over"), "{when}");
@@ -90,6 +82,7 @@ fn sweep(host: &str, cluster: &str, times: u64) -> BTreeMap<(u32, u32, bool), u3
             };
             let broken = !holds(&result, "nothing is broken");
             let what = (number("A") - before, number("Z") - before, broken);
+
             *seen.entry(what).or_default() += 1;
         }
     }
@@ -99,7 +92,7 @@ fn sweep(host: &str, cluster: &str, times: u64) -> BTreeMap<(u32, u32, bool), u3
 #[test]
 fn a_power_cut_at_any_save_restores_the_old_state_or_the_new() {
     for (host, cluster) in [("w2k", "w2k-sp4"), ("w2k3", "w2k3-sp0")] {
-        let seen = sweep(host, cluster, 1);
+        let seen = sweep(host, cluster, &CUTS);
         let kinds: Vec<_> = seen.keys().copied().collect();
         assert_eq!(kinds, [(0, 0, false), (1, 1, false)], "{cluster}: {seen:?}");
         assert!(seen.values().all(|times| *times >= 5), "{cluster}: {seen:?}");
@@ -107,10 +100,14 @@ fn a_power_cut_at_any_save_restores_the_old_state_or_the_new() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_power_cut_on_nt40_restores_a_mixture_and_the_violation_is_explained() {
-    // A mixture is rare, so use three times as many seeds.
-    let seen = sweep("nt40", "nt40-sp6", 3);
+    // A mixture is rare, so use three times as many seeds. An unoptimized build cuts the power only
+    // around the first save, with just enough seeds to see both mixtures.
+    let cuts: &[_] = match cfg!(debug_assertions) {
+        true => &[(490, 1), (506, 17), (540, 1)],
+        false => &CUTS.map(|(at, seeds)| (at, seeds * 3)),
+    };
+    let seen = sweep("nt40", "nt40-sp6", cuts);
     let kinds: Vec<_> = seen.keys().copied().collect();
     assert_eq!(kinds, [(0, 0, false), (0, 1, true), (1, 0, true), (1, 1, false)], "{seen:?}");
 }

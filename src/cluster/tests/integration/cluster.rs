@@ -1,22 +1,20 @@
 //! Integration tests of clusters in a world, from first boot to failover and failback.
 
 use crate::cluster_support::{
-    APP, APP_ADDRESS, APP_DISK, APP_GROUP, CLUSTER_GROUP, HandmadeWorld, config, config_with_wins,
-    large, wins,
+    APP, APP_ADDRESS, APP_DISK, APP_GROUP, CLUSTER_GROUP, Lab, config_with_wins, large, wins,
 };
 use winstorm_base::SimDuration;
 use winstorm_cluster::model::{ClusterProtocolEvent, ClusterWorld, ClusteredHost};
-use winstorm_cluster::{
-    ClusterObservation, ClusterProfile, Control, GroupId, NodeId, ResourceId, ResourceState,
-};
+use winstorm_cluster::{ClusterObservation, Control, GroupId, NodeId, ResourceId, ResourceState};
 use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
+use winstorm_netbios::nbt::NameState;
 use winstorm_sim::shared::{BusFault, MediaError, SharedBus, SharedDiskSpec, Signature};
 use winstorm_sim::{HostEventKind, HostId, StopKind};
 
 /// Returns the longest time for which a resource that had been online was not online.
-fn downtime(lab: &HandmadeWorld, resource: ResourceId) -> SimDuration {
+fn downtime(lab: &Lab, resource: ResourceId) -> SimDuration {
     let (mut down, mut longest) = (None, SimDuration::ZERO);
-    for host_event in lab.inner.world.events.iter() {
+    for host_event in lab.world.events.iter() {
         let Some(event) = host_event.kind.protocol_event() else { continue };
         match *event {
             ClusterProtocolEvent::ResourceRuns { resource: r, runs: false } if r == resource => {
@@ -36,28 +34,27 @@ fn downtime(lab: &HandmadeWorld, resource: ResourceId) -> SimDuration {
     longest
 }
 
-fn owners(lab: &HandmadeWorld) -> [Option<NodeId>; 2] {
+fn owners(lab: &Lab) -> [Option<NodeId>; 2] {
     [CLUSTER_GROUP, APP_GROUP].map(|group| lab.owner(group))
 }
 
 #[test]
 fn two_nodes_form_and_join_and_everything_comes_online() {
-    let lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 1);
+    let lab = Lab::two_nodes(1);
     assert_eq!(owners(&lab), [Some(NodeId(1)); 2], "{}", lab.history());
     assert!(lab.all_online());
     for host in 0..2 {
-        let service = lab.world().host(HostId(host)).cluster().expect("a node").service();
-        let service = service.expect("its service runs");
+        let service = lab.service(host);
         assert!(service.is_member() && service.members().len() == 2, "node {}", host + 1);
     }
-    let part = lab.world().host(HostId(0)).cluster().expect("a node");
-    assert!(part.has_address(APP_ADDRESS) && part.runs(APP));
+    let node = lab.world.host(HostId(0)).cluster().expect("a node");
+    assert!(node.has_address(APP_ADDRESS) && node.runs(APP));
 }
 
 // cluster rule: Q174070/generic-service
 #[test]
 fn a_move_takes_the_checkpointed_key_along() {
-    let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 2);
+    let mut lab = Lab::two_nodes(2);
     lab.run_for(35);
     let counted = lab.count(0).expect("it counts");
     lab.ask(0, Control::MoveGroup { group: APP_GROUP, to: Some(NodeId(2)) });
@@ -71,10 +68,10 @@ fn a_move_takes_the_checkpointed_key_along() {
 #[test]
 fn the_other_node_takes_over_within_half_a_minute() {
     for how in [StopKind::Crash, StopKind::PowerCut] {
-        let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 3);
+        let mut lab = Lab::two_nodes(3);
         lab.run_for(100);
         let counted = lab.count(0).expect("it counts");
-        lab.act(0, |world, kernel| world.kill(HostId(0), how, kernel));
+        lab.kill(0, how);
         lab.run_for(60);
         assert_eq!(owners(&lab), [Some(NodeId(2)); 2]);
         assert!(lab.all_online());
@@ -87,16 +84,12 @@ fn the_other_node_takes_over_within_half_a_minute() {
 
 #[test]
 fn a_node_comes_back_and_joins() {
-    let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 4);
-    lab.act(0, |world, kernel| world.kill(HostId(0), StopKind::Crash, kernel));
+    let mut lab = Lab::two_nodes(4);
+    lab.kill(0, StopKind::Crash);
     lab.run_for(60);
     lab.boot(0, SimDuration::from_secs(30));
     lab.run_for(120);
-    let members = |host| {
-        let part = lab.world().host(HostId(host)).cluster().expect("a node");
-        part.service().map_or(0, |service| service.members().len())
-    };
-    assert_eq!([members(0), members(1)], [2, 2]);
+    assert_eq!([0, 1].map(|host| lab.service(host).members().len()), [2, 2]);
     assert_eq!(owners(&lab), [Some(NodeId(2)); 2]);
     lab.act(1, |world, kernel| world.shut_down(HostId(1), kernel));
     lab.run_for(60);
@@ -107,8 +100,8 @@ fn a_node_comes_back_and_joins() {
 #[test]
 fn the_same_seed_gives_the_same_history() {
     let run = || {
-        let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 5);
-        lab.act(0, |world, kernel| world.kill(HostId(0), StopKind::PowerCut, kernel));
+        let mut lab = Lab::two_nodes(5);
+        lab.kill(0, StopKind::PowerCut);
         lab.run_for(60);
         (lab.kernel.digest(), lab.kernel.events_dispatched())
     };
@@ -118,63 +111,52 @@ fn the_same_seed_gives_the_same_history() {
 // cluster rule: Q174956/w2k-wins
 #[test]
 fn a_clustered_wins_knows_its_clients_after_a_failover() {
-    let config = config_with_wins(ClusterProfile::w2k(2));
-    let mut lab = HandmadeWorld::with_wins(config, 7, Some(wins())).started();
+    let mut lab = Lab::new(config_with_wins(), 7, Some(wins()));
     lab.run_for(120);
     assert!(lab.all_online(), "{}", lab.history());
-    let known = |lab: &HandmadeWorld, host| {
-        lab.world().host(HostId(host)).wins().map(|wins| wins.core().names.iter().count())
+    let known = |lab: &Lab, host| {
+        lab.world.host(HostId(host)).wins().map(|wins| wins.core().names.iter().count())
     };
     let before = known(&lab, 0).expect("WINS runs on node 1");
     assert!(before >= 4, "the client and the names of the cluster: {before}");
     assert_eq!(known(&lab, 1), None, "and nowhere else");
-    lab.act(0, |world, kernel| world.kill(HostId(0), StopKind::PowerCut, kernel));
+    lab.kill(0, StopKind::PowerCut);
     lab.run_for(60);
     assert!(lab.all_online(), "{}", lab.history());
     let after = known(&lab, 1).expect("WINS runs on node 2");
     assert!(after >= before, "{after} of {before} records are known");
-    let client = lab.world().host(HostId(2)).nbt().expect("a client");
-    let registered = |own: &winstorm_netbios::nbt::OwnedName| {
-        matches!(own.state, winstorm_netbios::nbt::NameState::Registered { .. })
-    };
-    assert!(client.owned_names().all(|own| registered(&own)));
+    let client = lab.world.host(HostId(2)).nbt().expect("a client");
+    assert!(client.owned_names().all(|own| matches!(own.state, NameState::Registered { .. })));
 }
 
 #[test]
 fn four_nodes_run_a_hundred_resources_for_two_hours() {
-    let mut lab = HandmadeWorld::up(large(25), 8);
+    let mut lab = Lab::new(large(25), 8, None);
     assert!(lab.all_online(), "{}", lab.history());
-    lab.inner.world.events.clear();
+    lab.world.events.clear();
     lab.run_for(2 * 3600);
     assert!(lab.all_online());
-    let failures = lab
-        .inner
-        .world
-        .events
-        .iter()
-        .filter(|h| matches!(h.kind.protocol_event(), Some(ClusterProtocolEvent::Down(_))));
-    assert_eq!(failures.count(), 0);
+    assert!(!lab.events(0).any(|event| matches!(event, ClusterProtocolEvent::Down(_))));
 }
 
 #[test]
 fn an_unknown_group_has_no_owner() {
-    let lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 6);
+    let lab = Lab::two_nodes(6);
     assert_eq!(lab.owner(GroupId(7)), None);
 }
 
 /// Returns the checkpoint files on the quorum disk.
-fn checkpoint_files(lab: &HandmadeWorld) -> Vec<String> {
-    let cluster = &lab.world().clusters()[0];
+fn checkpoint_files(lab: &Lab) -> Vec<String> {
+    let cluster = &lab.world.clusters()[0];
     let disk = cluster.spec().disks[0].signature;
-    let mut names = cluster.bus(lab.world()).file_names(disk, "");
+    let mut names = cluster.bus(&lab.world).file_names(disk, "");
     names.retain(|name| name.to_ascii_lowercase().ends_with(".cpt"));
     names
 }
 
 /// Returns the number of checkpoints in the cluster database of `host`.
-fn listed(lab: &HandmadeWorld, host: u32) -> usize {
-    let part = lab.world().host(HostId(host)).cluster().expect("a node");
-    part.service().expect("its service runs").database().all_checkpoints().len()
+fn listed(lab: &Lab, host: u32) -> usize {
+    lab.service(host).database().all_checkpoints().len()
 }
 
 /// Deleting a resource removes its checkpoint entries and files. The test is run once with the
@@ -184,29 +166,23 @@ fn listed(lab: &HandmadeWorld, host: u32) -> usize {
 #[test]
 fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
     for asked in 0..2 {
-        let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 9);
+        let mut lab = Lab::two_nodes(9);
         lab.run_for(30);
         lab.ask(asked, Control::MoveGroup { group: APP_GROUP, to: Some(NodeId(2)) });
         lab.run_for(60);
         assert_eq!(owners(&lab), [Some(NodeId(1)), Some(NodeId(2))]);
-        let file = {
-            let part = lab.world().host(HostId(0)).cluster().expect("a node");
-            part.service().expect("its service runs").database().checkpoint_file(APP, 1)
-        };
+        let file = lab.service(0).database().checkpoint_file(APP, 1);
         let found = checkpoint_files(&lab);
         assert!(found.len() == 1 && found[0].eq_ignore_ascii_case(&file), "{found:?}");
         assert_eq!([listed(&lab, 0), listed(&lab, 1)], [1, 1]);
         // An online resource cannot be deleted, and nothing of it is removed.
-        let from = lab.inner.world.events.iter().len();
+        let from = lab.world.events.iter().len();
         lab.ask(asked, Control::DeleteResource(APP));
         lab.run_for(10);
         assert_eq!((listed(&lab, 0), checkpoint_files(&lab).len()), (1, 1));
-        let refused = lab.inner.world.events.iter().skip(from).any(|host_event| {
-            matches!(
-                host_event.kind.protocol_event(),
-                Some(ClusterProtocolEvent::Answer { error: Some(5019), .. })
-            )
-        });
+        let is_refusal =
+            |it: &_| matches!(*it, ClusterProtocolEvent::Answer { error: Some(5019), .. });
+        let refused = lab.events(from).any(is_refusal);
         assert!(refused && lab.state(APP) == ResourceState::Online, "asked of node {}", asked + 1);
         lab.ask(asked, Control::OfflineResource(APP));
         lab.run_for(30);
@@ -215,7 +191,7 @@ fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
         assert_eq!([listed(&lab, 0), listed(&lab, 1)], [0, 0], "asked of node {}", asked + 1);
         assert_eq!(checkpoint_files(&lab), [""; 0], "asked of node {}", asked + 1);
         // A node that was down during the deletion does not bring the resource back.
-        lab.act(0, |world, kernel| world.kill(HostId(0), StopKind::PowerCut, kernel));
+        lab.kill(0, StopKind::PowerCut);
         lab.run_for(60);
         lab.boot(0, SimDuration::from_secs(30));
         lab.run_for(120);
@@ -225,22 +201,22 @@ fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
 }
 
 /// Returns the event log IDs from either node, starting at event index `from`.
-fn logged(lab: &HandmadeWorld, from: usize) -> Vec<u16> {
+fn logged(lab: &Lab, from: usize) -> Vec<u16> {
     let of = |what: &HostEventKind| match what {
         HostEventKind::Logged(entry) => Some(entry.id),
         _ => None,
     };
-    lab.inner.world.events.iter().skip(from).filter_map(|host_event| of(&host_event.kind)).collect()
+    lab.world.events.iter().skip(from).filter_map(|host_event| of(&host_event.kind)).collect()
 }
 
 /// Applies `harm` to a data disk while its group is offline, then brings the group online. Returns
 /// the disk-related event IDs and whether the disk came online.
-fn mount_after(harm: impl Fn(&mut HandmadeWorld, Signature)) -> (Vec<u16>, bool) {
-    let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 10);
+fn mount_after(harm: impl Fn(&mut Lab, Signature)) -> (Vec<u16>, bool) {
+    let mut lab = Lab::two_nodes(10);
     lab.ask(0, Control::OfflineGroup(APP_GROUP));
     lab.run_for(30);
     harm(&mut lab, Signature(0xB0));
-    let from = lab.inner.world.events.iter().len();
+    let from = lab.world.events.iter().len();
     lab.ask(0, Control::OnlineGroup(APP_GROUP));
     lab.run_for(240);
     let about_disks = |id: &u16| [1034, 1035, 1036, 1038, 1066].contains(id);
@@ -253,7 +229,7 @@ fn mount_after(harm: impl Fn(&mut HandmadeWorld, Signature)) -> (Vec<u16>, bool)
 #[test]
 fn a_disk_that_cannot_be_mounted_says_why() {
     let media = |error: MediaError| {
-        move |lab: &mut HandmadeWorld, disk| {
+        move |lab: &mut Lab, disk| {
             let fault = BusFault::Media { disk, error: error.clone() };
             lab.act(0, |world, kernel| assert!(world.bus_fault(0, &fault, kernel)));
         }
@@ -261,7 +237,7 @@ fn a_disk_that_cannot_be_mounted_says_why() {
     assert_eq!(mount_after(|_, _| ()), (vec![], true));
     assert_eq!(mount_after(media(MediaError::Major)), (vec![], true), "the check mends it");
     assert_eq!(mount_after(media(MediaError::Severe)), (vec![1066], false));
-    let blank = |lab: &mut HandmadeWorld, disk| {
+    let blank = |lab: &mut Lab, disk| {
         let new = SharedDiskSpec { formatted: false, ..SharedDiskSpec::new(disk) };
         lab.act(0, |world, kernel| {
             let change = |bus: &mut SharedBus, now| {

@@ -2,27 +2,29 @@
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{ActorId, Event, Prefix, RngFactory, SimDuration, SimTime};
-use winstorm_cluster::model::{ClusterSpec, ClusterWorld, ClusteredHost};
+use winstorm_base::{ActorId, Event, Prefix, RngFactory, Scheduler, SimDuration};
+use winstorm_cluster::model::{ClusterProtocolEvent, ClusterSpec, ClusterWorld, current};
 use winstorm_cluster::{
-    ClusterConfig, ClusterProfile, Control, DiskConfig, DiskId, GroupConfig, GroupId,
+    ClusterConfig, ClusterNode, ClusterProfile, Control, DiskConfig, DiskId, GroupConfig, GroupId,
     NetworkConfig, NetworkId, NetworkRole, NodeConfig, NodeId, QuorumKind, ResourceConfig,
     ResourceId, ResourceKind, ResourceState, StartSwitches,
 };
 use winstorm_netbios::nameserver::model::{install_clustered_wins, install_names, open_ports};
 use winstorm_netbios::nameserver::{NbtInstall, WinsInstall};
 use winstorm_netbios::nbt::{Identity, NbtConfig, NbtProfile, Role};
+use winstorm_netbios::wins::{WinsConfig, WinsProfile, WinsVersion};
 use winstorm_registry::{KeyPath, Registry, Value};
+use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::kernel::Kernel;
-use winstorm_sim::net::{MediumConfig, Network};
+use winstorm_sim::net::{MediumConfig, Network, TcpConfig};
 use winstorm_sim::shared::{BusParams, SharedDiskSpec, Signature};
 use winstorm_sim::{
-    AdapterSpec, HardwareSpec, HostEvent, HostId, HostSpec, ProgramSpec, ProgramWrite, SystemSpec,
-    World, kernel,
+    AdapterSpec, HardwareSpec, HostEvent, HostEventKind, HostId, HostSpec, ProgramSpec,
+    ProgramWrite, StopKind, SystemSpec, World, kernel,
 };
+use winstorm_wire::CodePage;
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{CodePage, NameError};
 
 /// The Cluster Group.
 pub(crate) const CLUSTER_GROUP: GroupId = GroupId(0);
@@ -40,51 +42,43 @@ pub(crate) const APP: ResourceId = ResourceId(6);
 pub(crate) const KEY: &str = r"Software\Lab\App";
 
 /// A world with one cluster, and its event history.
-pub(crate) struct HandmadeWorld {
+pub(crate) struct Lab {
     pub kernel: Kernel,
-    pub inner: Inner,
-}
-
-/// The event loop's view of the world.
-pub(crate) struct Inner {
     pub world: World,
 }
 
-impl kernel::Actors for Inner {
+/// Passes the kernel's events to a world.
+struct Actors<'a>(&'a mut World);
+
+impl kernel::Actors for Actors<'_> {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
-        let left = self.world.on_event(event, kernel);
+        let left = self.0.on_event(event, kernel);
         assert!(left.is_none(), "nobody directs this world: {left:?}");
     }
 }
 
-fn resource(
-    name: &str,
-    group: GroupId,
-    kind: ResourceKind,
-    below: &[ResourceId],
-) -> ResourceConfig {
-    ResourceConfig::new(name, kind, group, below.to_vec())
+/// Returns an IP Address resource for 10.0.0.`last`.
+fn address(last: u8) -> ResourceKind {
+    let address = Ipv4Addr::new(10, 0, 0, last);
+    ResourceKind::IpAddress { address, network: NetworkId(0), netbios: true }
 }
 
-/// Returns the configuration of the test cluster.
-pub(crate) fn config(profile: ClusterProfile, nodes: u8) -> ClusterConfig {
+/// Returns the configuration of a Windows 2000 SP2 cluster.
+fn config(nodes: u8) -> ClusterConfig {
     let disk = |disk| ResourceKind::PhysicalDisk {
         disk: DiskId(disk),
         skip_chkdsk: false,
         conditional_mount: true,
     };
-    let address = |last| ResourceKind::IpAddress {
-        address: Ipv4Addr::new(10, 0, 0, last),
-        network: NetworkId(0),
-        netbios: true,
-    };
+
+    let resource = ResourceConfig::new;
     let name = |name: &str| ResourceKind::NetworkName { name: name.into() };
     let service = ResourceKind::GenericService { service: "App".into(), use_network_name: true };
-    let mut app = resource("App", APP_GROUP, service, &[APP_DISK, APP_NAME]);
+    let mut app = resource("App", service, APP_GROUP, vec![APP_DISK, APP_NAME]);
     app.checkpoints = vec![KEY.into()];
     ClusterConfig {
         name: "LAB".into(),
-        profile,
+        profile: ClusterProfile::w2k(2),
         nodes: (1..=nodes)
             .map(|n| NodeConfig {
                 name: format!("NODE-{n}"),
@@ -102,20 +96,20 @@ pub(crate) fn config(profile: ClusterProfile, nodes: u8) -> ClusterConfig {
         quorum: QuorumKind::Disk(QUORUM_DISK),
         groups: vec![GroupConfig::new("Cluster Group"), GroupConfig::new("App Group")],
         resources: vec![
-            resource("Disk Q:", CLUSTER_GROUP, disk(0), &[]),
-            resource("Cluster IP", CLUSTER_GROUP, address(100), &[]),
-            resource("Cluster Name", CLUSTER_GROUP, name("LAB"), &[CLUSTER_ADDRESS]),
-            resource("Disk S:", APP_GROUP, disk(1), &[]),
-            resource("App IP", APP_GROUP, address(101), &[]),
-            resource("App Name", APP_GROUP, name("VIRTUAL"), &[APP_ADDRESS]),
+            resource("Disk Q:", disk(0), CLUSTER_GROUP, vec![]),
+            resource("Cluster IP", address(100), CLUSTER_GROUP, vec![]),
+            resource("Cluster Name", name("LAB"), CLUSTER_GROUP, vec![CLUSTER_ADDRESS]),
+            resource("Disk S:", disk(1), APP_GROUP, vec![]),
+            resource("App IP", address(101), APP_GROUP, vec![]),
+            resource("App Name", name("VIRTUAL"), APP_GROUP, vec![APP_ADDRESS]),
             app,
         ],
     }
 }
 
 /// Returns the two-node configuration with WINS instead of the application.
-pub(crate) fn config_with_wins(profile: ClusterProfile) -> ClusterConfig {
-    let mut config = config(profile, 2);
+pub(crate) fn config_with_wins() -> ClusterConfig {
+    let mut config = config(2);
     let app = &mut config.resources[APP.0 as usize];
     app.kind = ResourceKind::Wins {
         database_path: r"S:\wins\".into(),
@@ -127,39 +121,28 @@ pub(crate) fn config_with_wins(profile: ClusterProfile) -> ClusterConfig {
 }
 
 /// Returns a Windows 2000 NetBT client.
-fn net_bt(
-    kind: Option<NodeType>,
-    who: Result<Identity, NameError>,
-    servers: &[Ipv4Addr],
-) -> NbtInstall {
+fn nbt(name: &str, role: Role, kind: Option<NodeType>, servers: &[Ipv4Addr]) -> NbtInstall {
+    let identity = Identity::new(name, "LAB-DOM", role, CodePage::DEFAULT).expect("valid names");
     let config = NbtConfig::new(NbtProfile::w2k(), kind);
     let (config, servers): (Arc<_>, Arc<[_]>) = (config.into(), servers.into());
     let plain = (config.clone(), servers.clone());
-    NbtInstall { config, identity: who.expect("names"), servers, plain }
+    NbtInstall { config, identity, servers, plain }
 }
 
 /// Returns the hardware on which a node serves requests.
 fn hardware() -> HardwareSpec {
-    let cpu = winstorm_sim::cpu::CpuConfig {
-        name_changes_max: 1000,
-        queries_max: 1000,
-        ..Default::default()
-    };
-    HardwareSpec { cpu, disk: DiskParams::default(), tcp: winstorm_sim::net::TcpConfig::W2K }
+    let cpu = CpuConfig { name_changes_max: 1000, queries_max: 1000, ..Default::default() };
+    HardwareSpec { cpu, disk: DiskParams::default(), tcp: TcpConfig::W2K }
 }
 
 /// Returns the WINS server that runs as a cluster resource.
 pub(crate) fn wins() -> WinsInstall {
-    let profile =
-        winstorm_netbios::wins::WinsProfile::new(winstorm_netbios::wins::WinsVersion::W2k, 2);
+    let profile = WinsProfile::new(WinsVersion::W2k, 2);
+    let address = Ipv4Addr::new(10, 0, 0, 101);
     WinsInstall {
         code_page: Default::default(),
         plain_profile: profile.clone(),
-        config: winstorm_netbios::wins::WinsConfig {
-            address: Ipv4Addr::new(10, 0, 0, 101),
-            profile,
-            partners: Vec::new(),
-        },
+        config: WinsConfig { address, profile, partners: Vec::new() },
         first_start: Vec::new(),
         starts_after: SimDuration::ZERO,
         clustered: true,
@@ -170,7 +153,7 @@ pub(crate) fn wins() -> WinsInstall {
 /// Returns a configuration with four nodes and `groups` groups of four resources, plus the Cluster
 /// Group.
 pub(crate) fn large(groups: u16) -> ClusterConfig {
-    let mut config = config(ClusterProfile::w2k(2), 4);
+    let mut config = config(4);
     config.groups.truncate(1);
     config.resources.truncate(3);
     config.disks.truncate(1);
@@ -181,21 +164,22 @@ pub(crate) fn large(groups: u16) -> ClusterConfig {
             ..GroupConfig::new(format!("Group {g}"))
         });
         let first = config.resources.len() as u16;
-        let address = ResourceKind::IpAddress {
-            address: Ipv4Addr::new(10, 0, 0, 100 + g as u8),
-            network: NetworkId(0),
-            netbios: true,
-        };
+
         let name = ResourceKind::NetworkName { name: format!("VIRTUAL-{g}") };
         let share = ResourceKind::FileShare { share: "data".into(), path: r"C:\data".into() };
         let program = ResourceKind::GenericApplication {
             command_line: format!("app-{g}.exe"),
             use_network_name: false,
         };
-        let kinds = [address, name, share, program];
+        let kinds = [address(100 + g as u8), name, share, program];
         for (kind, place) in kinds.into_iter().zip(first..) {
             let below: Vec<ResourceId> = (first..place).map(ResourceId).collect();
-            config.resources.push(resource(&format!("Resource {place}"), id, kind, &below));
+            config.resources.push(ResourceConfig::new(
+                format!("Resource {place}"),
+                kind,
+                id,
+                below,
+            ));
         }
     }
     config
@@ -230,24 +214,17 @@ pub(crate) fn key() -> KeyPath {
     KeyPath::parse(KEY).expect("a path")
 }
 
-impl HandmadeWorld {
-    /// Creates a cluster with all nodes powered off. Host 0 is node 1.
-    pub(crate) fn new(config: ClusterConfig, seed: u64) -> HandmadeWorld {
-        HandmadeWorld::with_wins(config, seed, None)
-    }
-
-    /// Creates a powered-off cluster with a WINS server for its WINS resource, and a client that
-    /// uses only that server.
-    pub(crate) fn with_wins(
-        config: ClusterConfig,
-        seed: u64,
-        wins: Option<WinsInstall>,
-    ) -> HandmadeWorld {
+impl Lab {
+    /// Creates a cluster and runs it until all of its hosts are up. Host 0 is node 1.
+    ///
+    /// If `wins` is given, the nodes get that server for their WINS resource, and a client that
+    /// uses only that server is added.
+    pub(crate) fn new(config: ClusterConfig, seed: u64, wins: Option<WinsInstall>) -> Lab {
         let streams = RngFactory::new(seed);
         let mut kernel = Kernel::new();
         let nodes = config.nodes.len();
-        let hosts: Vec<ActorId> = (0..nodes).map(|_| kernel.add_actor()).collect();
-        let client = wins.is_some().then(|| kernel.add_actor());
+        let hosts = nodes as u32 + u32::from(wins.is_some());
+        (0..hosts).for_each(|_| _ = kernel.add_actor());
         let mut net = Network::new(streams.clone());
         let prefix = |third| Prefix::new(Ipv4Addr::new(10, 0, third, 0), 24).expect("a prefix");
         let subnets = [("public", 0), ("interconnect", 1)].map(|(name, third)| {
@@ -258,40 +235,32 @@ impl HandmadeWorld {
         net.start(&mut kernel);
         let mut world = World::new(net, streams);
         open_ports(&mut world);
-        for (index, _) in hosts.iter().enumerate() {
-            let n = index as u8 + 1;
+        let host = |last| HostSpec {
+            subnet: subnets[0],
+            address: Ipv4Addr::new(10, 0, 0, last),
+            clock: (0, 0),
+        };
+        for n in 1..=nodes as u8 {
             let name = format!("node-{n}");
-            let spec =
-                HostSpec { subnet: subnets[0], address: Ipv4Addr::new(10, 0, 0, n), clock: (0, 0) };
-            let id = world.add_host(spec, &mut kernel).expect("a host");
-            let who =
-                Identity::new(&name.to_uppercase(), "LAB-DOM", Role::Server, CodePage::DEFAULT);
-            let netbt = net_bt(None, who, &[]);
+            let id = world.add_host(host(n), &mut kernel).expect("a host");
+            let netbt = nbt(&name.to_uppercase(), Role::Server, None, &[]);
             let path = format!("host/{name}");
             install_names(&mut world, id, &path, Some(netbt), None, &mut kernel);
             let mut registry = Registry::with_hives();
             registry.set(&key(), "Node", Value::Dword(n.into())).expect("a value");
+            let address = Ipv4Addr::new(10, 0, 1, n);
             let system = SystemSpec {
-                interfaces: vec![AdapterSpec {
-                    subnet: subnets[1],
-                    address: Ipv4Addr::new(10, 0, 1, n),
-                    bound: false,
-                }],
+                interfaces: vec![AdapterSpec { subnet: subnets[1], address, bound: false }],
                 registry,
                 programs: vec![program()],
                 disk: DiskParams::default(),
             };
             world.install(id, system, &name, &mut kernel).expect("a system");
         }
-        if client.is_some() {
-            let spec = HostSpec {
-                subnet: subnets[0],
-                address: Ipv4Addr::new(10, 0, 0, 50),
-                clock: (0, 0),
-            };
-            let id = world.add_host(spec, &mut kernel).expect("a host");
-            let who = Identity::new("CLIENT", "LAB-DOM", Role::Workstation, CodePage::DEFAULT);
-            let netbt = net_bt(Some(NodeType::P), who, &[Ipv4Addr::new(10, 0, 0, 101)]);
+        if wins.is_some() {
+            let id = world.add_host(host(50), &mut kernel).expect("a host");
+            let servers = [Ipv4Addr::new(10, 0, 0, 101)];
+            let netbt = nbt("CLIENT", Role::Workstation, Some(NodeType::P), &servers);
             install_names(&mut world, id, "host/client", Some(netbt), None, &mut kernel);
         }
         let disks = config.disks.iter().map(|d| SharedDiskSpec::new(Signature(d.signature)));
@@ -312,91 +281,89 @@ impl HandmadeWorld {
             install_clustered_wins(&mut world, HostId(node as u32), &path, wins, &mut kernel);
         }
         world.add_cluster(spec, bus, &mut kernel);
-        HandmadeWorld { kernel, inner: Inner { world } }
-    }
-
-    /// Creates a cluster, boots the nodes one after another, and runs until they are up.
-    pub(crate) fn up(config: ClusterConfig, seed: u64) -> HandmadeWorld {
-        HandmadeWorld::new(config, seed).started()
-    }
-
-    /// Boots every host.
-    pub(crate) fn started(self) -> HandmadeWorld {
-        let mut lab = self;
-        for host in 0..lab.inner.world.hosts().len() as u32 {
+        let mut lab = Lab { kernel, world };
+        for host in 0..hosts {
             lab.boot(host, SimDuration::from_secs(30 + 60 * u64::from(host)));
         }
-        lab.run_for(180 + 60 * (lab.inner.world.hosts().len() as u64 - 1));
+        lab.run_for(120 + 60 * u64::from(hosts));
         lab
+    }
+
+    /// Creates a running two-node cluster with the application.
+    pub(crate) fn two_nodes(seed: u64) -> Lab {
+        Lab::new(config(2), seed, None)
     }
 
     /// Boots a host, which needs `takes` to come up.
     pub(crate) fn boot(&mut self, host: u32, takes: SimDuration) {
         self.kernel.set_lane(ActorId(host));
-        self.inner.world.boot(HostId(host), takes, &mut self.kernel);
+        self.world.boot(HostId(host), takes, &mut self.kernel);
     }
 
     /// Advances the simulation by `seconds`.
     pub(crate) fn run_for(&mut self, seconds: u64) {
-        let end = self.now() + SimDuration::from_secs(seconds);
-        self.kernel.run_until(end, &mut self.inner);
-    }
-
-    pub(crate) fn now(&self) -> SimTime {
-        use winstorm_base::Scheduler;
-        self.kernel.now()
+        let end = self.kernel.now() + SimDuration::from_secs(seconds);
+        self.kernel.run_until(end, &mut Actors(&mut self.world));
     }
 
     /// Runs `act` on the world as if it were an event of `host`.
     pub(crate) fn act(&mut self, host: u32, act: impl FnOnce(&mut World, &mut Kernel)) {
         self.kernel.set_lane(ActorId(host));
-        act(&mut self.inner.world, &mut self.kernel);
+        act(&mut self.world, &mut self.kernel);
     }
 
     /// Sends a control request to the cluster service on `host`.
     pub(crate) fn ask(&mut self, host: u32, control: Control) {
         self.act(host, |world, kernel| {
-            assert!(
-                world.send_cluster_control(HostId(host), 1, &control, kernel),
-                "a service to ask"
-            );
+            let is_delivered = world.send_cluster_control(HostId(host), 1, &control, kernel);
+            assert!(is_delivered, "no cluster service runs on host {host}");
         });
     }
 
-    pub(crate) fn world(&self) -> &World {
-        &self.inner.world
+    /// Stops `host` abruptly.
+    pub(crate) fn kill(&mut self, host: u32, how: StopKind) {
+        self.act(host, |world, kernel| world.kill(HostId(host), how, kernel));
+    }
+
+    /// Returns the cluster service of `host`, which must be running.
+    pub(crate) fn service(&self, host: u32) -> &ClusterNode {
+        current::service(HostId(host), &self.world).expect("the cluster service runs")
+    }
+
+    /// Returns the events of the cluster services, starting at event index `from`.
+    pub(crate) fn events(&self, from: usize) -> impl Iterator<Item = &ClusterProtocolEvent> {
+        self.world.events.iter().skip(from).filter_map(|event| event.kind.protocol_event())
     }
 
     /// Returns the actual owner of a group.
     pub(crate) fn owner(&self, group: GroupId) -> Option<NodeId> {
-        self.world().clusters()[0].owner(group)
+        self.world.clusters()[0].owner(group)
     }
 
     /// Returns the state of a resource on its owner.
     pub(crate) fn state(&self, resource: ResourceId) -> ResourceState {
-        let group = self.world().clusters()[0].spec().config.resources[resource.0 as usize].group;
-        let host = self.owner(group).and_then(|node| self.world().clusters()[0].host(node));
-        let part = host.and_then(|host| self.world().host(host).cluster());
-        part.map_or(ResourceState::Offline, |part| part.state(resource))
+        let site = &self.world.clusters()[0];
+        let group = site.spec().config.resources[usize::from(resource.0)].group;
+        let owner = current::at_owner(group, site, &self.world);
+        owner.map_or(ResourceState::Offline, |owner| owner.state(resource))
     }
 
     /// Returns `true` if every resource is online.
     pub(crate) fn all_online(&self) -> bool {
-        let count = self.world().clusters()[0].spec().config.resources.len() as u16;
+        let count = self.world.clusters()[0].spec().config.resources.len() as u16;
         (0..count).all(|r| self.state(ResourceId(r)) == ResourceState::Online)
     }
 
     /// Returns the `Count` value that the test program keeps in the registry of `host`.
     pub(crate) fn count(&self, host: u32) -> Option<u32> {
-        let registry = self.world().host(HostId(host)).system().expect("a system").registry();
+        let registry = self.world.host(HostId(host)).system().expect("a system").registry();
         registry.get(&key(), "Count").and_then(Value::as_dword)
     }
 
     /// Returns the cluster's events, one per line.
     pub(crate) fn history(&self) -> String {
-        use winstorm_sim::HostEventKind;
         let mut lines = String::new();
-        for HostEvent { at, host, kind: what } in self.inner.world.events.iter() {
+        for HostEvent { at, host, kind: what } in self.world.events.iter() {
             let told = match what {
                 HostEventKind::Protocol(_, event) => format!("{event:?}"),
                 what => format!("{what:?}"),

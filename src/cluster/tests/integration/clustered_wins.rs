@@ -2,7 +2,7 @@
 //! server, and is measured and evaluated the same way. Failover itself is covered by
 //! `scenarios/cluster/wins-on-a-cluster.toml`.
 
-use crate::lab;
+use crate::lab::{self, figure};
 use std::net::Ipv4Addr;
 use winstorm_cluster::model::plan::ClusterPlanExt;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
@@ -22,10 +22,10 @@ fn read(text: &str) -> Result<Plan, String> {
 }
 
 fn scenario_text(server: &str, added: &str) -> String {
-    asking(server, server, added)
+    with_partner(server, server, added)
 }
 
-fn asking(server: &str, partner: &str, added: &str) -> String {
+fn with_partner(server: &str, partner: &str, added: &str) -> String {
     BASE.replace("SERVER", server).replace("PARTNER", partner) + added
 }
 
@@ -34,10 +34,6 @@ fn passes(result: &RunResult) {
     for e in &result.expectations {
         assert_eq!(e.verdict, Verdict::Pass, "{}: {}", e.name, e.detail);
     }
-}
-
-fn metric(result: &RunResult, name: &str) -> Option<f64> {
-    result.metrics.iter().find(|m| m.name == name).map(|m| m.max)
 }
 
 #[test]
@@ -95,9 +91,9 @@ server_knows = { server = "far", name = "other", owner = "NAMES" }
 after = "00:25"
 within = "5min"
 "#;
-    let seen = lab::run(&scenario_text("10.1.0.50", added));
-    passes(&seen);
-    assert!(metric(&seen, "server.names.pulls").is_some_and(|pulls| pulls > 0.0));
+    let result = lab::run(&scenario_text("10.1.0.50", added));
+    passes(&result);
+    assert!(figure(&result, "server.names.pulls") > 0.0);
 }
 
 /// Checks that lookups of a cluster's network name are evaluated like other lookups. While the
@@ -117,16 +113,16 @@ from = "00:10"
 at = "00:20"
 offline_group = "naming"
 "#;
-    let whole = lab::run(&asking("far", "names", added));
-    assert!(metric(&whole, "lookup.success").is_some_and(|share| share == 100.0));
-    assert_eq!(metric(&whole, "loss.unresolved_time"), Some(0.0));
+    let whole = lab::run(&with_partner("far", "names", added));
+    assert_eq!(figure(&whole, "lookup.success"), 100.0);
+    assert_eq!(figure(&whole, "loss.unresolved_time"), 0.0);
     // A client that queries only its own subnet fails for as long as the name exists.
     let asked = "nbt = { servers = [\"far\"] }\n[host.other]";
-    let deaf =
-        asking("far", "names", added).replace(asked, "nbt = { node_type = \"B\" }\n[host.other]");
+    let deaf = with_partner("far", "names", added)
+        .replace(asked, "nbt = { node_type = \"B\" }\n[host.other]");
     let failing = lab::run(&deaf);
-    assert_eq!(metric(&failing, "lookup.success"), Some(0.0));
-    let unresolved = metric(&failing, "loss.unresolved_time").expect("look-ups were made");
+    assert_eq!(figure(&failing, "lookup.success"), 0.0);
+    let unresolved = figure(&failing, "loss.unresolved_time");
     assert!((590.0..1810.0).contains(&unresolved), "{unresolved} s");
 }
 
@@ -134,9 +130,9 @@ offline_group = "naming"
 #[test]
 fn its_service_is_started_and_stopped_by_its_cluster() {
     let step = "[[step]]\nat = \"10min\"\nstop_wins = \"NAMES\"\n";
-    let said = read(&scenario_text("10.1.0.50", step)).map(|_| ()).expect_err("refused");
-    assert!(said.contains("the WINS server `names` is a resource of a cluster"), "{said}");
-    assert!(said.contains("offline_resource"), "{said}");
+    let errors = read(&scenario_text("10.1.0.50", step)).map(|_| ()).expect_err("refused");
+    assert!(errors.contains("the WINS server `names` is a resource of a cluster"), "{errors}");
+    assert!(errors.contains("offline_resource"), "{errors}");
     let step = "[[step]]\nat = \"10min\"\nstop_wins = \"far\"\n";
     assert!(read(&scenario_text("10.1.0.50", step)).is_ok());
 }

@@ -20,10 +20,8 @@ struct StoreBench {
 
 fn new_server() -> WinsServer {
     let (address, profile) = (Ipv4Addr::new(10, 0, 0, 1), WinsProfile::new(WinsVersion::W2k3, 0));
-    WinsServer::new(
-        WinsConfig { address, profile, partners: Vec::new() },
-        RngFactory::new(1).stream("wins"),
-    )
+    let config = WinsConfig { address, profile, partners: Vec::new() };
+    WinsServer::new(config, RngFactory::new(1).stream("wins"))
 }
 
 impl StoreBench {
@@ -64,10 +62,10 @@ impl StoreBench {
     }
 
     fn end(&mut self, how: Option<DiskLoss>, now: SimTime, rng: &mut RngStream) {
-        how.map_or_else(
-            || self.disk.program_stopped(),
-            |how| _ = self.disk.apply_loss(how, now, rng),
-        );
+        match how {
+            None => self.disk.program_stopped(),
+            Some(how) => _ = self.disk.apply_loss(how, now, rng),
+        }
         self.store.close(std::mem::replace(&mut self.server, new_server()).into_names());
     }
 }
@@ -213,7 +211,7 @@ fn commits_and_starts_take_about_as_long_in_both() {
 }
 
 /// Returns a metric of one scenario with the table store and with the `redb` store.
-fn with_both((desks, boot): (u32, &str), more: &str, measure: &str) -> [f64; 2] {
+fn with_both((desks, boot): (u32, &str), more: &str, metric: &str) -> [f64; 2] {
     ["table", "redb"].map(|store| {
         let result = lab::run(&format!(
             r#"
@@ -226,7 +224,7 @@ host."pc-{{1..{desks}}}" = {{ on = "lan", boot = "{boot}", nbt.servers = ["wins"
 {more}
 "#
         ));
-        result.metrics.iter().find(|it| it.name == measure).map_or(0.0, |it| it.max)
+        result.metrics.iter().find(|it| it.name == metric).map_or(0.0, |it| it.max)
     })
 }
 
@@ -244,14 +242,10 @@ fn a_server_needs_room_to_start() {
     let failures = |more: &str| with_both((40, "1min..10min"), more, "events.4224");
     assert_eq!(failures(restart), [0.0; 2]);
     // Whether `redb` needs space depends on how much it happens to have preallocated.
-    assert_eq!(
-        failures(&format!("{restart}\nfault = [{{ at = '3min', full_disk = 'wins' }}]"))[0],
-        1.0
-    );
-    assert_eq!(
-        with_both((1, "1min"), "host.wins.disk.capacity = \"1MB\"", "server.wins.commits"),
-        [0.0; 2]
-    );
+    let full_disk = format!("{restart}\nfault = [{{ at = '3min', full_disk = 'wins' }}]");
+    assert_eq!(failures(&full_disk)[0], 1.0);
+    let small_disk = "host.wins.disk.capacity = \"1MB\"";
+    assert_eq!(with_both((1, "1min"), small_disk, "server.wins.commits"), [0.0; 2]);
 }
 
 #[test]
@@ -267,12 +261,7 @@ fn a_scenario_chooses_the_store_and_a_cluster_has_the_file() {
     let text =
         std::fs::read_to_string(winstorm_test_support::root().join(file)).expect("it is shipped");
     let text = text.replace("server\" = { ", "server\" = { store = \"table\", ");
-    let refused = winstorm_scenario::load(
-        &lab::plugins(),
-        file,
-        &text,
-        &["vary.design=both".into()],
-        &|_| Err(String::new()),
-    );
+    let (overrides, no_files) = (["vary.design=both".into()], |_: &str| Err(String::new()));
+    let refused = winstorm_scenario::load(&lab::plugins(), file, &text, &overrides, &no_files);
     assert!(refused.is_err_and(|why| why.to_string().contains("hand the database's file")));
 }
