@@ -1,10 +1,9 @@
-//! Administrative actions on simulated clusters and their services, and read access for observers.
+//! The installation of clusters in a world, and access to them from outside.
 
 use super::service::ClusterHost;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
-use super::storage::own_path;
-use crate::{CLUSDB, Control, NetworkId, ResourceId, StartSwitches};
-use winstorm_base::{ActorId, Scheduler};
+use crate::Control;
+use winstorm_base::ActorId;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{Host, HostContext, HostId, HostState, World};
 
@@ -20,10 +19,7 @@ impl ClusteredHost for Host {
     }
 }
 
-/// Administrative actions on clusters.
-///
-/// Actions have no effect on a host that is not a cluster node. Actions on the service require the
-/// node to be powered on.
+/// Creates the clusters of a world, lists them, and sends requests to them.
 pub trait ClusterWorld {
     /// Creates a cluster from existing hosts and returns its index. The same index identifies the
     /// cluster's shared SCSI bus, whose events are delivered to `actor`.
@@ -40,31 +36,6 @@ pub trait ClusterWorld {
         control: &Control,
         sched: &mut Kernel,
     ) -> bool;
-    /// Starts the cluster service. Does nothing if it is running.
-    fn start_cluster_service(&mut self, id: HostId, switches: StartSwitches, sched: &mut Kernel);
-    /// Stops the cluster service gracefully.
-    fn stop_cluster_service(&mut self, id: HostId, sched: &mut Kernel);
-    /// Kills the cluster service's process. The service control manager may restart it.
-    fn kill_cluster_service(&mut self, id: HostId, sched: &mut Kernel);
-    /// Hangs the cluster service, or resumes it if `hung` is `false`. During a hang, only the
-    /// service's network and disk drivers keep running.
-    fn hang_cluster_service(&mut self, id: HostId, hung: bool, sched: &mut Kernel);
-    /// Kills the resource monitor process that hosts `resource`. All other resources in the same
-    /// monitor stop too.
-    fn kill_monitor(&mut self, id: HostId, resource: ResourceId, sched: &mut Kernel);
-    /// Fails or repairs a node's adapter on `network`.
-    fn set_adapter(&mut self, id: HostId, network: NetworkId, works: bool, sched: &mut Kernel);
-    /// Changes the password of the cluster's service account. Services started afterwards have a
-    /// different token from those already running (Q317232).
-    fn change_password(&mut self, cluster: usize);
-    /// Rewrites a node's local copy of the database. `change` receives the current bytes and
-    /// returns the new ones, or `None` to delete the file.
-    fn rewrite_clusdb(
-        &mut self,
-        id: HostId,
-        change: impl FnOnce(Vec<u8>) -> Option<Vec<u8>>,
-        sched: &mut Kernel,
-    );
 }
 
 impl ClusterWorld for World {
@@ -83,59 +54,14 @@ impl ClusterWorld for World {
         control: &Control,
         sched: &mut Kernel,
     ) -> bool {
-        let asked = at_service(self, id, sched, |host, cx| host.send_control(request, control, cx));
-        asked.unwrap_or(false)
-    }
-
-    fn start_cluster_service(&mut self, id: HostId, switches: StartSwitches, sched: &mut Kernel) {
-        at_service(self, id, sched, |host, cx| host.start_with(switches, cx));
-    }
-
-    fn stop_cluster_service(&mut self, id: HostId, sched: &mut Kernel) {
-        at_service(self, id, sched, ClusterHost::stop_service);
-    }
-
-    fn kill_cluster_service(&mut self, id: HostId, sched: &mut Kernel) {
-        at_service(self, id, sched, ClusterHost::kill);
-    }
-
-    fn hang_cluster_service(&mut self, id: HostId, hung: bool, sched: &mut Kernel) {
-        self.with(id, sched, |host: &mut ClusterHost, cx| host.hang(hung, cx));
-    }
-
-    fn kill_monitor(&mut self, id: HostId, resource: ResourceId, sched: &mut Kernel) {
-        self.with(id, sched, |host: &mut ClusterHost, cx| host.kill_monitor(resource, cx));
-    }
-
-    fn set_adapter(&mut self, id: HostId, network: NetworkId, works: bool, sched: &mut Kernel) {
-        self.with(id, sched, |host: &mut ClusterHost, cx| host.set_adapter(network, works, cx));
-    }
-
-    fn change_password(&mut self, cluster: usize) {
-        let account = &mut self.shared_mut::<Clusters>().0[cluster].account;
-        *account = account.wrapping_add(1);
-    }
-
-    fn rewrite_clusdb(
-        &mut self,
-        id: HostId,
-        change: impl FnOnce(Vec<u8>) -> Option<Vec<u8>>,
-        sched: &mut Kernel,
-    ) {
-        let Some(disk) = self.host(id).system().map(|system| system.disk()) else { return };
-        let path = own_path(CLUSDB);
-        match change(disk.read_file(&path).ok().flatten().unwrap_or_default()) {
-            Some(bytes) => {
-                // A full or failed disk rejects this write like any other.
-                let _ = disk.replace_file(&path, &bytes);
-            }
-            None => disk.remove_file(&path),
-        }
-        disk.submit(sched.now());
+        at_service(self, id, sched, |host, cx| host.send_control(request, control, cx))
+            == Some(true)
     }
 }
 
-fn at_service<T>(
+/// Runs `act` on the cluster service of a host. Returns `None` if the host is not powered on or is
+/// not a cluster node.
+pub(super) fn at_service<T>(
     world: &mut World,
     id: HostId,
     sched: &mut Kernel,

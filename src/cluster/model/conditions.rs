@@ -1,19 +1,17 @@
 //! The scenario conditions that can be asserted about clusters.
 
-use super::current::{group_online, name_of, resource, state_of};
-use super::explain::{describe_group, describe_node, describe_nodes, describe_resource};
+use super::current::{at_owner, group_online, name_of, owner_host_of, resource, state_of};
+use super::explain::{describe_group, describe_resource, node_names};
 use super::grammar::CLUSTER_SELECTOR;
 use super::keywords::ANY_CLUSTER;
-use super::lowering::refs::group_named;
+use super::lowering::node_of;
+use super::lowering::refs::{
+    all_named, cluster_named, group_named, node_target, read_member, resource_named,
+};
 use super::oracle::{ClusterOracle, KeyLoss, ObservedCluster};
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::steps::checkpointed_key;
-use super::{ClusterSite, ClusterWorld, ClusteredHost};
-use crate::model::events::ClusterProtocolEvent;
-use crate::model::lowering::node_of;
-use crate::model::lowering::refs::{
-    all_named, cluster_named, node_target, read_member, resource_named,
-};
+use super::{ClusterHost, ClusterProtocolEvent, ClusterSite, ClusterWorld, ClusteredHost};
 use crate::{GroupId, NodeId, ResourceId, ResourceState};
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime};
@@ -45,12 +43,10 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         |builder, table| {
             let (cluster, group) = group_named(builder, table.get("group")?)?;
             let node = read_member(builder, cluster, table.get("node")?)?;
-            let describer = builder.describer();
-            let owner = describe_node(&describer, builder.plan.cluster(cluster), node);
-            let description =
-                format!("{owner} owns {}", describe_group(&describer, cluster, group));
+            let owner = node_names(builder, cluster, &[node]);
+            let description = format!("{owner} owns {}", describe_group(builder, cluster, group));
             let now = move |site: &ClusterSite, _: &World| site.owner(group) == Some(node);
-            Some(level(builder, cluster, description, now, move |site, view| {
+            Some(on_state(builder, cluster, description, now, move |site, view| {
                 Some(format!("its owner is {}", node_name(site, site.owner(group), view)))
             }))
         },
@@ -61,16 +57,13 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         |builder, table| {
             let (cluster, id) = resource_named(builder, table.get("resource")?)?;
             let wanted = table.value("state")?;
-            let description = format!(
-                "{} is {}",
-                describe_resource(&builder.describer(), cluster, id),
-                describe_state(wanted)
-            );
+            let name = describe_resource(builder, cluster, id);
+            let description = format!("{name} is {}", describe_state(wanted));
             let state = move |site: &ClusterSite, world: &World| {
                 state_of(id, site, world).unwrap_or(ResourceState::Offline)
             };
             let now = move |site: &ClusterSite, world: &World| state(site, world) == wanted;
-            Some(level(builder, cluster, description, now, move |site, view| {
+            Some(on_state(builder, cluster, description, now, move |site, view| {
                 let name = name_of(id, site, view.world);
                 Some(match resource(id, site, view.world) {
                     None => format!("{name} is deleted"),
@@ -91,22 +84,15 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let range = builder.count_range(table, ["at_least", "at_most"], true);
             let (cluster, group) = group_named(builder, table.get("group")?)?;
             let there = move |site: &ClusterSite, world: &World| {
-                let owner = site.owner(group).and_then(|owner| site.host(owner));
-                let part = owner.and_then(|host| world.host(host).cluster());
-                part.map_or(0, |part| part.online_in(group)) as u64
+                at_owner(group, site, world).map_or(0, |owner| owner.online_in(group)) as u64
             };
-            let (many, group) = (
-                amounts::limits(range, "resource"),
-                describe_group(&builder.describer(), cluster, group),
-            );
+            let many = amounts::limits(range, "resource");
+            let description =
+                format!("{many} of {} online", describe_group(builder, cluster, group));
             let now = move |site: &ClusterSite, world: &World| range.holds(there(site, world));
-            Some(level(
-                builder,
-                cluster,
-                format!("{many} of {group} online"),
-                now,
-                move |site, view| Some(format!("{} online", there(site, view.world))),
-            ))
+            Some(on_state(builder, cluster, description, now, move |site, view| {
+                Some(format!("{} online", there(site, view.world)))
+            }))
         },
     ),
     keyword(
@@ -118,7 +104,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let name = &builder.plan.cluster(cluster).name;
             let description = format!("no group of {name} has two owners");
             let now = |site: &ClusterSite, world: &World| contested(site, world).is_none();
-            Some(level(builder, cluster, description, now, |site, view| {
+            Some(on_state(builder, cluster, description, now, |site, view| {
                 let (group, owners) = contested(site, view.world)?;
                 let name = &site.spec().config.groups[usize::from(group.0)].name;
                 Some(format!("{name} is owned by {}", hosts_by_name(view.plan, &owners)))
@@ -133,7 +119,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let description = format!("cluster {} is formed", builder.plan.cluster(cluster).name);
             let now =
                 |site: &ClusterSite, world: &World| nodes_that_are_up(site, world).next().is_some();
-            let condition = level(builder, cluster, description, now, |_, _| None);
+            let condition = on_state(builder, cluster, description, now, |_, _| None);
             // List no hosts, because this condition is meaningful even for nodes that never
             // started.
             Some(Condition { about: Vec::new(), ..condition })
@@ -151,7 +137,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let (cluster, id) = resource_named(builder, table.get("resource")?)?;
             let key = checkpointed_key(builder, cluster, id, table.get("key"))?;
             let what = key.as_ref().map_or("every checkpoint".into(), |k| format!("`{k}`"));
-            let whose = describe_resource(&builder.describer(), cluster, id);
+            let whose = describe_resource(builder, cluster, id);
             let description = format!("{what} of {whose} is saved as its owner has it");
             let about = builder.plan.cluster(cluster).hosts.clone();
             let concerns = |what: &HostEventKind| {
@@ -313,7 +299,7 @@ static VIOLATION: Spec = spec(
 
 /// Builds a condition on the current state of a cluster. `now` returns whether the condition holds,
 /// and `found` describes the observed state.
-fn level(
+fn on_state(
     builder: &PlanBuilder<'_>,
     cluster: ClusterRef,
     description: String,
@@ -334,7 +320,10 @@ fn level(
 }
 
 /// Builds a condition on a cluster that is evaluated from observations over a time interval.
-fn interval_condition(
+///
+/// `judge` returns whether the condition holds, and a description of what was observed. `is_final`
+/// returns `true` for a result that later observations cannot change.
+fn on_interval(
     builder: &PlanBuilder<'_>,
     cluster: ClusterRef,
     description: String,
@@ -347,7 +336,7 @@ fn interval_condition(
         about,
         ConditionEvaluation::Interval(IntervalCondition {
             evaluate: Box::new(move |view, within| match view.seen::<ClusterOracle>() {
-                Some(watch) => judge(&watch.sites[cluster.index()], within),
+                Some(oracle) => judge(&oracle.sites[cluster.index()], within),
                 None => (false, "nobody watched the cluster".to_string()),
             }),
             inconclusive_reason: Box::new(|_| None),
@@ -390,11 +379,9 @@ fn describe_state(state: ResourceState) -> &'static str {
 fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Condition> {
     let (cluster, groups) = all_named(builder, "group", node.or_key("group")?, group_named)?;
     let on = node.keys().optional("on", |node| read_member(builder, cluster, node))?;
-    let describer = builder.describer();
-    let names: Vec<String> =
-        groups.iter().map(|g| describe_group(&describer, cluster, *g)).collect();
-    let where_to = on.map(|on| describe_node(&describer, builder.plan.cluster(cluster), on));
-    let where_to = where_to.map_or(String::new(), |on| format!(" on {on}"));
+    let names = Vec::from_iter(groups.iter().map(|g| describe_group(builder, cluster, *g)));
+    let where_to =
+        on.map_or(String::new(), |on| format!(" on {}", node_names(builder, cluster, &[on])));
     let is = if names.len() == 1 { "is" } else { "are" };
     let description = format!("{} {is} online{where_to}", names.join(", "));
     let there = move |group: GroupId, site: &ClusterSite, world: &World| {
@@ -403,13 +390,12 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
     let all = groups.clone();
     let now =
         move |site: &ClusterSite, world: &World| all.iter().all(|group| there(*group, site, world));
-    Some(level(builder, cluster, description, now, move |site, view| {
-        let odd = groups.iter().find(|group| !there(**group, site, view.world));
-        let group = *odd.or(groups.first())?;
+    Some(on_state(builder, cluster, description, now, move |site, view| {
+        let offender = groups.iter().find(|group| !there(**group, site, view.world));
+        let group = *offender.or(groups.first())?;
         let name = site.spec().config.groups.get(usize::from(group.0))?.name.as_str();
         let owner = node_name(site, site.owner(group), view);
-        let host = site.owner(group).and_then(|owner| site.host(owner));
-        let service = host.and_then(|host| view.world.host(host).cluster()?.service());
+        let service = at_owner(group, site, view.world).and_then(ClusterHost::service);
         let is_empty = service.is_some_and(|s| s.resources_of(group).next().is_none());
         Some(match (group_online(group, site, view.world), is_empty) {
             (true, _) => format!("{name} is online on {owner}"),
@@ -423,8 +409,8 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
 fn contested(site: &ClusterSite, world: &World) -> Option<(GroupId, Vec<HostRef>)> {
     let owns = |host: &HostId, group| {
         let host = world.host(*host);
-        let part = host.cluster().filter(|part| part.is_awake());
-        host.state() == HostState::On && part.is_some_and(|part| part.owns(group))
+        let node = host.cluster().filter(|node| node.is_awake());
+        host.state() == HostState::On && node.is_some_and(|node| node.owns(group))
     };
     let mut groups = (0..site.spec().config.groups.len() as u16).map(GroupId).map(|group| {
         let owners = site.spec().hosts.iter().filter(|host| owns(host, group));
@@ -446,11 +432,8 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
     let nodes = table.get("nodes");
     let range = builder.count_range(table, ["at_least", "at_most"], false);
     if nodes.is_none() && range.is_open() {
-        builder.out.refuse(
-            span,
-            "nothing is said about the nodes",
-            "add nodes, at_least or at_most",
-        );
+        let hint = "add nodes, at_least or at_most";
+        builder.out.refuse(span, "nothing is said about the nodes", hint);
     }
     let (cluster, nodes) = match nodes {
         Some(node) => {
@@ -464,14 +447,14 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
     let plan = builder.plan.cluster(cluster);
     let who = match nodes.is_empty() {
         true => amounts::limits(range, "node"),
-        false => describe_nodes(&builder.describer(), plan, &nodes),
+        false => node_names(builder, cluster, &nodes),
     };
     let description = format!("{who} up in cluster {}", plan.name);
     let now = move |site: &ClusterSite, world: &World| {
         let there: Vec<NodeId> = nodes_that_are_up(site, world).collect();
         nodes.iter().all(|node| there.contains(node)) && range.holds(there.len() as u64)
     };
-    let condition = level(builder, cluster, description, now, |site, view| {
+    let condition = on_state(builder, cluster, description, now, |site, view| {
         let there = nodes_that_are_up(site, view.world).filter_map(|node| site.host(node));
         let there: Vec<HostRef> = there.map(|host| HostRef(host.0)).collect();
         Some(format!("up: {}", hosts_by_name(view.plan, &there)))
@@ -489,10 +472,9 @@ fn checkpoint_equals(
     key: Option<&str>,
     world: &World,
 ) -> Option<bool> {
-    let owner = super::current::owner_of(id, site, world).and_then(|owner| site.host(owner))?;
-    let host = world.host(owner);
+    let host = world.host(owner_host_of(id, site, world)?);
     let (service, system) = (host.cluster()?.service()?, host.system()?);
-    let disk = site.spec().config.quorum_disk().and_then(|disk| site.signature(disk))?;
+    let disk = site.spec().quorum_signature()?;
     let database = service.database();
     let wanted = key.and_then(|key| KeyPath::parse(key).ok());
     let all = database.checkpoints(id);
@@ -513,11 +495,11 @@ fn lost_changes(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
         None => (cluster_named(builder, table.get("cluster"), span)?, None),
     };
     let name = || builder.plan.cluster(cluster).name.clone();
-    let of = id.map_or_else(name, |id| describe_resource(&builder.describer(), cluster, id));
+    let of = id.map_or_else(name, |id| describe_resource(builder, cluster, id));
     let many = amounts::limits(range, "change");
     let description = format!("{many} of checkpointed keys of {of} are lost");
     let is_final = move |holds| range.is_final(holds);
-    Some(interval_condition(builder, cluster, description, is_final, move |seen, within| {
+    Some(on_interval(builder, cluster, description, is_final, move |seen, within| {
         let lost: u64 = seen.lost(id, within).map(|loss| loss.count).sum();
         let mut losses = seen.lost(id, within);
         let named: Vec<String> = losses.by_ref().take(LOSSES_MAX).map(KeyLoss::text).collect();
@@ -536,25 +518,22 @@ fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let range = builder.bounds(table, "a downtime", node.span);
     let (cluster, group) = found?;
     let (who, long) =
-        (describe_group(&builder.describer(), cluster, group), range.describe(", ", amounts::time));
+        (describe_group(builder, cluster, group), range.describe(", ", amounts::time));
     let is_final = move |holds| range.is_final(holds);
     let description = format!("{who} is away for {long}");
-    let mut condition =
-        interval_condition(builder, cluster, description, is_final, move |seen, within| {
-            let absence = seen.longest_outage(group, within);
-            let longest = absence.map_or(SimDuration::ZERO, |(longest, _)| longest);
-            let why = absence.map_or(String::new(), |(_, absence)| {
-                let gave_up = absence.gave_up.iter().map(|text| format!("; {text}"));
-                let gave_up: String = gave_up.collect();
-                format!(": since {}: {}{gave_up}", absence.from, absence.why)
-            });
-            (
-                range.holds(longest),
-                during(&format!("not online for {longest} at most"), within) + &why,
-            )
-        });
-    if let ConditionEvaluation::Interval(stretch) = &mut condition.evaluation {
-        stretch.inconclusive_reason = Box::new(move |view| {
+    let judge = move |observed: &ObservedCluster, within| {
+        let outage = observed.longest_outage(group, within);
+        let longest = outage.map_or(SimDuration::ZERO, |(longest, _)| longest);
+        let mut text = during(&format!("not online for {longest} at most"), within);
+        if let Some((_, outage)) = outage {
+            text += &format!(": since {}: {}", outage.from, outage.why);
+            text.extend(outage.gave_up.iter().map(|gave_up| format!("; {gave_up}")));
+        }
+        (range.holds(longest), text)
+    };
+    let mut condition = on_interval(builder, cluster, description, is_final, judge);
+    if let ConditionEvaluation::Interval(interval) = &mut condition.evaluation {
+        interval.inconclusive_reason = Box::new(move |view| {
             let seen = &view.seen::<ClusterOracle>()?.sites[cluster.index()];
             (!seen.was_online(group)).then_some("the group was never online")
         });
@@ -584,7 +563,7 @@ fn violation_condition(
 ) -> Condition {
     let (fact, is_final) = (ExpectedQuirks(of, by.clone()), move |holds| holds == wanted);
     let none = if wanted { "nothing of the kind" } else { "nothing broken" };
-    let condition = interval_condition(builder, of, description, is_final, move |seen, within| {
+    let condition = on_interval(builder, of, description, is_final, move |seen, within| {
         let is_listed = |quirk: Option<&str>| by.iter().any(|own| Some(&**own) == quirk);
         let found = seen.violations(within).find(|violation| is_listed(violation.quirk) == wanted);
         found

@@ -1,17 +1,15 @@
 //! Scenario steps that change a cluster's configuration: new resources, properties and values in
 //! the cluster registry.
 
-use super::ClusterWorld;
-use super::current::{member, service};
+use super::current::service;
 use super::explain::{describe_group, describe_resource};
 use super::grammar::CLUSTER_SELECTOR;
-use super::lowering::resources::{PROPERTIES, plain_kind};
+use super::lowering::refs::{cluster_named, group_named, resource_named};
+use super::lowering::resources::{ResourceType, plain_kind};
 use super::plan::{ClusterPlanExt, ClusterRef};
-use super::steps::{THROUGH, control_step, request, through};
-use crate::model::lowering::refs::{cluster_named, group_named, resource_named};
+use super::steps::{Recipient, THROUGH, request};
 use crate::{
-    ClusterVersion, Control, DbChange, DbData, GroupId, NodeId, ResourceConfig, ResourceId,
-    ResourceKind,
+    ClusterVersion, Control, DbChange, DbData, GroupId, ResourceConfig, ResourceId, ResourceKind,
 };
 use winstorm_registry::Value as Data;
 use winstorm_scenario::diagnose::Diagnostic;
@@ -170,12 +168,12 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
         return None;
     };
     let whose = match object {
-        Object::Group(group) => describe_group(&builder.describer(), cluster, group),
-        Object::Resource(resource) => describe_resource(&builder.describer(), cluster, resource),
+        Object::Group(group) => describe_group(builder, cluster, group),
+        Object::Resource(resource) => describe_resource(builder, cluster, resource),
     };
     let description = format!("{property} of {whose} set to {}", data_of(&Data::from(&data)));
     Some(Step::new(description, move |context| {
-        let host = member(&context.world.clusters()[cluster.index()], context.world);
+        let host = Recipient::any(cluster).host(context.world);
         let Some(service) = host.and_then(|host| service(host, context.world)) else {
             return context.note("nothing comes of it: no node answers");
         };
@@ -222,16 +220,9 @@ fn cluster_registry(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) ->
             (what, DbChange::SetValue { key, name, data })
         }
     };
-    let through = through(builder, cluster, table);
     let what = format!("the cluster registry is changed: {what}");
-    Some(control_step(
-        builder,
-        cluster,
-        through,
-        what,
-        Control::ChangeDatabase(vec![change]),
-        |_| None,
-    ))
+    let control = Control::ChangeDatabase(vec![change]);
+    Some(Recipient::read(builder, cluster, table).step(what, control, |_| None))
 }
 
 /// Reads a step's cluster, group and `depends_on` resources. The dependencies are `None` if any of
@@ -243,8 +234,7 @@ fn group_and_dependencies(
     let (cluster, group) = group_named(builder, table.get("group")?)?;
     let found = table.items("depends_on").iter().map(|node| {
         let (text, (other, resource)) = (node.text()?, resource_named(builder, node)?);
-        let config = &builder.plan.cluster(other).config;
-        if other != cluster || config.resources[usize::from(resource.0)].group != group {
+        if other != cluster || builder.plan.cluster(other).resource(resource).group != group {
             let message = format!("`{text}` is in another group");
             builder.out.refuse(node.span, message, "dependencies stay within a group (Q171791)");
             return None;
@@ -275,7 +265,7 @@ fn check_share_has_network_name(
 fn create_resource(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
     let (cluster, group, depends_on) = group_and_dependencies(builder, table)?;
     let word = table.text("type")?;
-    let (_, needed, _) = PROPERTIES.iter().find(|(name, ..)| *name == word)?;
+    let needed = ResourceType::named(word)?.required;
     for key in needed.iter().filter(|key| table.get(key).is_none()) {
         builder.report_error(span, format!("a {word} needs the key `{key}`"));
     }
@@ -294,13 +284,8 @@ fn create_resource(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> 
         let message = format!("there is a resource `{name}` already");
         builder.out.refuse(table.span("resource"), message, "error 5010");
     }
-    let through = through(builder, cluster, table);
-    Some(create(
-        builder,
-        cluster,
-        through,
-        vec![ResourceConfig::new(name, kind, group, depends_on?)],
-    ))
+    let recipient = Recipient::read(builder, cluster, table);
+    Some(create(builder, recipient, vec![ResourceConfig::new(name, kind, group, depends_on?)]))
 }
 
 fn create_shares(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
@@ -319,27 +304,18 @@ fn create_shares(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Op
         let kind = ResourceKind::FileShare { share: fill(share), path: fill(path) };
         ResourceConfig::new(fill(share), kind, group, depends_on.clone())
     });
-    Some(create(builder, cluster, None, list.collect()))
+    Some(create(builder, Recipient::any(cluster), list.collect()))
 }
 
 /// Builds a step that creates resources of one group in order, and brings them online if the group
 /// is online.
-fn create(
-    builder: &PlanBuilder<'_>,
-    cluster: ClusterRef,
-    through: Option<NodeId>,
-    resources: Vec<ResourceConfig>,
-) -> Step {
+fn create(builder: &PlanBuilder<'_>, to: Recipient, resources: Vec<ResourceConfig>) -> Step {
     let first = resources.first().map_or("?", |r| r.name.as_str());
     let group = resources.first().map_or(GroupId(0), |r| r.group);
     let count = amounts::plural(resources.len(), "resource");
-    let description = format!(
-        "{count} created in {}: {first}...",
-        describe_group(&builder.describer(), cluster, group)
-    );
-    Step::new(description, move |context| {
-        let site = &context.world.clusters()[cluster.index()];
-        let host = through.map_or_else(|| member(site, context.world), |node| site.host(node));
+    let group = describe_group(builder, to.cluster, group);
+    Step::new(format!("{count} created in {group}: {first}..."), move |context| {
+        let host = to.host(context.world);
         let service = host.and_then(|host| service(host, context.world));
         let created = service.and_then(|service| {
             let database = service.database();
@@ -352,10 +328,10 @@ fn create(
             }
             Some(created)
         });
-        if created.is_none() {
-            context.note("nothing comes of it: the node cannot create the resource");
-        }
-        for (_, changes) in created.unwrap_or_default() {
+        let Some(created) = created else {
+            return context.note("nothing comes of it: the node cannot create the resource");
+        };
+        for (_, changes) in created {
             request(host, &Control::CreateResource(changes), context);
         }
     })

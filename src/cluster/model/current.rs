@@ -3,7 +3,7 @@
 //! During a run, resources are created, deleted, moved and renamed, and addresses change. The plan
 //! holds only the initial state, so these queries read the nodes' databases.
 
-use super::{ClusterSite, ClusterWorld, ClusteredHost};
+use super::{ClusterHost, ClusterSite, ClusterWorld, ClusteredHost};
 use crate::{
     ClusterNode, GroupId, NodeId, ResourceConfig, ResourceId, ResourceKind, ResourceState,
 };
@@ -24,6 +24,11 @@ pub fn member(site: &ClusterSite, world: &World) -> Option<HostId> {
     site.spec().hosts.iter().copied().find(is_member)
 }
 
+/// Returns the cluster service of the host that [`member`] returns.
+fn member_service<'a>(site: &ClusterSite, world: &'a World) -> Option<&'a ClusterNode> {
+    service(member(site, world)?, world)
+}
+
 /// Returns a resource's configuration from the database, or its initial configuration while no
 /// member is up.
 pub fn resource<'a>(
@@ -31,7 +36,7 @@ pub fn resource<'a>(
     site: &'a ClusterSite,
     world: &'a World,
 ) -> Option<&'a ResourceConfig> {
-    match member(site, world).and_then(|host| service(host, world)) {
+    match member_service(site, world) {
         Some(service) => service.resource(id),
         None => site.spec().config.resources.get(usize::from(id.0)),
     }
@@ -49,22 +54,23 @@ pub fn owner_of(id: ResourceId, site: &ClusterSite, world: &World) -> Option<Nod
     site.owner(resource(id, site, world)?.group)
 }
 
-/// Returns a resource's state as seen by the owner of its group.
-pub(crate) fn state_of(id: ResourceId, site: &ClusterSite, world: &World) -> Option<ResourceState> {
-    let owner = owner_of(id, site, world).and_then(|owner| site.host(owner))?;
-    Some(world.host(owner).cluster()?.state(id))
+/// Returns the host that owns a resource's group.
+pub fn owner_host_of(id: ResourceId, site: &ClusterSite, world: &World) -> Option<HostId> {
+    site.host(owner_of(id, site, world)?)
 }
 
-/// Returns a resource's state as seen by `node`, or offline if there is no such node.
-pub(crate) fn state_at(
-    node: Option<NodeId>,
-    id: ResourceId,
+/// Returns a resource's state as seen by the owner of its group.
+pub(crate) fn state_of(id: ResourceId, site: &ClusterSite, world: &World) -> Option<ResourceState> {
+    Some(world.host(owner_host_of(id, site, world)?).cluster()?.state(id))
+}
+
+/// Returns the cluster service and resources of the node that owns `group`.
+pub fn at_owner<'a>(
+    group: GroupId,
     site: &ClusterSite,
-    world: &World,
-) -> ResourceState {
-    let host = node.and_then(|node| site.host(node));
-    let part = host.and_then(|host| world.host(host).cluster());
-    part.map_or(ResourceState::Offline, |part| part.state(id))
+    world: &'a World,
+) -> Option<&'a ClusterHost> {
+    world.host(site.owner_host(group)?).cluster()
 }
 
 /// Returns the node that owns the quorum resource, as far as a running member knows.
@@ -91,48 +97,34 @@ pub(crate) fn is_owned(cluster: usize, group: Option<GroupId>, world: &World) ->
 /// Returns `true` if a group has resources and all of them are online on its owner
 /// (`GetClusterGroupState`).
 pub fn group_online(group: GroupId, site: &ClusterSite, world: &World) -> bool {
-    let host = site.owner(group).and_then(|owner| site.host(owner)).map(|host| world.host(host));
-    let Some(part) =
-        host.filter(|host| host.state() != HostState::Off).and_then(|host| host.cluster())
-    else {
-        return false;
-    };
-    let Some(service) = part.service() else { return false };
+    let is_on = site.owner_host(group).is_some_and(|id| world.host(id).state() != HostState::Off);
+    let Some(node) = at_owner(group, site, world).filter(|_| is_on) else { return false };
+    let Some(service) = node.service() else { return false };
     let mut resources = service.resources_of(group).peekable();
-    resources.peek().is_some() && resources.all(|id| part.state(id) == ResourceState::Online)
+    resources.peek().is_some() && resources.all(|id| node.state(id) == ResourceState::Online)
 }
 
 /// Returns `true` if the cluster database marks every resource of the group as meant to be online.
 /// Also returns `true` while no member is up, because the database cannot then be read.
 pub fn is_wanted(group: GroupId, site: &ClusterSite, world: &World) -> bool {
-    let Some(service) = member(site, world).and_then(|host| service(host, world)) else {
-        return true;
-    };
+    let Some(service) = member_service(site, world) else { return true };
     let database = service.database();
     let groups = database.groups();
-    let goes_with = groups.iter().any(|(id, config)| *id == group && config.online_at_start);
+    let group_is_wanted = groups.iter().any(|(id, config)| *id == group && config.online_at_start);
     let mut resources = service.resources_of(group).peekable();
     resources.peek().is_some()
-        && resources.all(|id| database.persistent_state(id).unwrap_or(goes_with))
+        && resources.all(|id| database.persistent_state(id).unwrap_or(group_is_wanted))
 }
 
 /// Returns the address of the first IP Address resource that a resource depends on. This is the
 /// address as configured when the resource last started on its owner, because a change takes effect
 /// only at the next start.
 pub fn address_of(id: ResourceId, site: &ClusterSite, world: &World) -> Option<Ipv4Addr> {
-    let host = owner_of(id, site, world).and_then(|owner| site.host(owner))?;
-    let part = world.host(host).cluster()?;
-    let (mut seen, mut next) = (vec![id], vec![id]);
-    let mut addresses = Vec::new();
-    while let Some(id) = next.pop() {
-        let Some(config) = part.config_at_start(id) else { continue };
-        if let ResourceKind::IpAddress { address, .. } = config.kind {
-            addresses.push((id, address));
-        }
-        for &on in config.depends_on.iter().filter(|on| !seen.contains(on)).collect::<Vec<_>>() {
-            seen.push(on);
-            next.push(on);
-        }
-    }
-    addresses.into_iter().min().map(|(_, address)| address)
+    let node = world.host(owner_host_of(id, site, world)?).cluster()?;
+    let mut below = node.dependency_closure(id);
+    below.sort_unstable();
+    below.into_iter().find_map(|id| match node.config_at_start(id)?.kind {
+        ResourceKind::IpAddress { address, .. } => Some(address),
+        _ => None,
+    })
 }

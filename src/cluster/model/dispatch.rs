@@ -18,6 +18,7 @@ const ANSWERS_MAX: u32 = 1_000_000;
 
 impl ClusterHost {
     pub(super) fn input(&mut self, input: ClusterInput<'_>, cx: &mut HostContext<'_>) {
+        // Packets and replies may arrive after the service has ended.
         let Some(machine) = &mut self.machine else { return };
         let mut out = std::mem::take(&mut self.out);
         machine.handle(input, cx.now(), &mut out);
@@ -25,7 +26,7 @@ impl ClusterHost {
     }
 
     pub(super) fn outputs(&mut self, mut out: Outbox<ClusterOutput>, cx: &mut HostContext<'_>) {
-        let mut end = None;
+        let (mut has_ended, mut halt_reason) = (false, None);
         let mut items = std::mem::take(&mut out.items);
         for item in items.drain(..) {
             match item {
@@ -39,14 +40,12 @@ impl ClusterHost {
                     }
                 }
                 ClusterOutput::Scsi { ticket, disk, command } => {
-                    self.scsi(ticket, disk, command, cx);
+                    self.scsi(ticket, disk, command, cx)
                 }
                 ClusterOutput::File { ticket, place, path, operation } => {
                     self.file(ticket, place, &path, operation, cx);
                 }
-                ClusterOutput::Registry { ticket, action } => {
-                    self.registry(ticket, action, cx);
-                }
+                ClusterOutput::Registry { ticket, action } => self.registry(ticket, action, cx),
                 ClusterOutput::Resource { resource, call } => self.call(resource, call, cx),
                 ClusterOutput::Log(event) => {
                     let name = match event {
@@ -64,16 +63,16 @@ impl ClusterHost {
                         cx.emit_event(ClusterProtocolEvent::Answer { request, error });
                     }
                 }
-                ClusterOutput::Halted(why) => end = Some(Some(why)),
-                ClusterOutput::Stopped => end = Some(None),
+                ClusterOutput::Halted(why) => (has_ended, halt_reason) = (true, Some(why)),
+                ClusterOutput::Stopped => (has_ended, halt_reason) = (true, None),
                 ClusterOutput::Observe(observation) => self.observed(observation, cx),
             }
         }
         out.items = items;
         out.clear();
         self.out = out;
-        if let Some(why) = end {
-            self.on_stopped(why, cx);
+        if has_ended {
+            self.on_stopped(halt_reason, cx);
         }
     }
 

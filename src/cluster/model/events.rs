@@ -89,6 +89,13 @@ pub enum KeyEvent {
     Unwatched,
 }
 
+impl KeyEvent {
+    /// Returns the protocol event for this event on `key`, whose subtree now has `digest`.
+    pub(super) fn on(self, key: &KeyPath, digest: u64) -> ClusterProtocolEvent {
+        ClusterProtocolEvent::Key { key: key_number(key), event: self, digest }
+    }
+}
+
 /// Returns a case-insensitive hash that identifies `key`.
 pub fn key_number(key: &KeyPath) -> u64 {
     hash_bytes(key.as_str().to_lowercase().as_bytes())

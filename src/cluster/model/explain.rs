@@ -11,7 +11,7 @@ use crate::{
 use winstorm_netbios::wins::model::descriptions::server_lines;
 use winstorm_netbios::wins::model::plan::ClusteredWins;
 use winstorm_scenario::amounts::{drawn, plural, size, time};
-use winstorm_scenario::{Cells, Describer, changes};
+use winstorm_scenario::{Cells, Describer, PlanBuilder, changes};
 
 /// Returns the table row that describes a cluster.
 pub(super) fn cluster(describer: &Describer<'_>, cluster: &ClusterPlan) -> Cells {
@@ -24,9 +24,7 @@ pub(super) fn cluster(describer: &Describer<'_>, cluster: &ClusterPlan) -> Cells
     lines.push(format!("networks {}", networks.join(", ")));
     lines.extend(disks(cluster));
     lines.push(match config.quorum {
-        QuorumKind::Disk(id) => {
-            format!("quorum: resource {}", config.resources[usize::from(id.0)].name)
-        }
+        QuorumKind::Disk(id) => format!("quorum: resource {}", cluster.resource(id).name),
         QuorumKind::Local => "quorum: local".to_string(),
         QuorumKind::MajorityNodeSet => "quorum: majority node set".to_string(),
     });
@@ -43,17 +41,13 @@ pub(super) fn group(describer: &Describer<'_>, cluster: &ClusterPlan, place: usi
     let own = cluster.config.resources.iter().filter(|r| usize::from(r.group.0) == place);
     let mut policy = Vec::new();
     if !group.preferred_owners.is_empty() {
-        policy.push(format!(
-            "prefers {}",
-            describe_nodes(describer, cluster, &group.preferred_owners)
-        ));
+        let nodes = describe_nodes(describer, cluster, &group.preferred_owners);
+        policy.push(format!("prefers {nodes}"));
     }
     policy.push(match group.failback {
         Failback::Prevent => "never goes back".to_string(),
         Failback::Immediate => "goes back at once".to_string(),
-        Failback::Window { start, end } => {
-            format!("goes back from {start:02}:00 to {end:02}:00")
-        }
+        Failback::Window { start, end } => format!("goes back from {start:02}:00 to {end:02}:00"),
     });
     if let Some(threshold) = group.failover_threshold
         && (threshold, group.failover_period) != (FAILOVER_THRESHOLD, FAILOVER_PERIOD)
@@ -93,6 +87,7 @@ fn disks(cluster: &ClusterPlan) -> Option<String> {
     (!texts.is_empty()).then(|| format!("disks {}", texts.join(", ")))
 }
 
+/// Describes a resource in one line.
 fn resource_line(
     describer: &Describer<'_>,
     cluster: &ClusterPlan,
@@ -100,16 +95,14 @@ fn resource_line(
 ) -> String {
     let config = &cluster.config;
     let mut text = format!("{}: {}", resource.name, kind(config, &resource.kind));
-    let name = |r: &crate::ResourceId| config.resources[usize::from(r.0)].name.as_str();
+    let name = |id: &ResourceId| cluster.resource(*id).name.as_str();
     if !resource.depends_on.is_empty() {
         let names: Vec<&str> = resource.depends_on.iter().map(name).collect();
         text.push_str(&format!("; after {}", names.join(", ")));
     }
     if !resource.possible_owners.is_empty() {
-        text.push_str(&format!(
-            "; only on {}",
-            describe_nodes(describer, cluster, &resource.possible_owners)
-        ));
+        let nodes = describe_nodes(describer, cluster, &resource.possible_owners);
+        text.push_str(&format!("; only on {nodes}"));
     }
     let profile = &config.profile;
     let threshold = resource.restart_threshold.unwrap_or(profile.restart_threshold);
@@ -167,65 +160,41 @@ fn kind(config: &ClusterConfig, kind: &ResourceKind) -> String {
     }
 }
 
-/// Returns the name of a node's host.
-pub(crate) fn describe_node<'a>(
-    describer: &'a Describer<'_>,
-    cluster: &ClusterPlan,
-    node: NodeId,
-) -> &'a str {
-    let place = usize::from(node.0).wrapping_sub(1);
-    cluster.hosts.get(place).map_or("?", |host| describer.host(*host))
+/// Returns the host names of `nodes`, separated by commas.
+fn describe_nodes(describer: &Describer<'_>, cluster: &ClusterPlan, nodes: &[NodeId]) -> String {
+    Vec::from_iter(nodes.iter().map(|&node| describer.host(cluster.host(node)))).join(", ")
 }
 
-pub(crate) fn describe_nodes(
-    describer: &Describer<'_>,
-    cluster: &ClusterPlan,
-    ids: &[NodeId],
-) -> String {
-    Vec::from_iter(ids.iter().map(|id| describe_node(describer, cluster, *id))).join(", ")
+/// Returns the host names of `nodes`, which belong to a cluster that has been read completely.
+pub(crate) fn node_names(builder: &PlanBuilder<'_>, of: ClusterRef, nodes: &[NodeId]) -> String {
+    describe_nodes(&builder.describer(), builder.plan.cluster(of), nodes)
 }
 
-pub(crate) fn describe_quorum_of(describer: &Describer<'_>, cluster: ClusterRef) -> String {
-    match describer.plan.clusters().len() {
+pub(crate) fn describe_quorum_of(builder: &PlanBuilder<'_>, cluster: ClusterRef) -> String {
+    match builder.plan.clusters().len() {
         1 => "the quorum".to_string(),
-        _ => format!("the quorum of {}", describer.plan.cluster(cluster).name),
+        _ => format!("the quorum of {}", builder.plan.cluster(cluster).name),
     }
 }
 
-pub(crate) fn describe_group(
-    describer: &Describer<'_>,
-    cluster: ClusterRef,
-    group: GroupId,
-) -> String {
-    let groups = &describer.plan.cluster(cluster).config.groups;
-    let name = groups.get(usize::from(group.0)).map_or("?", |g| g.name.as_str());
-    match name {
+pub(crate) fn describe_group(builder: &PlanBuilder<'_>, of: ClusterRef, id: GroupId) -> String {
+    match builder.plan.cluster(of).config.groups[usize::from(id.0)].name.as_str() {
         "Cluster Group" => "the Cluster Group".to_string(),
-        _ => format!("group {name}"),
+        name => format!("group {name}"),
     }
 }
 
-pub(crate) fn describe_resource(
-    describer: &Describer<'_>,
-    cluster: ClusterRef,
-    resource: ResourceId,
-) -> String {
-    let resources = &describer.plan.cluster(cluster).config.resources;
-    let name = resources.get(usize::from(resource.0)).map_or("?", |r| r.name.as_str());
-    format!("resource {name}")
+pub(super) fn describe_resource(builder: &PlanBuilder, of: ClusterRef, id: ResourceId) -> String {
+    format!("resource {}", builder.plan.cluster(of).resource(id).name)
 }
 
-pub(crate) fn describe_disks(
-    describer: &Describer<'_>,
-    cluster: ClusterRef,
-    disks: &[DiskId],
-) -> String {
-    let all = &describer.plan.cluster(cluster).config.disks;
-    let name = |d: &DiskId| all.get(usize::from(d.0)).map_or("?", |d| d.name.as_str());
-    let names: Vec<&str> = disks.iter().map(name).collect();
+pub(crate) fn describe_disks(builder: &PlanBuilder<'_>, of: ClusterRef, ids: &[DiskId]) -> String {
+    let disks = &builder.plan.cluster(of).config.disks;
+    let names = Vec::from_iter(ids.iter().map(|id| disks[usize::from(id.0)].name.as_str()));
     format!("disk {}", names.join(", "))
 }
 
+/// Lists the start switches that are set, separated by commas.
 pub(crate) fn start_switches(switches: &StartSwitches) -> String {
     let on = [switches.fix_quorum, switches.no_quorum_logging, switches.reset_quorum_log];
     let alone = SWITCHES.into_iter().zip(on).filter_map(|(word, on)| on.then_some(word));

@@ -1,15 +1,14 @@
 //! Cluster faults, which affect network adapters, the shared bus and its disks, and resource
 //! monitors.
 
-use super::ClusterWorld;
-use super::current::owner_of;
+use super::current::owner_host_of;
 use super::explain::{describe_disks, describe_resource};
 use super::keywords::ANY_CLUSTER;
-use super::lowering::refs::disk_named;
-use super::plan::{ClusterPlanExt, ClusterRef};
-use crate::model::lowering::refs::{
-    all_named, cluster_named, network_named, node_target, resource_named,
+use super::lowering::refs::{
+    all_named, cluster_named, disk_named, network_named, node_target, resource_named,
 };
+use super::plan::{ClusterPlanExt, ClusterRef};
+use super::{ClusterHost, ClusterWorld};
 use winstorm_base::{ActorId, Odds};
 use winstorm_scenario::document::Item;
 use winstorm_scenario::grammar::Kind::*;
@@ -59,20 +58,17 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
         |builder, entry| {
             let (cluster, nodes) = node_target(builder, &entry.node)?;
             let who = builder.describer().target(&nodes);
-            let fault = Fault::new(
-                format!("{who} is cut off from the shared disks"),
-                move |hit, context| {
-                    pull_cables(cluster, hit, true, context);
-                    Undo::by(move |hit, context| {
-                        if off_already(&hit.hosts, context.world).is_none() {
-                            // The node was powered on during the fault, so the fault did have an
-                            // effect.
-                            hit.no_effect_reason = None;
-                        }
-                        pull_cables(cluster, hit, false, context);
-                    })
-                },
-            );
+            let description = format!("{who} is cut off from the shared disks");
+            let fault = Fault::new(description, move |hit, context| {
+                pull_cables(cluster, hit, true, context);
+                Undo::by(move |hit, context| {
+                    if off_already(&hit.hosts, context.world).is_none() {
+                        // The node was powered on during the fault, so the fault had an effect.
+                        hit.no_effect_reason = None;
+                    }
+                    pull_cables(cluster, hit, false, context);
+                })
+            });
             Some(Fault { hosts: Some(nodes), ..fault }.needs_power())
         },
     ),
@@ -80,7 +76,7 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
         key("disk_failed", Refs("disk"), "Shared disks answer nobody."),
         "A shared disk, or the whole array behind it, is dead for every node.",
         |builder, entry| {
-            disks(builder, &entry.node, ("failed", "fails"), |disk, begins| {
+            disks(builder, &entry.node, "failed", "fails", |disk, begins| {
                 Some(BusFault::DiskFailed { disk, failed: begins })
             })
         },
@@ -90,7 +86,7 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
         "The last free space of a shared disk is used up. On the quorum disk that stops the whole \
          cluster.",
         |builder, entry| {
-            disks(builder, &entry.node, ("full", "is full"), |disk, begins| {
+            disks(builder, &entry.node, "full", "is full", |disk, begins| {
                 Some(BusFault::DiskFull { disk, full: begins })
             })
         },
@@ -101,20 +97,19 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
         |builder, table| {
             let factor = u32::try_from(table.count("factor")?).unwrap_or(u32::MAX);
             let description = format!("takes {factor} times as long");
-            disks(builder, table.get("disk")?, ("slow", &description), move |disk, begins| {
+            disks(builder, table.get("disk")?, "slow", &description, move |disk, begins| {
                 Some(BusFault::DiskSlow { disk, factor: if begins { factor } else { 1 } })
             })
         },
     ),
     keyword(
         key("dirty_volume", Refs("disk"), "Volumes are marked dirty: the next mount checks them."),
-        "A volume was not closed properly. Whoever takes it next has chkdsk look through it \
-         first, which can take hours, and the group waits.",
+        "A volume was not closed properly. The next node that mounts it runs chkdsk first, which \
+         can take hours, and the group waits.",
         |builder, entry| {
-            let fault =
-                disks(builder, &entry.node, ("dirty", "is marked dirty"), |disk, begins| {
-                    begins.then_some(BusFault::Media { disk, error: MediaError::Dirty })
-                })?;
+            let fault = disks(builder, &entry.node, "dirty", "is marked dirty", |disk, begins| {
+                begins.then_some(BusFault::Media { disk, error: MediaError::Dirty })
+            })?;
             let description = format!("the volume of {}", fault.description);
             Some(Fault { description, ..fault }.instantaneous())
         },
@@ -125,13 +120,14 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
          takes with it what it had started.",
         |builder, entry| {
             let (cluster, id) = resource_named(builder, &entry.node)?;
-            let resource = describe_resource(&builder.describer(), cluster, id);
+            let resource = describe_resource(builder, cluster, id);
             let description = format!("the resource monitor of {resource} dies");
             let fault = Fault::new(description, move |hit, context| {
                 let site = &context.world.clusters()[cluster.index()];
-                let owner = owner_of(id, site, context.world).and_then(|owner| site.host(owner));
-                if let Some(host) = owner {
-                    context.world.kill_monitor(host, id, context.sched);
+                if let Some(host) = owner_host_of(id, site, context.world) {
+                    context.world.with(host, context.sched, |node: &mut ClusterHost, cx| {
+                        node.kill_monitor(id, cx)
+                    });
                     hit.hosts.push(HostRef(host.0));
                 }
                 Undo::NOTHING
@@ -193,7 +189,9 @@ fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
             hit.silences_hosts(context.world);
             return hit.for_each_host(context, move |host, begins, context| {
                 if context.hold(host, ADAPTER, u32::from(network.0), begins) {
-                    context.world.set_adapter(host.id(), network, !begins, context.sched);
+                    context.world.with(host.id(), context.sched, |node: &mut ClusterHost, cx| {
+                        node.set_adapter(network, !begins, cx)
+                    });
                 }
             });
         };
@@ -230,24 +228,24 @@ fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, context: &mut A
 /// Builds a fault that affects shared disks of one cluster.
 ///
 /// `fault` returns the change to apply to a disk, and is passed `true` when the fault begins and
-/// `false` when it ends. `what` names the kind of fault, so that overlapping faults of the same
+/// `false` when it ends. `kind` names the kind of fault, so that overlapping faults of the same
 /// kind can be counted.
 fn disks(
     builder: &mut PlanBuilder<'_>,
     node: &Item,
-    (what, description): (&'static str, &str),
+    kind: &'static str,
+    description: &str,
     fault: impl Fn(Signature, bool) -> Option<BusFault> + Copy + Send + Sync + 'static,
 ) -> Option<Fault> {
     let (cluster, disks) = all_named(builder, "disk", node, disk_named)?;
-    let description =
-        format!("{} {description}", describe_disks(&builder.describer(), cluster, &disks));
+    let description = format!("{} {description}", describe_disks(builder, cluster, &disks));
     // A shared disk belongs to no host, so its holds are counted at the first node.
     let first = *builder.plan.cluster(cluster).hosts.first()?;
     Some(Fault::new(description, move |_, context| {
         let disks = disks.clone();
         let set_all = move |begins, context: &mut ActionContext<'_>| {
             for disk in &disks {
-                if !context.hold(first, what, disk.0.into(), begins) {
+                if !context.hold(first, kind, disk.0.into(), begins) {
                     continue;
                 }
                 // Look up the current signature, which may have changed since setup.

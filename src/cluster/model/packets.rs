@@ -13,44 +13,41 @@ use winstorm_sim::net::PacketHeader;
 pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     let packet = header.has_port(PORT).then(|| Packet::decode(payload).ok())??;
     // Mix in the instance, to keep the transactions of different clusters apart.
-    let round = |number: u64| u64::from(packet.header.instance) << 32 ^ number;
-    Some(match packet.body {
-        ClusterBody::Heartbeat { .. } => PacketDescription::routine("heartbeat", "a heartbeat"),
+    let transaction_id = |number: u64| u64::from(packet.header.instance) << 32 ^ number;
+    let (label, description) = match packet.body {
+        ClusterBody::Heartbeat { .. } => {
+            return Some(PacketDescription::routine("heartbeat", "a heartbeat"));
+        }
         ClusterBody::Regroup(it) => {
-            let description =
-                format!("its part in regroup {}, stage {:?}", it.epoch, it.stage).to_lowercase();
-            PacketDescription {
-                transaction: Some(!round(it.epoch)),
-                ..PacketDescription::new("regroup", description)
-            }
+            let text = format!("its part in regroup {}, stage {:?}", it.epoch, it.stage);
+            let regroup = PacketDescription::new("regroup", text.to_lowercase());
+            return Some(PacketDescription {
+                transaction: Some(!transaction_id(it.epoch)),
+                ..regroup
+            });
         }
-        ClusterBody::Poison { .. } => {
-            PacketDescription::new("poison", "a poison packet: it is no member")
-        }
-        ClusterBody::Leave { .. } => {
-            PacketDescription::new("leave", "word that it leaves the cluster")
-        }
-        ClusterBody::ShutsDown { .. } => {
-            PacketDescription::new("shutdown", "word that it shuts down")
-        }
-        ClusterBody::Probe(_) => PacketDescription::new("probe", "a search for a sponsor"),
-        ClusterBody::Offer { .. } => PacketDescription::new("offer", "a sponsor's answer"),
-        ClusterBody::Join(_) => PacketDescription::new("join", "a request to join"),
-        ClusterBody::Refusal { error } => {
-            PacketDescription::new("refusal", format!("a refusal: {error}"))
-        }
+        ClusterBody::Poison { .. } => ("poison", "a poison packet: it is no member".into()),
+        ClusterBody::Leave { .. } => ("leave", "word that it leaves the cluster".into()),
+        ClusterBody::ShutsDown { .. } => ("shutdown", "word that it shuts down".into()),
+        ClusterBody::Probe(_) => ("probe", "a search for a sponsor".into()),
+        ClusterBody::Offer { .. } => ("offer", "a sponsor's answer".into()),
+        ClusterBody::Join(_) => ("join", "a request to join".into()),
+        ClusterBody::Refusal { error } => ("refusal", format!("a refusal: {error}")),
         ClusterBody::Segment(it) if it.bytes.is_empty() => {
-            PacketDescription::routine("ack", "an acknowledgement")
+            return Some(PacketDescription::routine("ack", "an acknowledgement"));
         }
         ClusterBody::Segment(it) => match describe_call(&it).filter(|_| it.is_last()) {
-            Some(words) => PacketDescription { transaction: words.transaction.map(round), ..words },
-            None => PacketDescription::new(
-                "part of a call",
-                format!("{} bytes of a long call", it.bytes.len()),
-            ),
+            Some(call) => {
+                return Some(PacketDescription {
+                    transaction: call.transaction.map(transaction_id),
+                    ..call
+                });
+            }
+            None => ("part of a call", format!("{} bytes of a long call", it.bytes.len())),
         },
         ClusterBody::Unknown { .. } => return None,
-    })
+    };
+    Some(PacketDescription::new(label, description))
 }
 
 fn describe_call(segment: &Segment<'_>) -> Option<PacketDescription> {
@@ -69,70 +66,60 @@ fn describe_call(segment: &Segment<'_>) -> Option<PacketDescription> {
         };
         return Some(PacketDescription::new("join", description));
     }
-    Some(match RpcKind::decode(&[segment.kind]).ok()? {
+    let (label, description) = match RpcKind::decode(&[segment.kind]).ok()? {
         RpcKind::GlobalUpdate => {
-            describe_update_message(&UpdateMessage::decode(segment.bytes).ok()?)
+            return UpdateMessage::decode(segment.bytes).ok().map(describe_update_message);
+        }
+        RpcKind::QuorumFile => {
+            return FileMessage::decode(segment.bytes).ok().map(describe_file_message);
         }
         RpcKind::Failover => match FailoverMessage::decode(segment.bytes).ok()? {
-            FailoverMessage::Request { what, .. } => PacketDescription::new(
-                "request to owner",
-                format!("a request to the owner: {:?}", what.task),
-            ),
+            FailoverMessage::Request { what, .. } => {
+                ("request to owner", format!("a request to the owner: {:?}", what.task))
+            }
             FailoverMessage::Answer { result, .. } => {
                 let outcome = result.map_or_else(|error| error.to_string(), |()| "done".into());
-                PacketDescription::new("owner's answer", format!("the owner's answer: {outcome}"))
+                ("owner's answer", format!("the owner's answer: {outcome}"))
             }
-            FailoverMessage::Stopping => {
-                PacketDescription::new("stopping", "word that it takes no more groups")
-            }
+            FailoverMessage::Stopping => ("stopping", "word that it takes no more groups".into()),
         },
-        RpcKind::QuorumFile => describe_file_message(&FileMessage::decode(segment.bytes).ok()?),
-        RpcKind::Checkpoint => {
-            PacketDescription::new("recover", "an order to make all checkpoints anew")
-        }
-    })
+        RpcKind::Checkpoint => ("recover", "an order to make all checkpoints anew".into()),
+    };
+    Some(PacketDescription::new(label, description))
 }
 
-fn describe_update_message(message: &UpdateMessage) -> PacketDescription {
-    let numbered = |label: &str, sequence: u64, description: String| PacketDescription {
-        about: vec![format!("update {sequence}")],
-        transaction: Some(sequence),
-        ..PacketDescription::new(label, description)
-    };
-    match *message {
-        UpdateMessage::Ask { ref update, .. } => {
-            PacketDescription::new("update wanted", format!("a wish: {}", describe_update(update)))
+fn describe_update_message(message: UpdateMessage) -> PacketDescription {
+    let (label, sequence, description) = match message {
+        UpdateMessage::Ask { update, .. } => {
+            ("update wanted", None, format!("a wish: {}", describe_update(&update)))
         }
-        UpdateMessage::Answer { .. } => {
-            PacketDescription::new("update done", "the outcome of its wish")
-        }
+        UpdateMessage::Answer { .. } => ("update done", None, "the outcome of its wish".into()),
         UpdateMessage::Request { .. } => {
-            PacketDescription::new("lock request", "a request for the locker's lock")
+            ("lock request", None, "a request for the locker's lock".into())
         }
         UpdateMessage::Grant { sequence, .. } => {
-            numbered("lock", sequence, format!("the lock for update {sequence}"))
+            ("lock", Some(sequence), format!("the lock for update {sequence}"))
         }
-        UpdateMessage::Apply(ref it) => numbered(
-            "update",
-            it.sequence,
-            format!("update {}: {}", it.sequence, describe_update(&it.update)),
-        ),
+        UpdateMessage::Apply(it) => {
+            let update = describe_update(&it.update);
+            ("update", Some(it.sequence), format!("update {}: {update}", it.sequence))
+        }
         UpdateMessage::Applied { sequence } => {
-            numbered("applied", sequence, format!("word that it has update {sequence}"))
+            ("applied", Some(sequence), format!("word that it has update {sequence}"))
         }
-        UpdateMessage::Unlock { .. } => PacketDescription::new("unlock", "the lock back"),
-        UpdateMessage::Report(ref it) => {
+        UpdateMessage::Unlock { .. } => ("unlock", None, "the lock back".into()),
+        UpdateMessage::Report(it) => {
             let (has, known) = (it.sequence, it.known.len());
-            numbered(
-                "report",
-                has,
-                format!("its report to the locker: it has update {has}, and hands in {known}"),
-            )
+            let text =
+                format!("its report to the locker: it has update {has}, and hands in {known}");
+            ("report", Some(has), text)
         }
         UpdateMessage::Repaired { .. } => {
-            PacketDescription::new("repaired", "word that all members have the same updates")
+            ("repaired", None, "word that all members have the same updates".into())
         }
-    }
+    };
+    let about = Vec::from_iter(sequence.map(|sequence| format!("update {sequence}")));
+    PacketDescription { about, transaction: sequence, ..PacketDescription::new(label, description) }
 }
 
 fn describe_update(update: &Update) -> String {
@@ -151,7 +138,7 @@ fn describe_update(update: &Update) -> String {
     }
 }
 
-fn describe_file_message(message: &FileMessage) -> PacketDescription {
+fn describe_file_message(message: FileMessage) -> PacketDescription {
     let outcome = match message {
         FileMessage::Request { path, operation, .. } => {
             let does = match operation {
@@ -159,10 +146,8 @@ fn describe_file_message(message: &FileMessage) -> PacketDescription {
                 QuorumFileOperation::Replace(_) | QuorumFileOperation::Overwrite(_) => "write",
                 QuorumFileOperation::Delete | QuorumFileOperation::DeleteTree => "delete",
             };
-            return PacketDescription::new(
-                format!("file {does}"),
-                format!("a request to {does} {path}"),
-            );
+            let description = format!("a request to {does} {path}");
+            return PacketDescription::new(format!("file {does}"), description);
         }
         FileMessage::NotHere { .. } => "it does not hold the disk",
         FileMessage::Answer { result, .. } => match result {

@@ -5,7 +5,7 @@
 //! the owner of the quorum or of a group, are resolved during the run; see
 //! [`Selection`](winstorm_scenario::Selection).
 
-use crate::{ClusterConfig, ResourceConfig, ResourceId, ResourceKind, StartSwitches};
+use crate::{ClusterConfig, NodeId, ResourceConfig, ResourceId, ResourceKind, StartSwitches};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, index_type};
 use winstorm_netbios::wins::model::plan::WinsPlan;
@@ -15,7 +15,7 @@ use winstorm_sim::net::SubnetId;
 use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
 index_type!(
-    /// An index into [`WorldPlan::clusters`].
+    /// An index into [`ClusterPlanExt::clusters`].
     ClusterRef
 );
 
@@ -91,14 +91,7 @@ impl ClusterPlan {
 
     /// Returns `resource` and all of its transitive dependencies, in configuration order.
     pub(crate) fn dependency_closure(&self, resource: ResourceId) -> Vec<ResourceId> {
-        let (mut below, mut next) = (Vec::new(), vec![resource]);
-        while let Some(id) = next.pop() {
-            let Some(config) = self.config.resources.get(usize::from(id.0)) else { continue };
-            if !below.contains(&id) {
-                below.push(id);
-                next.extend(&config.depends_on);
-            }
-        }
+        let mut below = dependency_closure(resource, &self.config.resources, |config| config);
         below.sort_unstable();
         below
     }
@@ -121,7 +114,7 @@ impl ClusterPlan {
     pub(crate) fn wins_name(&self) -> String {
         let Some(resource) = self.wins_resource() else { return self.name.clone() };
         let name = self.name_below(resource).map(str::to_lowercase);
-        name.unwrap_or_else(|| self.config.resources[usize::from(resource.0)].name.clone())
+        name.unwrap_or_else(|| self.resource(resource).name.clone())
     }
 
     /// Returns the first Network Name that `resource` depends on.
@@ -133,9 +126,9 @@ impl ClusterPlan {
     }
 
     /// Returns each network name with its resource and address.
-    pub(crate) fn network_names(
+    pub(super) fn network_names(
         &self,
-    ) -> impl Iterator<Item = (NetbiosName, ResourceId, Ipv4Addr)> + '_ {
+    ) -> impl Iterator<Item = (NetbiosName, ResourceId, Ipv4Addr)> {
         let numbered = (0u16..).map(ResourceId).zip(&self.config.resources);
         numbered.filter_map(|(id, config)| {
             let ResourceKind::NetworkName { name } = &config.kind else { return None };
@@ -150,8 +143,36 @@ impl ClusterPlan {
     ///
     /// Panics if `resource` is not in the initial configuration.
     pub fn kind(&self, resource: ResourceId) -> &ResourceKind {
-        &self.config.resources[usize::from(resource.0)].kind
+        &self.resource(resource).kind
     }
+
+    /// Returns the initial configuration of a resource.
+    pub(crate) fn resource(&self, id: ResourceId) -> &ResourceConfig {
+        &self.config.resources[usize::from(id.0)]
+    }
+
+    /// Returns the host that is `node`.
+    pub(crate) fn host(&self, node: NodeId) -> HostRef {
+        self.hosts[usize::from(node.0) - 1]
+    }
+}
+
+/// Returns `resource` and all of its transitive dependencies, in depth-first order. `all` is
+/// indexed by resource ID, and IDs beyond its end are skipped.
+pub(super) fn dependency_closure<T>(
+    resource: ResourceId,
+    all: &[T],
+    config: fn(&T) -> &ResourceConfig,
+) -> Vec<ResourceId> {
+    let (mut seen, mut found, mut next) = (vec![false; all.len()], Vec::new(), vec![resource]);
+    while let Some(id) = next.pop() {
+        let index = usize::from(id.0);
+        if index < all.len() && !std::mem::replace(&mut seen[index], true) {
+            found.push(id);
+            next.extend(&config(&all[index]).depends_on);
+        }
+    }
+    found
 }
 
 /// The properties of a shared disk other than its name, signature and drive letter.

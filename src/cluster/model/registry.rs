@@ -1,9 +1,9 @@
 //! The cluster service's use of its node's registry: saving, restoring and watching keys, and
 //! maintaining the cluster hive for local readers.
 
+use super::events::KeyEvent;
 use super::service::{CLUSTER_KEY, ClusterHost};
 use crate::database::change_hive;
-use crate::model::events::{ClusterProtocolEvent, KeyEvent, key_number};
 use crate::{ClusterInput, RegistryAction, RegistryReply, Ticket};
 use winstorm_registry::{Caller, Checks, KeyPath, RestoreOptions, WatchFilter};
 use winstorm_sim::HostContext;
@@ -26,7 +26,7 @@ impl ClusterHost {
                 let digest = registry.digest(&key);
                 let event = if saved.is_ok() { KeyEvent::Saved } else { KeyEvent::NotSaved };
                 self.answers.push_back(answer(ticket, RegistryReply::Saved(saved)));
-                cx.emit_event(ClusterProtocolEvent::Key { key: key_number(&key), event, digest });
+                cx.emit_event(event.on(&key, digest));
             }
             RegistryAction::Restore { key, bytes, checked } => {
                 let how = RestoreOptions {
@@ -44,10 +44,11 @@ impl ClusterHost {
                 };
                 self.answers.push_back(answer(ticket, RegistryReply::Restored(restored)));
                 cx.registry_changed();
-                cx.emit_event(ClusterProtocolEvent::Key { key: key_number(&key), event, digest });
+                cx.emit_event(event.on(&key, digest));
             }
             RegistryAction::Watch(key) => {
                 if let Some((old, _)) = self.watches.remove(&ticket) {
+                    // A reloaded registry no longer knows the watch.
                     let _ = registry.unwatch(old);
                 }
                 // If the key does not exist yet, watch its nearest existing ancestor, because its
@@ -60,24 +61,16 @@ impl ClusterHost {
                 }
                 let digest = registry.digest(&key);
                 if let Ok(watch) = registry.watch(&there, true, WatchFilter::ALL) {
-                    let event = KeyEvent::Watched;
-                    cx.emit_event(ClusterProtocolEvent::Key {
-                        key: key_number(&key),
-                        event,
-                        digest,
-                    });
+                    cx.emit_event(KeyEvent::Watched.on(&key, digest));
                     self.watches.insert(ticket, (watch, key));
                 }
             }
             RegistryAction::Unwatch => {
                 if let Some((old, key)) = self.watches.remove(&ticket) {
+                    // A reloaded registry no longer knows the watch.
                     let _ = registry.unwatch(old);
-                    let (digest, event) = (registry.digest(&key), KeyEvent::Unwatched);
-                    cx.emit_event(ClusterProtocolEvent::Key {
-                        key: key_number(&key),
-                        event,
-                        digest,
-                    });
+                    let digest = registry.digest(&key);
+                    cx.emit_event(KeyEvent::Unwatched.on(&key, digest));
                 }
             }
             RegistryAction::ClusterHive(changes) => {
@@ -92,6 +85,7 @@ impl ClusterHost {
             RegistryAction::LoadClusterHive(bytes) => {
                 let id = registry.hive(CLUSTER_KEY);
                 if let Some(id) = id.or_else(|| registry.mount(CLUSTER_KEY).ok()) {
+                    // Like a change, a load that fails only leaves this view stale.
                     let _ = registry.load(id, &bytes, Checks::None);
                 }
                 registry.take_dirtied();
@@ -121,11 +115,7 @@ impl ClusterHost {
         keys.dedup();
         for key in keys {
             let digest = cx.registry().map_or(0, |registry| registry.digest(key));
-            cx.emit_event(ClusterProtocolEvent::Key {
-                key: key_number(key),
-                event: KeyEvent::Changed,
-                digest,
-            });
+            cx.emit_event(KeyEvent::Changed.on(key, digest));
         }
     }
 }

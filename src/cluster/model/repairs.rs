@@ -1,16 +1,19 @@
 //! Scenario steps that act directly on a cluster's services, files and disks, bypassing the cluster
 //! API.
 
+use super::admin::at_service;
 use super::current::service;
 use super::explain::{describe_disks, describe_resource};
 use super::grammar::{CLUSTER_SELECTOR, SWITCHES};
 use super::keywords::ANY_CLUSTER;
 use super::plan::{ClusterPlanExt, ClusterRef};
+use super::site::Clusters;
 use super::steps::checkpointed_key;
-use super::{ClusterSite, ClusterWorld};
+use super::storage::own_path;
+use super::{ClusterHost, ClusterSite, ClusterWorld};
 use crate::model::lowering::refs::{cluster_named, disk_named, one_cluster, resource_named};
 use crate::model::lowering::{signature_in, start_switches};
-use crate::{ClusterNode, DiskId, ResourceId, quorum};
+use crate::{CLUSDB, ClusterNode, DiskId, ResourceId, quorum};
 use winstorm_registry::KeyPath;
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Entry, Item};
@@ -33,14 +36,10 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let all = (nodes.selection == Selection::All).then(|| nodes.hosts.clone());
             let step =
                 at_services(builder, nodes, "is stopped", why_not_running, |host, context| {
-                    context.world.stop_cluster_service(host.id(), context.sched);
+                    at_service(context.world, host.id(), context.sched, ClusterHost::stop_service);
                 });
-            Some(match all {
-                Some(hosts) => {
-                    step.with_removal_check(move |world| !hosts.iter().any(|h| runs(*h, world)))
-                }
-                None => step,
-            })
+            let Some(hosts) = all else { return Some(step) };
+            Some(step.with_removal_check(move |world| !hosts.iter().any(|h| runs(*h, world))))
         },
     ),
     keyword(
@@ -55,26 +54,24 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         |builder, entry| {
             let (_, nodes) = nodes_of(builder, &entry.node)?;
             Some(at_services(builder, nodes, "is killed", why_not_running, |host, context| {
-                context.world.kill_cluster_service(host.id(), context.sched);
+                at_service(context.world, host.id(), context.sched, ClusterHost::kill);
             }))
         },
     ),
     keyword(
         key("hang_cluster_service", Either(HANG_KINDS), "The cluster service stands still."),
-        "The machine is so busy that its cluster service gets no time: to the others it looks \
-         dead.",
+        "The cluster service is deadlocked. Its drivers keep sending heartbeats and renewing disk \
+         reservations, so the other nodes notice nothing and take nothing over (Q257901).",
         |builder, entry| {
             let (_, nodes) = nodes_of(builder, entry.node.or_key("on")?)?;
             let lasts = entry.node.keys().parse("lasts", values::range);
             let long = lasts.map_or("for good".into(), |l| format!("for {}", amounts::drawn(l)));
             let how = format!("hangs {long}");
             Some(at_services(builder, nodes, &how, why_not_running, move |host, context| {
-                context.world.hang_cluster_service(host.id(), true, context.sched);
+                set_hung(host, true, context);
                 if let Some(DurationRange { low, high }) = lasts {
                     let at = context.now() + context.rng("lasts").duration(low, high);
-                    context.defer(at, host, move |context| {
-                        context.world.hang_cluster_service(host.id(), false, context.sched);
-                    });
+                    context.defer(at, host, move |context| set_hung(host, false, context));
                 }
             }))
         },
@@ -89,7 +86,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let name = &builder.plan.cluster(cluster).name;
             let description = format!("the account of the services of {name} gets a new password");
             Some(Step::new(description, move |context| {
-                context.world.change_password(cluster.index())
+                let site = &mut context.world.shared_mut::<Clusters>().0[cluster.index()];
+                site.account = site.account.wrapping_add(1);
             }))
         },
     ),
@@ -126,10 +124,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
          signatures, and does not know this one (Q243195).",
         |builder, entry| {
             let (cluster, disk) = disk_named(builder, &entry.node)?;
-            let description = format!(
-                "{} is replaced by a new one",
-                describe_disks(&builder.describer(), cluster, &[disk])
-            );
+            let name = describe_disks(builder, cluster, &[disk]);
+            let description = format!("{name} is replaced by a new one");
             let place = usize::from(disk.0);
             Some(Step::new(description, move |context| {
                 let site = cluster.index();
@@ -153,7 +149,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         |builder, table| {
             let (cluster, disk) = disk_named(builder, table.get("disk")?)?;
             let signature = signature_in(builder, table.get("signature")?)?;
-            let whose = describe_disks(&builder.describer(), cluster, &[disk]);
+            let whose = describe_disks(builder, cluster, &[disk]);
             let description = format!("{whose} gets the signature {signature:08X}");
             Some(Step::new(description, move |context| {
                 let sign = |bus: &mut SharedBus, now| {
@@ -213,6 +209,11 @@ static SIGNATURE: Spec = spec(
     ],
 );
 
+/// Hangs or resumes the cluster service of `host`.
+fn set_hung(host: HostRef, hung: bool, context: &mut ActionContext<'_>) {
+    context.world.with(host.id(), context.sched, |node: &mut ClusterHost, cx| node.hang(hung, cx));
+}
+
 fn runs(host: HostRef, world: &World) -> bool {
     service(host.id(), world).is_some()
 }
@@ -258,7 +259,7 @@ fn start_service(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Step> {
             .or(runs(host, world).then_some("runs the cluster service already"))
     };
     Some(at_services(builder, nodes, &how, why_not, move |host, context| {
-        context.world.start_cluster_service(host.id(), switches, context.sched);
+        at_service(context.world, host.id(), context.sched, |it, cx| it.start_with(switches, cx));
     }))
 }
 
@@ -287,16 +288,16 @@ fn change_file(
         let (cluster, resource) = resource_named(builder, of)?;
         let key = checkpointed_key(builder, cluster, resource, table.get("key"))?;
         let which = key.as_ref().map_or("every key".to_string(), |key| format!("`{key}`"));
-        let whose = describe_resource(&builder.describer(), cluster, resource);
+        let whose = describe_resource(builder, cluster, resource);
         let description = format!("the checkpoint of {which} of {whose} {is}");
         let find: FileLocator = Box::new(move |site, world| {
             Some((quorum_disk_index(site)?, checkpoints(resource, key.as_deref(), site, world)))
         });
         return Some(tamper(cluster, description, find, edit));
     }
-    let nodes = match table.get("on").filter(|_| text == "clusdb") {
-        Some(on) => Some(nodes_of(builder, on)?),
-        None => None,
+    let nodes = match text {
+        "clusdb" => table.optional("on", |on| nodes_of(builder, on))?,
+        _ => None,
     };
     let cluster = match &nodes {
         Some((cluster, _)) => *cluster,
@@ -326,7 +327,7 @@ fn change_file(
             let description = format!("CLUSDB of {} {is}", builder.describer().target(&nodes));
             return Some(Step::new(description, move |context| {
                 for host in context.targets(&nodes) {
-                    context.world.rewrite_clusdb(host.id(), edit, context.sched);
+                    rewrite_clusdb(host, edit, context);
                 }
             }));
         }
@@ -334,22 +335,33 @@ fn change_file(
             let letter = path.chars().next().unwrap_or(' ').to_ascii_uppercase();
             let disk = plan.config.disks.iter().position(|d| d.letter == letter);
             let (Some(disk), Some((_, path))) = (disk, path.split_once(":\\")) else {
-                let describer = ["quorum-log", "hive-checkpoint", "checkpoint", "clusdb"];
-                let diagnostic =
-                    Diagnostic::new(node.span, format!("`{text}` is no file of the cluster"));
-                let diagnostic = diagnostic.suggest(nearest(text, describer.into_iter()));
-                builder.out.add(diagnostic.note(format!(
-                    "write {}, or a path on a shared disk such as Q:\\MSCS\\quolog.log",
-                    describer.join(", ")
-                )));
+                let known = ["quorum-log", "hive-checkpoint", "checkpoint", "clusdb"];
+                let (near, known) = (nearest(text, known.into_iter()), known.join(", "));
+                let message = format!("`{text}` is no file of the cluster");
+                let note = format!(
+                    "write {known}, or a path on a shared disk such as Q:\\MSCS\\quolog.log"
+                );
+                builder.out.add(Diagnostic::new(node.span, message).suggest(near).note(note));
                 return None;
             };
             let paths = vec![path.to_string()];
-            let whose = describe_disks(&builder.describer(), cluster, &[DiskId(disk as u16)]);
+            let whose = describe_disks(builder, cluster, &[DiskId(disk as u16)]);
             (format!("{path} of {whose}"), Box::new(move |_, _| Some((disk, paths.clone()))))
         }
     };
     Some(tamper(cluster, format!("{description} {is}"), find, edit))
+}
+
+/// Edits a node's local copy of the cluster database.
+fn rewrite_clusdb(host: HostRef, edit: FileEdit, context: &ActionContext<'_>) {
+    let system = context.world.host(host.id()).system().expect("a cluster node has a system");
+    let (disk, path) = (system.disk(), own_path(CLUSDB));
+    match edit(disk.read_file(&path).ok().flatten().unwrap_or_default()) {
+        // A full or failed disk rejects this write like any other.
+        Some(bytes) => _ = disk.replace_file(&path, &bytes),
+        None => disk.remove_file(&path),
+    }
+    disk.submit(context.now());
 }
 
 /// Builds a step that edits files on a shared disk.
@@ -361,6 +373,7 @@ fn tamper(cluster: ClusterRef, description: String, find: FileLocator, edit: Fil
             context.note("nothing comes of it: there is no such file");
         }
         let rewrite = |bus: &mut SharedBus, _| {
+            // A cluster with a local quorum or a majority node set may have no shared disk.
             let Some(disk) = bus.signatures().nth(place) else { return };
             for path in paths {
                 bus.tamper(disk, &path, edit);

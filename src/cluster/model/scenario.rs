@@ -72,9 +72,9 @@ impl Setup for ClusterSetup {
         dynamic_node_target(builder, text, span)
     }
 
-    fn may_refer_to(&self, text: &str, sort: EntityKind) -> bool {
-        let describer = ["both-nodes", "all-nodes", "quorum-owner"];
-        sort == EntityKind::HostComposite && describer.iter().any(|word| text.contains(word))
+    fn may_refer_to(&self, text: &str, kind: EntityKind) -> bool {
+        let roles = ["both-nodes", "all-nodes", "quorum-owner"];
+        kind == EntityKind::HostComposite && roles.iter().any(|word| text.contains(word))
     }
 
     fn virtual_server(&self, plan: &WorldPlan, text: &str) -> Option<(Ipv4Addr, HostRef)> {
@@ -124,9 +124,8 @@ impl Setup for ClusterSetup {
             };
             // Install WINS before adding the cluster, which checkpoints whatever it finds in the
             // registries.
-            for (index, (wins, &node)) in
-                cluster.wins_at_nodes.iter().zip(&cluster.hosts).enumerate()
-            {
+            let servers = cluster.wins_at_nodes.iter().zip(&cluster.hosts);
+            for (index, (wins, &node)) in servers.enumerate() {
                 let path = format!("cluster/{}/wins/{index}", cluster.config.name);
                 let install = wins_install(plan, wins, plan.hosts[node.index()].address);
                 let wins = (install, plan.group_of(node).hardware());
@@ -147,11 +146,9 @@ impl Setup for ClusterSetup {
 
 fn disks(cluster: &ClusterPlan) -> Vec<SharedDiskSpec> {
     let all = cluster.config.disks.iter().zip(&cluster.disks);
-    all.map(|(disk, plan)| SharedDiskSpec {
-        platter: plan.platter,
-        ..SharedDiskSpec::new(Signature(disk.signature))
-    })
-    .collect()
+    let all =
+        all.map(|(disk, plan)| (SharedDiskSpec::new(Signature(disk.signature)), plan.platter));
+    all.map(|(spec, platter)| SharedDiskSpec { platter, ..spec }).collect()
 }
 
 /// Returns the bus parameters of a cluster, with its version's quirks and the longest check time

@@ -4,9 +4,10 @@
 //! The service's process can start and end many times while the node runs. The state of the node's
 //! drivers and of the service control manager outlives it.
 
+use super::events::{ClusterProtocolEvent, ENDED_WITH_ERROR};
 use super::resources::Dll;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
-use crate::model::events::{ClusterProtocolEvent, ENDED_WITH_ERROR};
+use super::storage::own_path;
 use crate::{
     CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, GroupId,
     HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches,
@@ -70,10 +71,11 @@ pub struct ClusterHost {
     resumed_at: Option<SimTime>,
     /// The time of the service's next start.
     start_at: Option<SimTime>,
+    /// The switches for the next start, if they differ from those of the specification.
     switches: Option<StartSwitches>,
     /// The time at which a shutdown continues without waiting for the service.
     stop_by: Option<SimTime>,
-    halted: Option<HaltReason>,
+
     /// Inputs to deliver to the service once it has finished handling the current one.
     pub(super) answers: VecDeque<ClusterInput<'static>>,
     /// Scheduled work, keyed by time and insertion order.
@@ -112,7 +114,7 @@ impl ClusterHost {
             start_at: None,
             switches: None,
             stop_by: None,
-            halted: None,
+
             answers: VecDeque::new(),
             due: BTreeMap::new(),
             next_due_id: 0,
@@ -225,7 +227,7 @@ impl ClusterHost {
 
 /// The lifecycle of the service's process.
 impl ClusterHost {
-    /// Starts the cluster service with the given switches.
+    /// Starts the cluster service with the given switches, unless it is running.
     pub(super) fn start_with(&mut self, switches: StartSwitches, cx: &mut HostContext<'_>) {
         self.switches = Some(switches);
         self.start(cx);
@@ -243,7 +245,6 @@ impl ClusterHost {
         if up.is_empty() && !down.is_empty() {
             // RPC has nothing to listen on (Q171450).
             self.switches = None;
-            self.halted = Some(HaltReason::CannotStart);
 
             cx.emit(HostEventKind::Logged(ENDED_WITH_ERROR));
             return self.restart_later(cx);
@@ -251,14 +252,15 @@ impl ClusterHost {
         let switches = self.switches.take().unwrap_or(self.spec.switches);
         let switches = StartSwitches { account: self.site(cx).account, ..switches };
         self.machine = Some(Box::new(ClusterNode::new(self.spec.config.clone(), self.node)));
-        (self.hung, self.halted) = (false, None);
+        self.hung = false;
         cx.emit_event(ClusterProtocolEvent::Up);
-        let clusdb = ClusterHost::read_own(CLUSDB, cx);
+        let system = cx.system().expect("a cluster node has a system");
+        // A missing or unreadable file is for the service to handle.
+        let clusdb = system.disk().read_file(&own_path(CLUSDB)).ok().flatten();
         self.input(ClusterInput::Start { hive: clusdb.as_deref(), switches }, cx);
         if self.spec.config.profile.detects_link_failure {
-            self.answers.extend(
-                down.iter().map(|&(network, _)| ClusterInput::Interface { network, works: false }),
-            );
+            let failed = |&(network, _): &_| ClusterInput::Interface { network, works: false };
+            self.answers.extend(down.iter().map(failed));
         }
         self.drain(cx);
     }
@@ -331,7 +333,7 @@ impl ClusterHost {
         if self.machine.take().is_none() {
             return;
         }
-        (self.halted, self.hung) = (why, false);
+        self.hung = false;
         self.answers.clear();
         self.due.clear();
         self.states.fill(ResourceState::Offline);

@@ -1,10 +1,10 @@
 //! Installs a cluster in a world: the shared bus, and the service and database on each node.
 
+use super::events::KeyEvent;
 use super::registry::CALLER;
 use super::service::{CLUSTER_KEY, Card, ClusterHost};
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use super::storage::own_path;
-use crate::model::events::{ClusterProtocolEvent, KeyEvent, key_number};
 use crate::{CLUSDB, Database, NodeId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -83,25 +83,21 @@ fn first_checkpoints(world: &mut World, spec: &ClusterSpec, bus: usize, sched: &
     let config = &spec.config;
     // Without a quorum disk each node has its own quorum, so there is no shared place for the
     // files.
-    let Some(signature) = config.quorum_disk().and_then(|disk| spec.signature(disk)) else {
-        return;
-    };
+    let Some(signature) = spec.quorum_signature() else { return };
     let database = Database::initial(config);
     for (resource, number, key) in database.all_checkpoints() {
         let group = config.resources[usize::from(resource.0)].group;
         let preferred = config.groups[usize::from(group.0)].preferred_owners.first();
-        let node = preferred.map_or(0, |node| usize::from(node.0).saturating_sub(1));
-        let Some(&host) = spec.hosts.get(node) else { continue };
+        let host = spec.hosts[preferred.map_or(0, |node| usize::from(node.0) - 1)];
         let registry = world.host(host).system().expect("a cluster node has a system").registry();
         let (saved, digest) = (registry.save(&key, CALLER), registry.digest(&key));
         // A key that is missing or inaccessible to the service could not have been added.
         let Ok(bytes) = saved else { continue };
         let path = database.checkpoint_file(resource, number);
         world.with_bus(bus, |bus, _| bus.tamper(signature, &path, |_| Some(bytes)), sched);
-        let what =
-            ClusterProtocolEvent::Key { key: key_number(&key), event: KeyEvent::Saved, digest };
+        let event = KeyEvent::Saved.on(&key, digest);
         world
-            .with(host, sched, |_: &mut ClusterHost, cx| cx.emit_event(what))
+            .with(host, sched, |_: &mut ClusterHost, cx| cx.emit_event(event))
             .expect("a node has the cluster service");
     }
 }

@@ -75,9 +75,9 @@ impl ClusterSite {
         self.spec.hosts.get(usize::from(node.0).checked_sub(1)?).copied()
     }
 
-    /// Returns a disk's configured signature.
-    pub fn signature(&self, disk: DiskId) -> Option<Signature> {
-        self.spec.signature(disk)
+    /// Returns the host of the node that owns `group`.
+    pub fn owner_host(&self, group: GroupId) -> Option<HostId> {
+        self.host(self.owner(group)?)
     }
 }
 
@@ -85,5 +85,10 @@ impl ClusterSpec {
     /// Returns a disk's configured signature.
     pub(super) fn signature(&self, disk: DiskId) -> Option<Signature> {
         self.disks.get(usize::from(disk.0)).map(|disk| disk.signature)
+    }
+
+    /// Returns the configured signature of the quorum disk, or `None` if the quorum is not a disk.
+    pub(super) fn quorum_signature(&self) -> Option<Signature> {
+        self.signature(self.config.quorum_disk()?)
     }
 }

@@ -1,15 +1,13 @@
 //! Scenario steps for the requests that administrators send to a cluster. Direct actions on its
 //! services, files and disks are in [`super::repairs`].
 
-use super::current::{group_online, member, service, state_at, state_of};
-use super::explain::{describe_group, describe_node, describe_resource};
+use super::current::{at_owner, group_online, member, service, state_of};
+use super::explain::{describe_group, describe_resource, node_names};
 use super::grammar::CLUSTER_SELECTOR;
 use super::keywords::ANY_CLUSTER;
+use super::lowering::refs::{cluster_named, group_named, node_named, read_member, resource_named};
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::{ClusterSite, ClusterWorld, configuration};
-use crate::model::lowering::refs::{
-    cluster_named, group_named, node_named, read_member, resource_named,
-};
 use crate::{ClusterNode, Control, GroupId, NodeId, QuorumKind, ResourceId, ResourceState};
 use std::sync::Arc;
 use winstorm_registry::KeyPath;
@@ -34,24 +32,16 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         "An administrator right-clicks a group and chooses \"Bring Online\".",
         |builder, entry| {
             let (cluster, id) = group_named(builder, &entry.node)?;
-            let what =
-                format!("{} is brought online", describe_group(&builder.describer(), cluster, id));
-            Some(control_step(
-                builder,
-                cluster,
-                None,
-                what,
-                Control::OnlineGroup(id),
-                move |seen| {
-                    let name = seen.group(id)?;
-                    // `GetClusterGroupState` reports an empty group as offline.
-                    if seen.service.resources_of(id).next().is_none() {
-                        return Some(format!("{name} has no resources"));
-                    }
-                    let online = group_online(id, seen.site, seen.world);
-                    online.then(|| format!("{name} is online already"))
-                },
-            ))
+            let what = describe_group(builder, cluster, id) + " is brought online";
+            Some(Recipient::any(cluster).step(what, Control::OnlineGroup(id), move |view| {
+                let name = view.group(id)?;
+                // `GetClusterGroupState` reports an empty group as offline.
+                if view.service.resources_of(id).next().is_none() {
+                    return Some(format!("{name} has no resources"));
+                }
+                let online = group_online(id, view.site, view.world);
+                online.then(|| format!("{name} is online already"))
+            }))
         },
     ),
     keyword(
@@ -59,26 +49,18 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         "An application is to be updated: all that belongs to it is stopped in order.",
         |builder, entry| {
             let (cluster, id) = group_named(builder, &entry.node)?;
-            let what =
-                format!("{} is taken offline", describe_group(&builder.describer(), cluster, id));
-            let step = control_step(
-                builder,
-                cluster,
-                None,
-                what,
-                Control::OfflineGroup(id),
-                move |seen| {
-                    let mut states =
-                        seen.service.resources_of(id).map(|resource| seen.state(resource));
-                    let all_offline = states.all(|state| state == Some(ResourceState::Offline));
-                    all_offline.then_some(format!("{} is offline already", seen.group(id)?))
-                },
-            );
+            let what = describe_group(builder, cluster, id) + " is taken offline";
+            let step = Recipient::any(cluster).step(what, Control::OfflineGroup(id), move |view| {
+                let mut states = view.service.resources_of(id).map(|resource| view.state(resource));
+                let all_offline = states.all(|state| state == Some(ResourceState::Offline));
+                all_offline.then_some(format!("{} is offline already", view.group(id)?))
+            });
             Some(step.with_removal_check(move |world| {
                 let site = &world.clusters()[cluster.index()];
                 let all = (0u16..).map(ResourceId).zip(&site.spec().config.resources);
                 let mut own = all.filter(|(_, config)| config.group == id);
-                own.all(|(resource, _)| stopped(state_at(site.owner(id), resource, site, world)))
+                let owner = at_owner(id, site, world);
+                owner.is_none_or(|owner| own.all(|(resource, _)| stopped(owner.state(resource))))
             }))
         },
     ),
@@ -87,22 +69,11 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         "One part of an application is started again, without the others.",
         |builder, entry| {
             let (cluster, id) = resource_named(builder, &entry.node)?;
-            let what = format!(
-                "{} is brought online",
-                describe_resource(&builder.describer(), cluster, id)
-            );
-            Some(control_step(
-                builder,
-                cluster,
-                None,
-                what,
-                Control::OnlineResource(id),
-                move |seen| {
-                    let online = seen.state(id) == Some(ResourceState::Online);
-                    online
-                        .then_some(format!("{} is online already", seen.service.resource(id)?.name))
-                },
-            ))
+            let what = describe_resource(builder, cluster, id) + " is brought online";
+            Some(Recipient::any(cluster).step(what, Control::OnlineResource(id), move |view| {
+                let online = view.state(id) == Some(ResourceState::Online);
+                online.then_some(format!("{} is online already", view.service.resource(id)?.name))
+            }))
         },
     ),
     keyword(
@@ -110,29 +81,19 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         "One part of an application is stopped, and with it whatever depends on it.",
         |builder, entry| {
             let (cluster, id) = resource_named(builder, &entry.node)?;
-            refuse_quorum(builder, cluster, id, ("taken offline", 5020), entry.node.span);
-            let what = format!(
-                "{} is taken offline",
-                describe_resource(&builder.describer(), cluster, id)
-            );
-            let step = control_step(
-                builder,
-                cluster,
-                None,
-                what,
-                Control::OfflineResource(id),
-                move |seen| {
-                    let config = seen.service.resource(id)?;
-                    // While other resources of the group are pending, an offline one may be waiting for
-                    // them.
+            refuse_quorum(builder, cluster, id, "taken offline", 5020, entry.node.span);
+            let what = describe_resource(builder, cluster, id) + " is taken offline";
+            let step =
+                Recipient::any(cluster).step(what, Control::OfflineResource(id), move |view| {
+                    let config = view.service.resource(id)?;
+                    // An offline resource may be waiting for pending resources of its group.
                     let pending = [ResourceState::OnlinePending, ResourceState::OfflinePending];
                     let mut states =
-                        seen.service.resources_of(config.group).map(|id| seen.state(id));
+                        view.service.resources_of(config.group).map(|id| view.state(id));
                     let is_quiet = !states.any(|state| state.is_some_and(|s| pending.contains(&s)));
-                    let offline = seen.state(id) == Some(ResourceState::Offline) && is_quiet;
+                    let offline = view.state(id) == Some(ResourceState::Offline) && is_quiet;
                     offline.then(|| format!("{} is offline already", config.name))
-                },
-            );
+                });
             Some(stops(step, cluster, id))
         },
     ),
@@ -142,10 +103,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
          failover works.",
         |builder, entry| {
             let (cluster, id) = resource_named(builder, &entry.node)?;
-            let what =
-                format!("{} is made to fail", describe_resource(&builder.describer(), cluster, id));
-            let step =
-                control_step(builder, cluster, None, what, Control::FailResource(id), |_| None);
+            let what = describe_resource(builder, cluster, id) + " is made to fail";
+            let step = Recipient::any(cluster).step(what, Control::FailResource(id), |_| None);
             Some(stops(step, cluster, id))
         },
     ),
@@ -156,10 +115,9 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         "A share or service is no longer needed.",
         |builder, entry| {
             let (cluster, id) = resource_named(builder, &entry.node)?;
-            refuse_quorum(builder, cluster, id, ("deleted", 5068), entry.node.span);
-            let what =
-                format!("{} is deleted", describe_resource(&builder.describer(), cluster, id));
-            Some(control_step(builder, cluster, None, what, Control::DeleteResource(id), |_| None))
+            refuse_quorum(builder, cluster, id, "deleted", 5068, entry.node.span);
+            let what = describe_resource(builder, cluster, id) + " is deleted";
+            Some(Recipient::any(cluster).step(what, Control::DeleteResource(id), |_| None))
         },
     ),
     table_keyword(
@@ -167,11 +125,11 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         "A program keeps its settings in the registry: from now on they go with it to the other \
          node.",
         |builder, table| {
-            let (cluster, resource, key, through) = checkpoint(builder, table)?;
-            let whose = describe_resource(&builder.describer(), cluster, resource);
+            let (recipient, resource, key) = checkpoint(builder, table)?;
+            let whose = describe_resource(builder, recipient.cluster, resource);
             let what = format!("{whose} gets a checkpoint of {key}");
             let control = Control::AddCheckpoint { resource, key: key.clone() };
-            let step = control_step(builder, cluster, through, what, control, |_| None);
+            let step = recipient.step(what, control, |_| None);
             Some(step.with_fact(AddedKey(key)))
         },
     ),
@@ -179,11 +137,11 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         key("remove_checkpoint", Table(&CHECKPOINT), "Removes one."),
         "A key no longer goes with its program: each node keeps what it has.",
         |builder, table| {
-            let (cluster, resource, key, through) = checkpoint(builder, table)?;
-            let whose = describe_resource(&builder.describer(), cluster, resource);
+            let (recipient, resource, key) = checkpoint(builder, table)?;
+            let whose = describe_resource(builder, recipient.cluster, resource);
             let what = format!("{whose} loses its checkpoint of {key}");
             let control = Control::DeleteCheckpoint { resource, key };
-            Some(control_step(builder, cluster, through, what, control, |_| None))
+            Some(recipient.step(what, control, |_| None))
         },
     ),
     keyword(
@@ -193,7 +151,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         |builder, entry| {
             let cluster = cluster_named(builder, Some(&entry.node), entry.node.span)?;
             let what = "every checkpoint is made anew from its owner's registry".to_string();
-            Some(control_step(builder, cluster, None, what, Control::RecoverCheckpoints, |_| None))
+            Some(Recipient::any(cluster).step(what, Control::RecoverCheckpoints, |_| None))
         },
     ),
     configuration::SET_PROPERTY,
@@ -202,8 +160,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         key("pause_node", Ref("host"), "Pauses a node: it takes no groups."),
         "Before maintenance: what runs there goes on, and nothing new comes.",
         |builder, entry| {
-            node_control_step(builder, &entry.node, "is paused", Control::PauseNode, |id, seen| {
-                seen.service.is_paused(id).then_some("is paused already")
+            node_step(builder, &entry.node, "is paused", Control::PauseNode, |id, view| {
+                view.service.is_paused(id).then_some("is paused already")
             })
         },
     ),
@@ -211,20 +169,16 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         key("resume_node", Ref("host"), "Resumes it."),
         "Maintenance is over.",
         |builder, entry| {
-            node_control_step(
-                builder,
-                &entry.node,
-                "is resumed",
-                Control::ResumeNode,
-                |id, seen| (!seen.service.is_paused(id)).then_some("is not paused"),
-            )
+            node_step(builder, &entry.node, "is resumed", Control::ResumeNode, |id, view| {
+                (!view.service.is_paused(id)).then_some("is not paused")
+            })
         },
     ),
     keyword(
         key("evict_node", Ref("host"), "Evicts a node."),
         "A machine leaves the cluster for good, to be replaced or used elsewhere.",
         |builder, entry| {
-            node_control_step(builder, &entry.node, "is evicted", Control::EvictNode, |_, _| None)
+            node_step(builder, &entry.node, "is evicted", Control::EvictNode, |_, _| None)
         },
     ),
     keyword(
@@ -236,14 +190,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let cluster = cluster_named(builder, table.get("cluster"), entry.key_span)?;
             let bytes = u32::try_from(table.parse("size", values::size)?).unwrap_or(u32::MAX);
             let what = format!("the quorum log may have {}", amounts::size(u64::from(bytes)));
-            Some(control_step(
-                builder,
-                cluster,
-                None,
-                what,
-                Control::SetQuorumLogMax(bytes),
-                |_| None,
-            ))
+            Some(Recipient::any(cluster).step(what, Control::SetQuorumLogMax(bytes), |_| None))
         },
     ),
 ];
@@ -291,40 +238,60 @@ impl RequestView<'_> {
     }
 }
 
-/// Builds a step that sends an administrator's request to the node `through`, or to the first
-/// running member if `through` is `None`.
-///
-/// When the step runs, `idle` is called first. If it returns a reason why the request will have no
-/// effect, the reason is noted in the run's output.
-pub(super) fn control_step(
-    builder: &PlanBuilder<'_>,
-    cluster: ClusterRef,
-    through: Option<NodeId>,
-    what: String,
-    control: Control,
-    idle: impl Fn(&RequestView<'_>) -> Option<String> + Send + Sync + 'static,
-) -> Step {
-    let node = through.map(|node| {
-        describe_node(&builder.describer(), builder.plan.cluster(cluster), node).to_string()
-    });
-    let node = node.map_or(String::new(), |name| format!(", through {name}"));
-    Step::new(format!("{what}{node}"), move |context| {
-        let site = &context.world.clusters()[cluster.index()];
-        let host = match through {
-            Some(node) => site.host(node),
-            None => member(site, context.world),
-        };
-        let service = host.and_then(|host| service(host, context.world));
-        let service = service.filter(|service| service.is_member());
-        let why =
-            service.and_then(|service| idle(&RequestView { service, site, world: context.world }));
-        if let Some(why) = why {
-            context.note(format!("nothing comes of it: {why}"));
-        }
-        request(host, &control, context);
-    })
+/// The node to which a step sends an administrator's request.
+pub(super) struct Recipient {
+    pub cluster: ClusterRef,
+    /// The node that the `through` key names. `None` selects the first running member.
+    node: Option<NodeId>,
+    /// The text that names `node` at the end of the step's description.
+    suffix: String,
 }
 
+impl Recipient {
+    /// Returns the recipient that stands for the first running member of `cluster`.
+    pub(super) fn any(cluster: ClusterRef) -> Recipient {
+        Recipient { cluster, node: None, suffix: String::new() }
+    }
+
+    /// Reads the optional `through` key, which must name a node of `cluster`.
+    pub(super) fn read(builder: &mut PlanBuilder<'_>, cluster: ClusterRef, table: &Table) -> Self {
+        let node = table.get("through").and_then(|node| read_member(builder, cluster, node));
+        let suffix =
+            node.map(|node| format!(", through {}", node_names(builder, cluster, &[node])));
+        Recipient { cluster, node, suffix: suffix.unwrap_or_default() }
+    }
+
+    /// Returns the host that would receive a request now.
+    pub(super) fn host(&self, world: &World) -> Option<HostId> {
+        let site = &world.clusters()[self.cluster.index()];
+        self.node.map_or_else(|| member(site, world), |node| site.host(node))
+    }
+
+    /// Builds a step that sends `control` to this recipient.
+    ///
+    /// When the step runs, `why_no_effect` is called first. If it returns a reason why the request
+    /// will have no effect, the reason is noted in the run's output.
+    pub(super) fn step(
+        self,
+        description: String,
+        control: Control,
+        why_no_effect: impl Fn(&RequestView<'_>) -> Option<String> + Send + Sync + 'static,
+    ) -> Step {
+        Step::new(description + &self.suffix, move |context| {
+            let (host, world) = (self.host(context.world), &*context.world);
+            let site = &world.clusters()[self.cluster.index()];
+            if let Some(service) = host.and_then(|host| service(host, world))
+                && service.is_member()
+                && let Some(why) = why_no_effect(&RequestView { service, site, world })
+            {
+                context.note(format!("nothing comes of it: {why}"));
+            }
+            request(host, &control, context);
+        })
+    }
+}
+
+/// Sends `control` to the cluster service of `host`, or notes that no node answers.
 pub(super) fn request(host: Option<HostId>, control: &Control, context: &mut ActionContext<'_>) {
     let request = context.next_request();
     let mut ask = |host| context.world.send_cluster_control(host, request, control, context.sched);
@@ -335,17 +302,17 @@ pub(super) fn request(host: Option<HostId>, control: &Control, context: &mut Act
 }
 
 /// Builds a step that sends a control request concerning a node.
-fn node_control_step(
+fn node_step(
     builder: &mut PlanBuilder<'_>,
     node: &Item,
     is: &str,
     control: fn(NodeId) -> Control,
-    idle: fn(NodeId, &RequestView<'_>) -> Option<&'static str>,
+    why_no_effect: fn(NodeId, &RequestView<'_>) -> Option<&'static str>,
 ) -> Option<Step> {
     let (cluster, id) = node_named(builder, node)?;
     let name = node.text()?.to_string();
-    Some(control_step(builder, cluster, None, format!("{name} {is}"), control(id), move |seen| {
-        let why = idle(id, seen).filter(|_| seen.service.members().contains(id));
+    Some(Recipient::any(cluster).step(format!("{name} {is}"), control(id), move |view| {
+        let why = why_no_effect(id, view).filter(|_| view.service.members().contains(id));
         why.map(|why| format!("{name} {why}"))
     }))
 }
@@ -368,36 +335,26 @@ fn refuse_quorum(
     builder: &mut PlanBuilder<'_>,
     cluster: ClusterRef,
     resource: ResourceId,
-    (what, error): (&str, u32),
+    action: &str,
+    error: u32,
     span: Span,
 ) {
     if builder.plan.cluster(cluster).config.quorum == QuorumKind::Disk(resource) {
-        let message = format!("the quorum resource cannot be {what}");
+        let message = format!("the quorum resource cannot be {action}");
         builder.out.refuse(span, message, format!("error {error} (Q186548)"));
     }
-}
-
-/// Reads the optional `through` key, which must name a node of the cluster.
-pub(super) fn through(
-    builder: &mut PlanBuilder<'_>,
-    cluster: ClusterRef,
-    table: &Table,
-) -> Option<NodeId> {
-    read_member(builder, cluster, table.get("through")?)
 }
 
 fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let (cluster, group) = group_named(builder, table.get("group")?)?;
     let to = table.optional("to", |node| read_member(builder, cluster, node))?;
-    let through = through(builder, cluster, table);
-    let describer = builder.describer();
-    let there = to.map(|to| describe_node(&describer, builder.plan.cluster(cluster), to));
-    let what = describe_group(&describer, cluster, group);
-    let what = format!("{what} is moved to {}", there.unwrap_or("the best other node"));
+    let recipient = Recipient::read(builder, cluster, table);
+    let there = to.map_or("the best other node".into(), |to| node_names(builder, cluster, &[to]));
+    let what = format!("{} is moved to {there}", describe_group(builder, cluster, group));
     let control = Control::MoveGroup { group, to };
-    let step = control_step(builder, cluster, through, what, control, move |seen| {
-        let is_there = to.is_some() && seen.site.owner(group) == to;
-        is_there.then_some(format!("{} is there already", seen.group(group)?))
+    let step = recipient.step(what, control, move |view| {
+        let is_there = to.is_some() && view.site.owner(group) == to;
+        is_there.then_some(format!("{} is there already", view.group(group)?))
     });
     Some(step.with_change_check(move |world| -> EffectCheck {
         let now = move |world: &World| {
@@ -413,16 +370,15 @@ fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     }))
 }
 
-/// Reads the arguments of a checkpoint step. Returns the cluster, the resource, the registry key,
-/// and the node named by the optional `through` key.
+/// Reads the arguments of a checkpoint step.
 fn checkpoint(
     builder: &mut PlanBuilder<'_>,
     table: &Table,
-) -> Option<(ClusterRef, ResourceId, KeyPath, Option<NodeId>)> {
+) -> Option<(Recipient, ResourceId, KeyPath)> {
     let found = resource_named(builder, table.get("resource")?);
     let key = table.get("key").and_then(|n| builder.registry_key(n));
     let ((cluster, resource), key) = (found?, key?);
-    Some((cluster, resource, key, through(builder, cluster, table)))
+    Some((Recipient::read(builder, cluster, table), resource, key))
 }
 
 /// Reads the name of a registry key and checks that the key is a checkpoint of `resource`.
@@ -437,13 +393,12 @@ pub(crate) fn checkpointed_key(
 ) -> Option<Option<String>> {
     let Some(node) = node else { return Some(None) };
     let path = builder.registry_key(node)?;
-    let config = &builder.plan.cluster(cluster).config;
-    let resource = &config.resources[usize::from(resource.0)];
+    let resource = builder.plan.cluster(cluster).resource(resource);
     let keys = &resource.checkpoints;
-    let is = |key: &&String| KeyPath::parse(key).is_ok_and(|key| key == path);
+    let is = |key: &String| KeyPath::parse(key).is_ok_and(|key| key == path);
     // Also accept a key that a step adds. Only the run can show whether it exists at the time.
     let added = builder.plan.facts::<AddedKey>().any(|(_, checkpoint)| checkpoint.0 == path);
-    if !added && !keys.iter().any(|key| is(&key)) {
+    if !added && !keys.iter().any(is) {
         let diagnostic = Diagnostic::new(node.span, format!("`{path}` is not checkpointed"));
         let name = &resource.name;
         let diagnostic =

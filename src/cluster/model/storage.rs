@@ -55,9 +55,7 @@ impl ClusterHost {
     pub(super) fn mounted(&mut self, disk: DiskId, cx: &mut HostContext<'_>) -> ScsiResult {
         let signature = self.signature(disk);
         let mounted = cx.on_bus(|bus, me, now| bus.finish_mount(me, signature, now));
-        mounted.map_or(ScsiResult::Failed, |mounted| {
-            mounted.map_or_else(mount_result, |_| ScsiResult::Done)
-        })
+        mounted.map_or(ScsiResult::Failed, |it| it.map_or_else(mount_result, |_| ScsiResult::Done))
     }
 }
 
@@ -98,18 +96,12 @@ fn command_disk(
 
 /// File operations.
 impl ClusterHost {
-    /// Reads a file from the node's local disk without delay.
-    pub(super) fn read_own(path: &str, cx: &HostContext<'_>) -> Option<Vec<u8>> {
-        cx.system()?.disk().read_file(&own_path(path)).ok().flatten()
-    }
-
     pub(super) fn file(
         &mut self,
         ticket: Ticket,
         place: FileLocation,
         path: &str,
         operation: FileOperation,
-
         cx: &mut HostContext<'_>,
     ) {
         let now = cx.time();
@@ -146,7 +138,6 @@ impl ClusterHost {
         owner: NodeId,
         path: &str,
         operation: FileOperation,
-
         cx: &mut HostContext<'_>,
     ) -> (FileResult, SimTime) {
         let (me, now) = (self.node, cx.time());
@@ -182,7 +173,6 @@ fn on_own_disk(
     disk: &Disk,
     path: &str,
     operation: FileOperation,
-
     now: SimTime,
 ) -> (FileResult, SimTime) {
     let result = try_own_disk(disk, &own_path(path), operation);
@@ -194,40 +184,34 @@ fn on_own_disk(
 }
 
 fn try_own_disk(disk: &Disk, path: &str, operation: FileOperation) -> io::Result<FileResult> {
-    Ok(match operation {
+    match operation {
         // No other node opens a node's local files, so locking is a no-op.
-        FileOperation::Lock | FileOperation::Unlock => FileResult::Done,
-        FileOperation::Read => FileResult::Content(disk.read_file(path)?),
-        FileOperation::Replace(bytes) => {
-            disk.replace_file(path, &bytes)?;
-            FileResult::Done
-        }
+        FileOperation::Lock | FileOperation::Unlock => {}
+        FileOperation::Read => return disk.read_file(path).map(FileResult::Content),
+        FileOperation::Replace(bytes) => disk.replace_file(path, &bytes)?,
         FileOperation::Overwrite(bytes) => {
             let file = disk.open(path);
             file.write(0, &bytes)?;
             file.set_len(bytes.len() as u64)?;
             file.sync_data()?;
-            FileResult::Done
         }
         FileOperation::Append(bytes) => {
             let file = disk.open(path);
             file.write(file.len()?, &bytes)?;
             file.sync_data()?;
-            FileResult::Done
         }
-        FileOperation::Delete => {
-            disk.remove_file(path);
-            FileResult::Done
-        }
+        FileOperation::Delete => disk.remove_file(path),
         FileOperation::DeleteTree => {
-            disk.names(path).iter().for_each(|name| disk.remove_file(name));
-            FileResult::Done
+            disk.names(path).iter().for_each(|name| disk.remove_file(name))
         }
         FileOperation::List => {
             let cut = own_path("").len();
-            FileResult::Names(disk.names(path).iter().map(|n| n[cut..].to_owned()).collect())
+            return Ok(FileResult::Names(
+                disk.names(path).iter().map(|n| n[cut..].into()).collect(),
+            ));
         }
-    })
+    }
+    Ok(FileResult::Done)
 }
 
 fn on_shared_disk(
@@ -235,7 +219,6 @@ fn on_shared_disk(
     (node, disk): (Initiator, Signature),
     path: &str,
     operation: FileOperation,
-
     now: SimTime,
 ) -> BusAnswer<FileResult, FileError> {
     let done = |answer: BusAnswer<(), FileError>| {

@@ -2,10 +2,8 @@
 //! services.
 
 use super::draft::Draft;
-use crate::model::explain::{describe_node, describe_profile};
-use crate::{
-    ClusterVersion, NodeId, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind,
-};
+use crate::model::explain::describe_profile;
+use crate::{ClusterVersion, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind};
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_scenario::PlanBuilder;
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
@@ -17,18 +15,13 @@ pub(super) fn read_quorum(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) 
     let Some(text) = node.text() else { return };
     let profile = &draft.plan.config.profile;
     match text {
-        "local" => {
-            if draft.plan.hosts.len() > 1 {
-                let count = draft.plan.hosts.len();
-                let message = format!("a local quorum is for one node, not for {count}");
-                let diagnostic = Diagnostic::new(node.span, message);
-                builder.out.add(
-                    diagnostic
-                        .hint("name a disk")
-                        .note("it serves development on a single node and cannot grow (Q245626)"),
-                );
-            }
+        "local" if draft.plan.hosts.len() > 1 => {
+            let message =
+                format!("a local quorum is for one node, not for {}", draft.plan.hosts.len());
+            let note = "it serves development on a single node and cannot grow (Q245626)";
+            builder.out.add(Diagnostic::new(node.span, message).hint("name a disk").note(note));
         }
+        "local" => {}
         "majority-node-set" => {
             if profile.version < ClusterVersion::W2k3 {
                 let message = format!("{} has no majority node set", describe_profile(profile));
@@ -64,8 +57,8 @@ fn quorum_disk(
             true => format!("the quorum `{name}` is no disk"),
             false => format!("no shared disk is called `{name}`"),
         };
-        let describer = known.iter().copied().chain(["local", "majority-node-set"]);
-        let diagnostic = Diagnostic::new(node.span, message).suggest(nearest(name, describer));
+        let words = known.iter().copied().chain(["local", "majority-node-set"]);
+        let diagnostic = Diagnostic::new(node.span, message).suggest(nearest(name, words));
         let diagnostic = diagnostic.note(
             "a Physical Disk is the only built-in resource that can arbitrate; or write \"local\" \
              or \"majority-node-set\"",
@@ -102,16 +95,16 @@ fn check_cycles(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     for (start, own) in draft.numbered() {
         // Depth-first search: each stack entry is a resource and its dependencies that remain to be
         // visited.
-        let mut way = Vec::from_iter(seen.insert(start).then(|| (start, own.depends_on.iter())));
-        while let Some((at, next)) = way.last_mut().map(|(at, rest)| (*at, rest.next())) {
+        let mut path = Vec::from_iter(seen.insert(start).then(|| (start, own.depends_on.iter())));
+        while let Some((at, next)) = path.last_mut().map(|(at, rest)| (*at, rest.next())) {
             let Some(&to) = next else {
-                way.pop();
+                path.pop();
                 continue;
             };
             if seen.insert(to) {
-                way.push((to, of(to).depends_on.iter()));
-            } else if let Some(from) = way.iter().position(|(on, _)| *on == to) {
-                let cycle = way[from..].iter().map(|(on, _)| *on).chain([to]);
+                path.push((to, of(to).depends_on.iter()));
+            } else if let Some(from) = path.iter().position(|(on, _)| *on == to) {
+                let cycle = path[from..].iter().map(|(on, _)| *on).chain([to]);
                 let names = Vec::from_iter(cycle.map(|id| &*of(id).name)).join(" -> ");
                 let message = format!("these resources depend on each other: {names}");
                 let hint = "none of them could go online first";
@@ -123,14 +116,12 @@ fn check_cycles(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
 
 /// Checks that a resource has the dependencies its type requires.
 fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId) {
-    let resources = &draft.config().resources;
-    let resource = &resources[usize::from(id.0)];
+    let resource = draft.plan.resource(id);
     let known = |id: &ResourceId| draft.resources[usize::from(id.0)].known;
     if !known(&id) || !resource.depends_on.iter().all(known) {
         return;
     }
-    let direct: Vec<&ResourceConfig> =
-        resource.depends_on.iter().map(|d| &resources[usize::from(d.0)]).collect();
+    let direct = Vec::from_iter(resource.depends_on.iter().map(|&id| draft.plan.resource(id)));
     let addresses = |netbios_only: bool| {
         direct.iter().any(|r| match r.kind {
             ResourceKind::IpAddress { netbios, .. } => netbios || !netbios_only,
@@ -147,12 +138,10 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
         }
         ResourceKind::NetworkName { .. } if !addresses(true) => {
             let message = format!("the network name `{name}` has no address that NetBT uses");
-            let diagnostic = Diagnostic::new(span, message);
-            builder.out.add(
-                diagnostic
-                    .hint("its IP Address has netbios = false")
-                    .note("such a name goes from node to node and ends offline (Q217057)"),
-            );
+            let diagnostic =
+                Diagnostic::new(span, message).hint("its IP Address has netbios = false");
+            let note = "such a name goes from node to node and ends offline (Q217057)";
+            builder.out.add(diagnostic.note(note));
         }
         ResourceKind::GenericService { use_network_name: true, .. }
         | ResourceKind::GenericApplication { use_network_name: true, .. }
@@ -162,10 +151,10 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
             let several = format!("{names} network names");
             let names = if names == 0 { "no network name" } else { &several };
             let message = format!("`{name}` depends on {names}");
-            let diagnostic = Diagnostic::new(span, message);
-            builder.out.add(diagnostic.hint("use_network_name needs exactly one, directly").note(
-                "a name further down the chain gives \"dependency cannot be found\" (Q182193)",
-            ));
+            let hint = "use_network_name needs exactly one, directly";
+            let note =
+                "a name further down the chain gives \"dependency cannot be found\" (Q182193)";
+            builder.out.add(Diagnostic::new(span, message).hint(hint).note(note));
         }
         ResourceKind::FileShare { .. }
             if names == 0 && draft.config().profile.version == ClusterVersion::Nt40 =>
@@ -174,11 +163,11 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
             builder.out.refuse(span, message, "NT 4.0 demands one (Q171791)");
         }
         ResourceKind::Wins { .. } => {
-            check_database(builder, draft, id, "WINS", [addresses(false), true])
+            check_database(builder, draft, id, "WINS", addresses(false), true)
         }
         ResourceKind::Dhcp { .. } => {
             let (address, name) = (draft.plan.address_below(id), draft.plan.name_below(id));
-            check_database(builder, draft, id, "DHCP", [address.is_some(), name.is_some()]);
+            check_database(builder, draft, id, "DHCP", address.is_some(), name.is_some());
         }
         _ => {}
     }
@@ -187,18 +176,22 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
 /// Checks the dependencies and paths of a WINS or DHCP resource. The resource must depend on a
 /// disk, and its database and backup paths must be on such a disk.
 ///
-/// The resource must also depend on an IP Address and a Network Name. `has` states whether each of
-/// these two requirements is met, in that order.
+/// `has_address` and `has_name` state whether the resource has the IP Address and Network Name
+/// dependencies that its type requires.
 fn check_database(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
     id: ResourceId,
     what: &str,
-    has: [bool; 2],
+    has_address: bool,
+    has_name: bool,
 ) {
     let (name, letters) = (draft.full_name(id), disk_letters(draft, id));
-    let needed =
-        [("Physical Disk", !letters.is_empty()), ("IP Address", has[0]), ("Network Name", has[1])];
+    let needed = [
+        ("Physical Disk", !letters.is_empty()),
+        ("IP Address", has_address),
+        ("Network Name", has_name),
+    ];
     for (kind, _) in needed.iter().filter(|(_, is_there)| !is_there) {
         let message = format!("the {what} resource `{name}` depends on no {kind}");
         let hint = "add one of its group to `depends_on`";
@@ -224,10 +217,8 @@ fn check_path(builder: &mut PlanBuilder<'_>, path: &str, key: &str, letters: &[c
         (format!("`{key}` does not end with a backslash"), format!("write {path}\\"))
     } else if !letters.is_empty() && !letters.contains(&letter) {
         let known = Vec::from_iter(letters.iter().map(|l| format!("{l}:"))).join(", ");
-        (
-            format!("the resource does not depend on disk {letter}:"),
-            format!("it depends on {known}"),
-        )
+        let message = format!("the resource does not depend on disk {letter}:");
+        (message, format!("it depends on {known}"))
     } else {
         return;
     };
@@ -244,7 +235,7 @@ fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId
             config.node(node).and_then(|n| n.addresses.get(usize::from(network.0)).copied());
         if there.flatten().is_none() && draft.resources[usize::from(id.0)].table.is_some() {
             let network = &config.networks[usize::from(network.0)].name;
-            let name = describe_node(&builder.describer(), &draft.plan, node).to_string();
+            let name = builder.plan.name_of(draft.plan.host(node));
             let span = draft.span_of(id, "possible_owners");
             let message = format!("`{name}` has no adapter on network `{network}`");
             let hint = "leave it out of `possible_owners`, or give it one with `also_on`";
@@ -257,8 +248,7 @@ fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId
 fn check_program(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId) {
     let resource = &draft.config().resources[usize::from(id.0)];
     let ResourceKind::GenericService { service, .. } = &resource.kind else { return };
-    let host = |node: NodeId| draft.plan.hosts[usize::from(node.0) - 1];
-    let hosts = Vec::from_iter(owners(draft, resource).iter().map(host));
+    let hosts = Vec::from_iter(owners(draft, resource).iter().map(|node| draft.plan.host(node)));
     builder.require_program(&hosts, service, draft.span_of(id, "service"));
 }
 
@@ -282,11 +272,8 @@ fn check_singletons(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
             let message = format!("disk `{what}` is already that of resource `{other}`");
             builder.out.refuse(span, message, "a disk is one resource");
         } else if *other != resource.name {
-            builder.out.refuse(
-                span,
-                format!("a cluster has one {what}, and `{other}` is it"),
-                "error 5017",
-            );
+            let message = format!("a cluster has one {what}, and `{other}` is it");
+            builder.out.refuse(span, message, "error 5017");
         }
     }
 }
@@ -303,12 +290,9 @@ fn check_groups(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
             if can.is_empty() && !before.is_empty() && !owners(draft, resource).is_empty() {
                 let span = draft.span_of(id, "possible_owners");
                 let message = format!("no node can run all of group `{}`", group.name);
-                let diagnostic = Diagnostic::new(span, message);
-                builder.out.add(
-                    diagnostic
-                        .hint("the other resources have other possible owners")
-                        .note("a group goes only where all of its resources can (Q224967)"),
-                );
+                let hint = "the other resources have other possible owners";
+                let note = "a group goes only where all of its resources can (Q224967)";
+                builder.out.add(Diagnostic::new(span, message).hint(hint).note(note));
             }
         }
         let out = group.preferred_owners.iter().find(|node| !can.contains(**node));
@@ -316,7 +300,7 @@ fn check_groups(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
         if let (Some(node), Some(first)) = (node, out)
             && !can.is_empty()
         {
-            let name = describe_node(&builder.describer(), &draft.plan, *first).to_string();
+            let name = builder.plan.name_of(draft.plan.host(*first));
             let message = format!("`{name}` cannot run group `{}`", group.name);
             let hint = "it is no possible owner of all its resources: error 5071";
             builder.out.refuse(node.span, message, hint);

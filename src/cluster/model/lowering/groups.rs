@@ -22,17 +22,15 @@ pub(super) fn cluster_groups(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_
     let entries = &draft.table.inner("group").entries;
     let table = draft.table.inner("group").inner(CLUSTER_GROUP.0);
     draft.groups.push(DraftGroup { key: CLUSTER_GROUP.0.to_string(), table });
-    let mut plain = BTreeMap::from([(CLUSTER_GROUP.0.to_string(), CLUSTER_GROUP.1)]);
+    let mut by_slug = BTreeMap::from([(CLUSTER_GROUP.0.to_string(), CLUSTER_GROUP.1)]);
     for entry in entries.iter().filter(|e| e.key != CLUSTER_GROUP.0) {
         if draft.groups.len() >= OBJECTS_MAX {
-            builder.report_error(
-                entry.key_span,
-                format!("a cluster has {OBJECTS_MAX} groups at most"),
-            );
+            let message = format!("a cluster has {OBJECTS_MAX} groups at most");
+            builder.report_error(entry.key_span, message);
             break;
         }
         let table = entry.node.keys();
-        if let Some(twin) = plain.insert(slug(&entry.key), &entry.key) {
+        if let Some(twin) = by_slug.insert(slug(&entry.key), &entry.key) {
             let message = format!("there is a group `{twin}` already");
             let hint = format!("measures would call both `{}`: choose another name", slug(twin));
             builder.out.refuse(entry.key_span, message, hint);
@@ -61,13 +59,10 @@ fn add_resource<'d>(
         builder
             .report_error(entry.key_span, format!("a cluster has {OBJECTS_MAX} resources at most"));
     } else if entry.key.contains(['{', '}']) {
-        let message = "only hosts are made from a template with braces".to_string();
-        let diagnostic = Diagnostic::new(entry.key_span, message);
-        builder.out.add(
-            diagnostic
-                .hint("give each resource its own name")
-                .note("many shares at once: a step with create_shares = { group, count, path }"),
-        );
+        let message = "only hosts are made from a template with braces";
+        let hint = "give each resource its own name";
+        let note = "many shares at once: a step with create_shares = { group, count, path }";
+        builder.out.add(Diagnostic::new(entry.key_span, message).hint(hint).note(note));
     } else if draft.resources.iter().any(|r| r.group == group && r.key == entry.key) {
         let message = format!("`{}` is a resource that setup makes", entry.key);
         builder.out.refuse(entry.key_span, message, "choose another name");
@@ -79,15 +74,11 @@ fn add_resource<'d>(
 
 fn group_config(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, place: usize) -> GroupConfig {
     let group = &draft.groups[place];
-    let name = match group.key.as_str() {
-        key if key == CLUSTER_GROUP.0 => CLUSTER_GROUP.1.to_string(),
-        key => key.to_string(),
-    };
+    let name = if group.key == CLUSTER_GROUP.0 { CLUSTER_GROUP.1 } else { &group.key };
     let table = group.table;
     let preferred = table.get("preferred").map(|n| node_list(builder, &draft.plan, n));
     let preferred_owners = preferred.unwrap_or_default();
-    let failback =
-        table.get("failback").map(|n| read_failback(builder, n)).unwrap_or(Failback::Prevent);
+    let failback = table.get("failback").map_or(Failback::Prevent, |n| read_failback(builder, n));
     if failback != Failback::Prevent && preferred_owners.is_empty() {
         let diagnostic =
             Diagnostic::new(table.span("failback"), format!("group `{name}` prefers no node"));
@@ -96,14 +87,14 @@ fn group_config(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, place: usize) 
     }
     let threshold = table.count("failover_threshold").and_then(|n| u32::try_from(n).ok());
     let period = table.parse("failover_period", values::interval);
-    let usual = GroupConfig::new(name);
+    let default = GroupConfig::new(name);
     GroupConfig {
         preferred_owners,
-        failover_threshold: threshold.or(usual.failover_threshold),
-        failover_period: period.unwrap_or(usual.failover_period),
+        failover_threshold: threshold.or(default.failover_threshold),
+        failover_period: period.unwrap_or(default.failover_period),
         failback,
-        online_at_start: table.switch("online_at_start").unwrap_or(usual.online_at_start),
-        ..usual
+        online_at_start: table.switch("online_at_start").unwrap_or(default.online_at_start),
+        ..default
     }
 }
 
@@ -124,12 +115,8 @@ fn read_failback(builder: &mut PlanBuilder<'_>, node: &Item) -> Failback {
     if !text.is_empty() {
         let diagnostic = Diagnostic::new(node.span, format!("`{text}` is no time to go back"));
         let near = nearest(text, ["never", "immediate"].into_iter());
-        let diagnostic = diagnostic.suggest(near);
-        builder.out.add(
-            diagnostic.note(
-                "write \"never\", \"immediate\", or two different full hours: \"22:00-06:00\"",
-            ),
-        );
+        let note = "write \"never\", \"immediate\", or two different full hours: \"22:00-06:00\"";
+        builder.out.add(diagnostic.suggest(near).note(note));
     }
     Failback::Prevent
 }
@@ -142,9 +129,9 @@ fn add_setup_resources(draft: &mut Draft<'_>) {
     let disk = draft.disk(quorum);
     let mut resources = draft.groups.iter().flat_map(|g| &g.table.inner("resource").entries);
     let has_it = resources.any(|entry| {
-        let Some(table) = entry.node.table() else { return false };
-        let disk = table.text("disk").unwrap_or(&entry.key);
-        table.text("type") == Some("physical-disk") && disk == quorum
+        let table = entry.node.keys();
+        table.text("type") == Some("physical-disk")
+            && table.text("disk").unwrap_or(&entry.key) == quorum
     });
     let mut keys = Vec::new();
     if disk.is_some() && !has_it {

@@ -3,6 +3,9 @@
 //! The order is: the version, nodes, networks and disks; the names of all groups and resources;
 //! each resource; and finally the checks across them. Anything that a Windows version never
 //! supported is rejected here, with the historical reason.
+//!
+//! A key that is missing or has the wrong type has already been reported by the grammar check, so
+//! the functions here skip it silently.
 
 mod checks;
 mod draft;
@@ -40,6 +43,8 @@ const STARTS_AFTER: DurationRange = DurationRange::fixed(SimDuration::from_secs(
 /// The signature generated for the first shared disk if the scenario gives it none. The generated
 /// signature of any other disk is this value plus the disk's index.
 const FIRST_SIGNATURE: u32 = 0x5743_0001;
+
+/// Reads all clusters of the scenario into the plan.
 pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
     for entry in builder.named("cluster") {
         let Some(table) = entry.node.table() else { continue };
@@ -141,8 +146,7 @@ fn read_nodes(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
         let Some(text) = item.text() else { continue };
         for host in builder.select(text, item.span).unwrap_or_default() {
             let name = builder.plan.hosts[host.index()].name.clone();
-            let other = builder.plan.cluster_of(host);
-            if let Some(other) = other {
+            if let Some(other) = builder.plan.cluster_of(host) {
                 let message = format!("host `{name}` is a node of cluster `{}`", other.name);
                 builder.out.refuse(item.span, message, "a host is in one cluster");
             } else if draft.plan.hosts.contains(&host) {
@@ -224,19 +228,15 @@ fn check_networks(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, node: &Item)
 }
 
 fn shared_disks(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
-    let Some(table) = draft.table.get("disk").and_then(Item::table) else { return };
-    for (place, entry) in table.entries.iter().enumerate() {
+    for entry in &draft.table.inner("disk").entries {
         let Some(disk) = entry.node.table() else { continue };
         let letter = read_letter(builder, draft, disk, &entry.key);
-        let signature = read_signature(builder, draft, disk, place);
+        let signature = read_signature(builder, draft, disk);
         let name = entry.key.clone();
         draft.plan.config.disks.push(DiskConfig { name, signature, letter });
         let platter = DISK_PARAMETERS.read(Some(disk), DiskParams::default());
-        draft.plan.disks.push(SharedDiskPlan {
-            platter,
-            chkdsk: disk.parse("chkdsk", values::duration),
-            dirty: disk.is_on("dirty"),
-        });
+        let chkdsk = disk.parse("chkdsk", values::duration);
+        draft.plan.disks.push(SharedDiskPlan { platter, chkdsk, dirty: disk.is_on("dirty") });
     }
 }
 
@@ -266,16 +266,13 @@ fn read_letter(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, disk: &Table, n
     letter
 }
 
-fn read_signature(
-    builder: &mut PlanBuilder<'_>,
-    draft: &Draft<'_>,
-    disk: &Table,
-    place: usize,
-) -> u32 {
+/// Reads or generates the signature of the next shared disk.
+fn read_signature(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, disk: &Table) -> u32 {
     let Some(node) = disk.get("signature") else {
         // An earlier disk may have declared the signature that this one would get.
         let is_free = |own: &u32| draft.config().disks.iter().all(|it| it.signature != *own);
-        return (FIRST_SIGNATURE + place as u32..).find(is_free).expect("disks are few");
+        let first = FIRST_SIGNATURE + draft.plan.disks.len() as u32;
+        return (first..).find(is_free).expect("disks are few");
     };
     let Some(signature) = signature_in(builder, node) else { return 0 };
     if let Some(other) = draft.config().disks.iter().find(|d| d.signature == signature) {

@@ -46,10 +46,8 @@ fn cluster_parameters(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     if profile.node_lost_after < profile.interface_lost_after {
         let span = at("node_lost_after", "interface_lost_after");
         let message = "a node would count as dead before its interfaces are lost";
-        let hint = format!(
-            "heartbeats missed: {} and {}",
-            profile.node_lost_after, profile.interface_lost_after
-        );
+        let (node, interface) = (profile.node_lost_after, profile.interface_lost_after);
+        let hint = format!("heartbeats missed: {node} and {interface}");
         builder.out.refuse(span, message, hint);
     }
 }

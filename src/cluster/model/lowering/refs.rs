@@ -132,13 +132,13 @@ pub(crate) fn all_named<T>(
 ) -> InCluster<Vec<T>> {
     let mut found = None;
     for item in list.items() {
-        let (cluster, thing) = one(builder, item)?;
+        let (cluster, object) = one(builder, item)?;
         let (first, all) = found.get_or_insert((cluster, Vec::new()));
         if *first != cluster {
             builder.report_error(item.span, format!("these are {what}s of more than one cluster"));
             return None;
         }
-        all.push(thing);
+        all.push(object);
     }
     if found.is_none() {
         builder.report_error(list.span, format!("this names no {what}"));
@@ -152,11 +152,8 @@ pub(crate) fn node_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluste
     node_anywhere(builder, host, node.span)
 }
 
-pub(crate) fn node_anywhere(
-    builder: &mut PlanBuilder<'_>,
-    host: HostRef,
-    span: Span,
-) -> InCluster<NodeId> {
+/// Finds the cluster that has `host` as a node, or reports an error.
+fn node_anywhere(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) -> InCluster<NodeId> {
     for (place, cluster) in builder.plan.clusters().iter().enumerate() {
         if let Some(at) = cluster.hosts.iter().position(|h| *h == host) {
             return Some((ClusterRef(place as u32), NodeId(at as u8 + 1)));
@@ -217,11 +214,9 @@ pub(crate) fn dynamic_node_target(
     let others = word != text;
     if let Some(rest) = word.strip_prefix("owner-of ").or(word.strip_prefix("owner of ")) {
         let group = group_named(builder, &text_node(rest, span));
-        return Some(
-            group
-                .and_then(|(cluster, group)| read_owner(builder, cluster, Some(group), others))
-                .ok_or(Reported),
-        );
+        let owner =
+            group.and_then(|(cluster, id)| owner_target(builder, cluster, Some(id), others));
+        return Some(owner.ok_or(Reported));
     }
     let all = ["both-nodes", "all-nodes"].iter().find_map(|word| text.strip_prefix(word));
     let named = match all.or(word.strip_prefix("quorum-owner"))? {
@@ -230,25 +225,25 @@ pub(crate) fn dynamic_node_target(
     };
     let cluster = cluster_named(builder, named.as_ref(), span);
     let target = cluster.and_then(|cluster| match all {
-        Some(_) => read_among(builder, cluster, Selection::All),
-        None => read_owner(builder, cluster, None, others),
+        Some(_) => among(builder, cluster, Selection::All),
+        None => owner_target(builder, cluster, None, others),
     });
     Some(target.ok_or(Reported))
 }
 
 /// Builds a target that selects the node that currently owns `group`, or the quorum owner if
 /// `group` is `None`. If `others` is `true`, the target selects every node except that owner.
-fn read_owner(
+fn owner_target(
     builder: &PlanBuilder<'_>,
     cluster: ClusterRef,
     group: Option<GroupId>,
     others: bool,
 ) -> Option<HostTarget> {
     let (describer, site) = (builder.describer(), cluster.index());
-    let owned = group.map_or_else(
-        || describe_quorum_of(&describer, cluster),
-        |id| describe_group(&describer, cluster, id),
-    );
+    let owned = match group {
+        Some(id) => describe_group(builder, cluster, id),
+        None => describe_quorum_of(builder, cluster),
+    };
     let but = format!("all of {} but ", describer.hosts(&builder.plan.cluster(cluster).hosts));
     let who = DynamicTarget {
         description: format!("{}the owner of {owned}", if others { &but } else { "" }),
@@ -257,16 +252,13 @@ fn read_owner(
         }),
         is_settled: Box::new(move |world| is_owned(site, group, world)),
     };
-    read_among(builder, cluster, Selection::Dynamic(Arc::new(who)))
+    among(builder, cluster, Selection::Dynamic(Arc::new(who)))
 }
 
-fn read_among(
-    builder: &PlanBuilder<'_>,
-    cluster: ClusterRef,
-    choose: Selection,
-) -> Option<HostTarget> {
-    let hosts = builder.plan.cluster(cluster).hosts.clone();
-    (!hosts.is_empty()).then_some(HostTarget { hosts, selection: choose })
+/// Builds a target that selects among the nodes of a cluster. Returns `None` if it has no nodes.
+fn among(builder: &PlanBuilder<'_>, of: ClusterRef, selection: Selection) -> Option<HostTarget> {
+    let hosts = builder.plan.cluster(of).hosts.clone();
+    (!hosts.is_empty()).then_some(HostTarget { hosts, selection })
 }
 
 /// Returns the scenario key of the group with this display name.

@@ -6,31 +6,51 @@ use crate::model::explain::{describe_profile, version_name};
 use crate::model::grammar::RESOURCE_PROPERTIES;
 use crate::model::lowering::node_list;
 use crate::{
-    ClusterVersion, DiskId, NetworkId, NetworkRole, ResourceConfig, ResourceId, ResourceKind,
-    RestartAction,
+    ClusterVersion, DiskId, NetworkId, NetworkRole, NodeId, ResourceConfig, ResourceId,
+    ResourceKind, RestartAction,
 };
 use winstorm_netbios::wins::model::plan::{WinsPlan, default_wins_plan};
 use winstorm_registry::KeyPath;
 use winstorm_registry::services::{dhcp, wins};
 use winstorm_scenario::diagnose::{Basis, Diagnostic, nearest};
-use winstorm_scenario::document::{Item, Span, Table};
+use winstorm_scenario::document::{Entry, Item, Span, Table};
 use winstorm_scenario::{HostProfile, PlanBuilder, netbios_uppercase, values};
 use winstorm_wire::CodePage;
 
-/// The scenario keys of one resource type, as `(type name, required keys, optional keys)`.
-type Properties = (&'static str, &'static [&'static str], &'static [&'static str]);
+/// A resource type, with the scenario keys that are specific to it.
+pub(crate) struct ResourceType {
+    name: &'static str,
+    pub required: Keys,
+    optional: Keys,
+}
 
-pub(crate) const PROPERTIES: [Properties; 9] = [
-    ("physical-disk", &[], &["disk", "skip_chkdsk", "conditional_mount"]),
-    ("ip-address", &["address"], &["network", "netbios"]),
-    ("network-name", &["name"], &[]),
-    ("generic-service", &["service"], &["use_network_name"]),
-    ("generic-application", &["command"], &["use_network_name"]),
-    ("file-share", &["share", "path"], &[]),
-    ("time-service", &[], &[]),
-    ("wins", &["database_path"], &["backup_path", "server"]),
-    ("dhcp", &["database_path"], &["backup_path"]),
+static RESOURCE_TYPES: [ResourceType; 9] = [
+    ResourceType::new("physical-disk", &[], &["disk", "skip_chkdsk", "conditional_mount"]),
+    ResourceType::new("ip-address", &["address"], &["network", "netbios"]),
+    ResourceType::new("network-name", &["name"], &[]),
+    ResourceType::new("generic-service", &["service"], &["use_network_name"]),
+    ResourceType::new("generic-application", &["command"], &["use_network_name"]),
+    ResourceType::new("file-share", &["share", "path"], &[]),
+    ResourceType::new("time-service", &[], &[]),
+    ResourceType::new("wins", &["database_path"], &["backup_path", "server"]),
+    ResourceType::new("dhcp", &["database_path"], &["backup_path"]),
 ];
+
+type Keys = &'static [&'static str];
+
+impl ResourceType {
+    const fn new(name: &'static str, required: Keys, optional: Keys) -> ResourceType {
+        ResourceType { name, required, optional }
+    }
+
+    pub(crate) fn named(name: &str) -> Option<&'static ResourceType> {
+        RESOURCE_TYPES.iter().find(|it| it.name == name)
+    }
+
+    fn accepts(&self, key: &str) -> bool {
+        self.required.contains(&key) || self.optional.contains(&key)
+    }
+}
 
 pub(super) fn cluster_resources(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     for place in 0..draft.resources.len() {
@@ -62,8 +82,7 @@ pub(super) fn cluster_resources(builder: &mut PlanBuilder<'_>, draft: &mut Draft
             separate_monitor: settings.is_on("separate_monitor"),
             checkpoints: read_checkpoints(builder, settings),
         };
-        let config = with_own_keys(config);
-        draft.plan.config.resources.push(config);
+        draft.plan.config.resources.push(with_own_keys(config));
     }
 }
 
@@ -89,13 +108,12 @@ fn resource_kind(
     {
         return None;
     }
+    if word == "wins" {
+        draft.wins = Some(clustered_wins(draft));
+    }
     match word {
         "physical-disk" => Some(physical_disk(disk_of(builder, draft, own, table)?, table)),
         "ip-address" => virtual_address(builder, draft, table, &own.key),
-        "wins" => {
-            draft.wins = Some(clustered_wins(draft));
-            plain_kind(word, table, draft.plan.code_page)
-        }
         _ => plain_kind(word, table, draft.plan.code_page),
     }
 }
@@ -116,38 +134,37 @@ fn reject_unsupported_type(
             if profile.version == ClusterVersion::Nt40
                 && (word == "dns" || !profile.clusters_wins_and_dhcp) =>
         {
-            let diagnostic =
-                Diagnostic::new(span, format!("{service} is no resource of an NT 4.0 cluster"))
-                    .based_on(Basis::Around)
-                    .note("Cluster Server 1.0 does not support WINS, DHCP or DNS (Q174956): their")
-                    .note(
-                        "databases and bindings belong to one node and do not fail over with a \
-                         group",
-                    );
-            builder.out.add(match word {
-                "dns" => diagnostic.note(
-                    "instead: a secondary DNS server for each zone, and clients that know both",
-                ),
-                _ => diagnostic
-                    .note(
-                        "instead: two WINS servers as push and pull partners, and clients with \
-                         both,",
-                    )
-                    .note("primary and secondary; for DHCP, a scope split between two servers"),
-            });
+            let message = format!("{service} is no resource of an NT 4.0 cluster");
+            let reason = [
+                "Cluster Server 1.0 does not support WINS, DHCP or DNS (Q174956): their",
+                "databases and bindings belong to one node and do not fail over with a group",
+            ];
+            let advice: &[&str] = match word {
+                "dns" => {
+                    &["instead: a secondary DNS server for each zone, and clients that know both"]
+                }
+                _ => &[
+                    "instead: two WINS servers as push and pull partners, and clients with both,",
+                    "primary and secondary; for DHCP, a scope split between two servers",
+                ],
+            };
+            let diagnostic = Diagnostic::new(span, message).based_on(Basis::Around);
+            builder
+                .out
+                .add(reason.iter().chain(advice).copied().fold(diagnostic, Diagnostic::note));
         }
-        "dns" => builder.out.add(
-            Diagnostic::new(span, format!("DNS is no resource of a {version} cluster"))
-                .note(
-                    "no version has a resource type for DNS: the service keeps its own copies of \
-                     a zone,",
-                )
-                .note("on a secondary server or in the directory, and needs no failover")
-                .note(
-                    "instead: two DNS servers for each zone; or, without support, a \
-                     generic-service",
-                ),
-        ),
+        "dns" => {
+            let message = format!("DNS is no resource of a {version} cluster");
+            let notes = [
+                "no version has a resource type for DNS: the service keeps its own copies of a \
+                 zone,",
+                "on a secondary server or in the directory, and needs no failover",
+                "instead: two DNS servers for each zone; or, without support, a generic-service",
+            ];
+            builder
+                .out
+                .add(notes.into_iter().fold(Diagnostic::new(span, message), Diagnostic::note));
+        }
         "wins" | "dhcp" if !profile.clusters_wins_and_dhcp => {
             let message = format!("{service} is no resource here");
             builder.out.refuse(span, message, "the profile has clusters_wins_and_dhcp = false");
@@ -169,31 +186,24 @@ fn check_resource_properties(
     table: &Table,
     span: Span,
 ) -> bool {
-    let Some((_, needed, may)) = PROPERTIES.iter().find(|(name, ..)| *name == word) else {
-        return false; // which has been reported
-    };
-    let mut sound = true;
-    for entry in &table.entries {
-        let key = entry.key.as_str();
-        let property = RESOURCE_PROPERTIES.iter().any(|k| k.name == key);
-        if property && !needed.contains(&key) && !may.contains(&key) {
-            let diagnostic =
-                Diagnostic::new(entry.key_span, format!("{} has no `{key}`", with_article(word)));
-            let other = PROPERTIES
-                .iter()
-                .filter(|(_, needed, may)| needed.contains(&key) || may.contains(&key));
-            let others: Vec<&str> = other.map(|(name, ..)| *name).collect();
-            builder.out.add(diagnostic.hint(format!("that belongs to {}", others.join(", "))));
+    // The grammar check has reported an unknown type.
+    let Some(own) = ResourceType::named(word) else { return false };
+    let a_type = with_article(word);
+    for Entry { key, key_span, .. } in &table.entries {
+        if RESOURCE_PROPERTIES.iter().any(|k| k.name == key) && !own.accepts(key) {
+            let others = RESOURCE_TYPES.iter().filter(|it| it.accepts(key)).map(|it| it.name);
+            let hint = format!("that belongs to {}", Vec::from_iter(others).join(", "));
+            builder.out.refuse(*key_span, format!("{a_type} has no `{key}`"), hint);
         }
     }
-    for key in needed.iter().filter(|key| table.get(key).is_none()) {
+    let mut missing = own.required.iter().filter(|key| table.get(key).is_none()).peekable();
+    let is_complete = missing.peek().is_none();
+    for key in missing {
         let doc = RESOURCE_PROPERTIES.iter().find(|k| k.name == *key).map_or("", |k| k.doc);
-        let diagnostic =
-            Diagnostic::new(span, format!("{} needs the key `{key}`", with_article(word)));
+        let diagnostic = Diagnostic::new(span, format!("{a_type} needs the key `{key}`"));
         builder.out.add(diagnostic.note(format!("`{key}`: {doc}")));
-        sound = false;
     }
-    sound
+    is_complete
 }
 
 fn disk_of(
@@ -232,8 +242,7 @@ fn virtual_address(
     let networks = &draft.plan.config.networks;
     let subnet =
         |n: NetworkId| builder.plan.subnets[draft.plan.subnets[usize::from(n.0)].index()].prefix;
-    let all = (0..networks.len() as u8).map(NetworkId);
-    let fits = all.into_iter().find(|n| subnet(*n).contains(address));
+    let fits = (0..networks.len() as u8).map(NetworkId).find(|n| subnet(*n).contains(address));
     let text = table.get("network");
     let network = match text.and_then(Item::text) {
         Some(name) => networks.iter().position(|n| n.name == name).map(|i| NetworkId(i as u8)),
@@ -258,9 +267,8 @@ fn virtual_address(
             Some(n) => diagnostic.hint(format!("it fits `{}`", networks[usize::from(n.0)].name)),
             None => diagnostic,
         };
-        builder
-            .out
-            .add(diagnostic.note("it could not go online on any adapter there (event 1045)"));
+        let note = "it could not go online on any adapter there (event 1045)";
+        builder.out.add(diagnostic.note(note));
         return None;
     }
     let role = networks[usize::from(network.0)].role;
@@ -277,19 +285,14 @@ fn virtual_address(
     Some(ResourceKind::IpAddress { address, network, netbios })
 }
 
-fn possible_owners(
-    builder: &mut PlanBuilder<'_>,
-    draft: &Draft<'_>,
-    table: &Table,
-) -> Vec<crate::NodeId> {
+fn possible_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, table: &Table) -> Vec<NodeId> {
     let Some(node) = table.get("possible_owners") else { return Vec::new() };
     if node.items().is_empty() {
         let diagnostic = Diagnostic::new(node.span, "this resource has no possible owner");
-        builder.out.add(
-            diagnostic
-                .hint("leave the key out: then every node can run it")
-                .note("a group goes only where all of its resources can (Q224967): error 5071"),
-        );
+        let note = "a group goes only where all of its resources can (Q224967): error 5071";
+        builder
+            .out
+            .add(diagnostic.hint("leave the key out: then every node can run it").note(note));
     }
     node_list(builder, &draft.plan, node)
 }
@@ -346,11 +349,8 @@ fn read_dependencies(
                 let near = draft.resources.iter().filter(|r| r.group == own.group).map(|r| &r.key);
                 let known = Vec::from_iter(near.filter(|key| **key != own.key));
                 let message = format!("group `{here}` has no resource `{text}`");
-                let diagnostic = Diagnostic::new(node.span, message).suggest_among(
-                    text,
-                    "resources there",
-                    &known,
-                );
+                let diagnostic = Diagnostic::new(node.span, message);
+                let diagnostic = diagnostic.suggest_among(text, "resources there", &known);
                 builder.out.add(diagnostic.if_none("it has no other resource"));
             }
         }

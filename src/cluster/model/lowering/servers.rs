@@ -23,9 +23,8 @@ pub(crate) fn clustered_servers(builder: &mut PlanBuilder<'_>) {
             builder.out.refuse(node.span, message, hint);
             continue;
         }
-        let (Some(index), Some(&first)) = (cluster.wins, nodes.first()) else {
-            continue;
-        };
+        // A cluster without nodes has been reported.
+        let (Some(index), Some(&first)) = (cluster.wins, nodes.first()) else { continue };
         // Even without a `server` table, the nodes' registries may hold settings.
         let fresh = builder.plan.parts.of::<ClusteredWins>()[index].settings.clone();
         let mut at_nodes = Vec::new();
@@ -36,8 +35,7 @@ pub(crate) fn clustered_servers(builder: &mut PlanBuilder<'_>) {
         }
         let cluster = &mut builder.plan.parts.of_mut::<ClusterPlan>()[place];
         // Assume that the administrator configured the server on the group's preferred node.
-        let group =
-            cluster.wins_resource().map(|id| cluster.config.resources[usize::from(id.0)].group);
+        let group = cluster.wins_resource().map(|id| cluster.resource(id).group);
         let group = group.map(|group| &cluster.config.groups[usize::from(group.0)]);
         let node = group.and_then(|group| group.preferred_owners.first());
         let settings = at_nodes.get(node.map_or(0, |node| usize::from(node.0) - 1)).cloned();
@@ -52,8 +50,8 @@ pub(crate) fn clustered_servers(builder: &mut PlanBuilder<'_>) {
 pub(crate) fn check_ineffective_cluster_settings(builder: &mut PlanBuilder<'_>) {
     for (place, table) in wins_tables(builder) {
         let cluster = &builder.plan.clusters()[place];
-        let stays = !builder.is_varied(&format!("cluster.{}", cluster.name));
-        if let Some(&host) = cluster.hosts.first().filter(|_| stays) {
+        let is_fixed = !builder.is_varied(&format!("cluster.{}", cluster.name));
+        if let Some(&host) = cluster.hosts.first().filter(|_| is_fixed) {
             warn_unused_partner_settings(builder, host, table.inner("server"));
         }
     }

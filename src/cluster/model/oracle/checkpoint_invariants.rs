@@ -6,7 +6,7 @@
 //! or may not be on disk until its completion is reported. If its node dies first, it stays in
 //! doubt forever.
 
-use super::inspector::{CheckContext, ClusterInspector, ClusterViolation};
+use super::inspector::{CheckContext, ClusterInspector, ClusterViolation, Quirk, SeenCheckpoint};
 use crate::checkpoint::RETRY;
 use crate::model::events::KeyEvent;
 use crate::model::metrics::rule;
@@ -35,7 +35,7 @@ struct TrackedFile {
     ///
     /// The resource's next owner must restore this content. If the saving node died during another
     /// write, the content of that write is also acceptable.
-    given_up: Option<(NodeId, u64)>,
+    final_save: Option<(NodeId, u64)>,
 }
 
 /// A condition on a checkpoint that must hold before a resource's code starts.
@@ -102,39 +102,35 @@ impl CheckpointChecker {
     }
 
     /// Reports the changes whose save should have started by now.
-    pub(super) fn overdue(&mut self, scene: &mut CheckContext) {
-        let CheckContext { at, look, .. } = *scene;
+    pub(super) fn overdue(&mut self, cx: &mut CheckContext) {
+        let CheckContext { at, cluster, .. } = *cx;
         let is_late = |&(node, _): &(NodeId, u64), due: &mut SimTime| {
-            *due < at && !self.writing.iter().any(|(of, ..)| *of == node) && look.is_up(node, at)
+            *due < at && !self.writing.iter().any(|(of, ..)| *of == node) && cluster.is_up(node, at)
         };
         for ((node, key), at) in self.unsaved.extract_if(.., is_late) {
-            let (node, key) = (look.node(node), look.key(node, key));
+            let (node, key) = (cluster.node(node), cluster.key(node, key));
             let detail = format!("{node} has not saved {key}, which has changed");
-            scene.found.push(ClusterViolation {
-                at,
-                name: rule::CHANGES_ARE_SAVED,
-                quirk: None,
-                detail,
-            });
+            let name = rule::CHANGES_ARE_SAVED;
+            cx.found.push(ClusterViolation { at, name, quirk: None, detail });
         }
     }
 
     /// Processes an event on a key in a node's registry.
-    pub(super) fn key(&mut self, scene: &mut CheckContext, key: u64, event: KeyEvent, digest: u64) {
-        let CheckContext { at, node, look, .. } = *scene;
+    pub(super) fn key(&mut self, cx: &mut CheckContext, key: u64, event: KeyEvent, digest: u64) {
+        let CheckContext { at, node, cluster, .. } = *cx;
         let of = (node, key);
         let before = self.content.insert(of, digest);
         match event {
             KeyEvent::Changed if before.is_some_and(|before| before != digest) => {
-                let due = at + scene.profile().checkpoint_save_delay + SAVE_TOLERANCE;
+                let due = at + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
                 let due = self.retries.get(&node).map_or(due, |retry| due.max(*retry));
                 self.unsaved.entry(of).or_insert(due);
-                let changed = |before: &StartPrecondition| match before {
-                    StartPrecondition::Kept { key: kept, .. } => *kept == key,
-                    _ => false,
+                let is_void = |it: &StartPrecondition| match *it {
+                    StartPrecondition::Kept { key: kept, .. } => kept == key,
+                    StartPrecondition::Restored => false,
                 };
                 for (_, all) in self.starting.iter_mut().filter(|((on, _), _)| *on == node) {
-                    all.retain(|_, before| !changed(before));
+                    all.retain(|_, it| !is_void(it));
                 }
             }
             KeyEvent::Saved => {
@@ -162,21 +158,22 @@ impl CheckpointChecker {
                 let known =
                     saved.is_none_or(|saved| saved.len() == SAVES_MAX || saved.contains(&digest));
                 if !known {
-                    let action = format!("restored {} as nobody had saved it", look.key(node, key));
-                    scene.blame(rule::RESTORED_WAS_SAVED, torn(scene.profile()), &action);
+                    let action =
+                        format!("restored {} as nobody had saved it", cluster.key(node, key));
+                    cx.blame(rule::RESTORED_WAS_SAVED, torn_write_quirk(cx.profile()), &action);
                 }
             }
             KeyEvent::Spoilt => {
-                let action = format!("could not restore {}, and spoilt it", look.key(node, key));
-                scene.blame(rule::FAILED_RESTORE_CHANGES_NOTHING, None, &action);
+                let action = format!("could not restore {}, and spoilt it", cluster.key(node, key));
+                cx.blame(rule::FAILED_RESTORE_CHANGES_NOTHING, None, &action);
             }
             KeyEvent::NotRestored | KeyEvent::Changed | KeyEvent::Watched => {}
         }
     }
 
     /// Processes an observation from a node's service.
-    pub(super) fn observed(&mut self, scene: &mut CheckContext, observation: ClusterObservation) {
-        let CheckContext { at, node, look, .. } = *scene;
+    pub(super) fn observed(&mut self, cx: &mut CheckContext, observation: ClusterObservation) {
+        let CheckContext { at, node, cluster, .. } = *cx;
         match observation {
             ClusterObservation::CheckpointSaving { resource, number, digest, .. } => {
                 self.writing.insert((node, resource, number));
@@ -188,13 +185,11 @@ impl CheckpointChecker {
             }
             ClusterObservation::CheckpointSaved { resource, number, digest } => {
                 self.writing.remove(&(node, resource, number));
-                self.postpone_saves(
-                    node,
-                    at + scene.profile().checkpoint_save_delay + SAVE_TOLERANCE,
-                );
+                let until = at + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
+                self.postpone_saves(node, until);
                 let file = self.files.entry((resource, number)).or_default();
                 file.completed = Some(digest);
-                file.given_up = file.closed.then_some((node, digest));
+                file.final_save = file.closed.then_some((node, digest));
                 if let Some(open) = file.open.get_mut(&node) {
                     let upto = open.iter().position(|of| *of == digest).map_or(0, |at| at + 1);
                     open.drain(..upto);
@@ -205,22 +200,22 @@ impl CheckpointChecker {
                     all.remove(&number);
                 }
                 if let Some(digest) = digest {
-                    self.restored(scene, resource, number, digest);
+                    self.restored(cx, resource, number, digest);
                 }
             }
             ClusterObservation::CheckpointWatched { resource, number, watched } => {
                 let file = self.files.entry((resource, number)).or_default();
-                (file.closed, file.given_up) = (!watched, None);
+                (file.closed, file.final_save) = (!watched, None);
             }
             ClusterObservation::Resource { resource, state: ResourceState::OnlinePending } => {
                 self.failed.remove(&(node, resource));
-                self.starts(node, resource, look);
+                self.starts(node, resource, cluster);
             }
             ClusterObservation::Resource { resource, state } if state != ResourceState::Online => {
                 self.starting.remove(&(node, resource));
                 match state {
                     ResourceState::Failed => drop(self.failed.insert((node, resource))),
-                    ResourceState::Offline => self.went_offline(scene, resource),
+                    ResourceState::Offline => self.went_offline(cx, resource),
                     _ => {}
                 }
             }
@@ -230,74 +225,66 @@ impl CheckpointChecker {
 
     /// Checks that a resource's changed keys were saved before the resource went offline. A
     /// resource that has failed is exempt.
-    fn went_offline(&mut self, scene: &mut CheckContext, resource: ResourceId) {
-        let CheckContext { at, node, look, .. } = *scene;
+    fn went_offline(&mut self, cx: &mut CheckContext, resource: ResourceId) {
+        let CheckContext { at, node, cluster, .. } = *cx;
         if self.owed.is_empty() {
             return;
         }
         let failed = self.failed.contains(&(node, resource));
-        for it in look.listed(node).iter().filter(|it| it.resource == resource) {
-            if self.owed.remove(&(node, it.key)) && !failed && look.is_up(node, at) {
-                let action = format!(
-                    "gave up {} without a save, though it had changed",
-                    look.key(node, it.key)
-                );
-                scene.blame(rule::SAVED_IS_RESTORED, None, &action);
+        for it in cluster.listed(node).iter().filter(|it| it.resource == resource) {
+            if self.owed.remove(&(node, it.key)) && !failed && cluster.is_up(node, at) {
+                let key = cluster.key(node, it.key);
+                let action = format!("gave up {key} without a save, though it had changed");
+                cx.blame(rule::SAVED_IS_RESTORED, None, &action);
             }
         }
     }
 
-    fn restored(
-        &mut self,
-        scene: &mut CheckContext,
-        resource: ResourceId,
-        number: u32,
-        digest: u64,
-    ) {
-        let CheckContext { node, look, .. } = *scene;
-        let what = || format!("checkpoint {number} of {}", look.resource(node, resource));
+    fn restored(&mut self, cx: &mut CheckContext, resource: ResourceId, number: u32, digest: u64) {
+        let CheckContext { node, cluster, .. } = *cx;
+        let what = || format!("checkpoint {number} of {}", cluster.resource(node, resource));
         let file = self.files.entry((resource, number)).or_default();
         let open = file.open.values().flatten().any(|of| *of == digest);
-        let given_up = file.given_up.take().is_some_and(|(by, saved)| {
+        let lacks_final_save = file.final_save.take().is_some_and(|(by, saved)| {
             let begun = file.open.get(&by).is_some_and(|open| open.contains(&digest));
             saved != digest && !begun
         });
-        if given_up {
+        if lacks_final_save {
             let action = format!("restored {} in another state than was saved", what());
-            scene.blame(rule::SAVED_IS_RESTORED, torn(scene.profile()), &action);
+            cx.blame(rule::SAVED_IS_RESTORED, torn_write_quirk(cx.profile()), &action);
         } else if file.completed.is_some_and(|saved| saved != digest) && !open {
             let action = format!("restored {} in an older state than was saved", what());
-            scene.blame(rule::NEWEST_IS_RESTORED, torn(scene.profile()), &action);
+            cx.blame(rule::NEWEST_IS_RESTORED, torn_write_quirk(cx.profile()), &action);
         }
         file.completed = Some(digest);
-        let listed = look.listed(node);
+        let listed = cluster.listed(node);
         let it = listed.iter().find(|it| it.resource == resource && it.number == number);
-        if let (Some(it), Some(files)) = (it, look.files())
+        if let (Some(it), Some(files)) = (it, cluster.files())
             && !files.iter().any(|name| name.eq_ignore_ascii_case(&it.file))
         {
             let action = format!("restored {}, which is not there", it.file);
-            scene.blame(rule::NOTHING_COMES_FROM_NOTHING, None, &action);
+            cx.blame(rule::NOTHING_COMES_FROM_NOTHING, None, &action);
         }
     }
 
     /// Records that `resource` is coming online on `node`, and what must be true of its
     /// checkpointed keys before its code starts. A key that has a checkpoint file must be restored
     /// first, and a key without one must keep its contents.
-    fn starts(&mut self, node: NodeId, resource: ResourceId, look: &dyn ClusterInspector) {
+    fn starts(&mut self, node: NodeId, resource: ResourceId, cluster: &dyn ClusterInspector) {
         if self.starting.contains_key(&(node, resource)) {
             return;
         }
-        let listed = look.listed(node);
+        let listed = cluster.listed(node);
         let mine: Vec<_> = listed.iter().filter(|it| it.resource == resource).collect();
         if mine.is_empty() {
             return;
         }
         // Without a quorum disk the files are on the majority node set's shares, which are not
         // inspected.
-        let Some(files) = look.files() else { return };
+        let Some(files) = cluster.files() else { return };
         let is_there = |file: &str| files.iter().any(|name| name.eq_ignore_ascii_case(file));
         let shared = |key: u64| listed.iter().filter(|it| it.key == key).count() > 1;
-        let first = |it: &&super::inspector::SeenCheckpoint| match is_there(&it.file) {
+        let first = |it: &&SeenCheckpoint| match is_there(&it.file) {
             true => Some((it.number, StartPrecondition::Restored)),
             // A key shared by several resources may be restored from another resource's file.
             false if shared(it.key) => None,
@@ -308,26 +295,26 @@ impl CheckpointChecker {
 
     /// Checks the checkpointed registry keys of a resource that is starting. A key with a
     /// checkpoint file must have been restored, and a key without one must be unchanged.
-    pub(super) fn runs(&mut self, scene: &mut CheckContext, resource: ResourceId) {
-        let CheckContext { node, look, .. } = *scene;
+    pub(super) fn runs(&mut self, cx: &mut CheckContext, resource: ResourceId) {
+        let CheckContext { node, cluster, .. } = *cx;
         let Some(before) = self.starting.remove(&(node, resource)) else { return };
-        let listed = if before.is_empty() { Vec::new() } else { look.listed(node) };
+        let listed = if before.is_empty() { Vec::new() } else { cluster.listed(node) };
         for (number, before) in before {
             let it = listed.iter().find(|it| it.resource == resource && it.number == number);
             let Some(it) = it else { continue };
-            let (n, r) = (look.node(node), look.resource(node, resource));
+            let (n, r) = (cluster.node(node), cluster.resource(node, resource));
             match before {
                 StartPrecondition::Restored => {
-                    let key = look.key(node, it.key);
+                    let key = cluster.key(node, it.key);
                     let action = format!("starts {r} before its key {key} is restored");
-                    scene.blame(rule::RESTORED_BEFORE_START, None, &action);
+                    cx.blame(rule::RESTORED_BEFORE_START, None, &action);
                 }
                 StartPrecondition::Kept { digest, .. } if it.digest != digest => {
                     let detail = format!(
                         "there is no file of checkpoint {number} of {r}, yet its key changed on \
                          {n}"
                     );
-                    scene.violation(rule::NOTHING_COMES_FROM_NOTHING, None, detail);
+                    cx.report(rule::NOTHING_COMES_FROM_NOTHING, None, detail);
                 }
                 StartPrecondition::Kept { .. } => {}
             }
@@ -339,19 +326,19 @@ impl CheckpointChecker {
     pub(super) fn end(
         at: SimTime,
         holder: NodeId,
-        look: &dyn ClusterInspector,
+        cluster: &dyn ClusterInspector,
         out: &mut Vec<ClusterViolation>,
     ) {
-        let (known, listed) = (look.resources(holder), look.listed(holder));
+        let (known, listed) = (cluster.resources(holder), cluster.listed(holder));
         if let Some(left) = listed.iter().find(|it| !known.contains(&it.resource)) {
-            let detail = format!(
-                "checkpoint {} of a resource that was deleted is still listed",
-                left.number
-            );
+            let number = left.number;
+            let detail =
+                format!("checkpoint {number} of a resource that was deleted is still listed");
             out.push(ClusterViolation { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
         }
         let is_listed = |file: &&String| listed.iter().any(|it| it.file.eq_ignore_ascii_case(file));
-        if let Some(file) = look.files().unwrap_or_default().iter().find(|file| !is_listed(file)) {
+        if let Some(file) = cluster.files().unwrap_or_default().iter().find(|file| !is_listed(file))
+        {
             let detail = format!("{file} belongs to no checkpoint");
             out.push(ClusterViolation { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
         }
@@ -360,6 +347,6 @@ impl CheckpointChecker {
 
 /// Returns `"Q216064"` if this Windows version may restore a partly written checkpoint file, and
 /// `None` otherwise. The string identifies the Knowledge Base article that documents the bug.
-fn torn(profile: &ClusterProfile) -> Option<&'static str> {
+fn torn_write_quirk(profile: &ClusterProfile) -> Quirk {
     (!profile.checkpoint_atomic).then_some("Q216064")
 }

@@ -45,42 +45,25 @@ pub(crate) fn describe_give_up(why: GiveUpReason) -> String {
 
 /// Describes an event as the cause of a condition becoming true or false.
 pub(super) fn cause(event: &ClusterProtocolEvent, host: &str, config: &ClusterConfig) -> String {
+    use ClusterProtocolEvent::{Down, Key, Observed, Up};
+    let group = |id: GroupId| config.groups.get(usize::from(id.0)).map_or("a group", |it| &it.name);
     match *event {
-        ClusterProtocolEvent::Key { event: KeyEvent::Restored, .. } => {
-            format!("a key was restored on {host}")
-        }
-        ClusterProtocolEvent::Key { .. } => format!("a checkpointed key on {host}"),
-        ClusterProtocolEvent::Up => format!("the cluster service of {host} starts"),
-        ClusterProtocolEvent::Down(_) => format!("the cluster service of {host} ends"),
-        ClusterProtocolEvent::Observed(observation) => {
-            describe_observation(observation, host, config)
-        }
-        _ => format!("something on {host}"),
-    }
-}
-
-fn describe_observation(
-    observation: ClusterObservation,
-    host: &str,
-    config: &ClusterConfig,
-) -> String {
-    let group = |id: GroupId| {
-        let group = config.groups.get(usize::from(id.0));
-        group.map_or("a group", |group| group.name.as_str())
-    };
-    match observation {
-        ClusterObservation::GroupTaken(id) => format!("{host} takes {}", group(id)),
-        ClusterObservation::GroupGiven(id) => format!("{host} gives {} away", group(id)),
-        ClusterObservation::Resource { resource, state } => {
+        Key { event: KeyEvent::Restored, .. } => format!("a key was restored on {host}"),
+        Key { .. } => format!("a checkpointed key on {host}"),
+        Up => format!("the cluster service of {host} starts"),
+        Down(_) => format!("the cluster service of {host} ends"),
+        Observed(ClusterObservation::GroupTaken(id)) => format!("{host} takes {}", group(id)),
+        Observed(ClusterObservation::GroupGiven(id)) => format!("{host} gives {} away", group(id)),
+        Observed(ClusterObservation::Resource { resource, state }) => {
             let resource = config.resources.get(usize::from(resource.0));
             let name = resource.map_or("a resource", |resource| resource.name.as_str());
-            let is = describe_state(state);
-            format!("{name} {is} on {host}")
+            format!("{name} {} on {host}", describe_state(state))
         }
-        ClusterObservation::Formed => format!("{host} forms the cluster"),
-        ClusterObservation::Joined => format!("{host} joins the cluster"),
-        ClusterObservation::Members(_) => format!("{host} sees other members"),
-        _ => format!("the cluster service of {host}"),
+        Observed(ClusterObservation::Formed) => format!("{host} forms the cluster"),
+        Observed(ClusterObservation::Joined) => format!("{host} joins the cluster"),
+        Observed(ClusterObservation::Members(_)) => format!("{host} sees other members"),
+        Observed(_) => format!("the cluster service of {host}"),
+        _ => format!("something on {host}"),
     }
 }
 

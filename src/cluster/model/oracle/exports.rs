@@ -1,8 +1,9 @@
 //! Exports the registry checkpoints of a cluster as `.reg` files.
 
+use crate::Database;
+use crate::model::ClusterWorld;
+use crate::model::current::service;
 use crate::model::plan::ClusterPlanExt;
-use crate::model::{ClusterWorld, ClusteredHost};
-use crate::{ClusterNode, Database};
 use winstorm_registry::{Caller, Checks, Registry, RestoreOptions};
 use winstorm_scenario::Plan;
 use winstorm_sim::World;
@@ -10,23 +11,18 @@ use winstorm_sim::World;
 /// The identity under which checkpoints are read for export.
 const CALLER: Caller<'static> = Caller { process: "winstorm", account: "SYSTEM" };
 
-/// Appends the name and content of each exported checkpoint to `files`.
-pub(super) fn checkpoints(
-    plan: &Plan,
-    world: &World,
-    site: usize,
-    files: &mut Vec<(String, Vec<u8>)>,
-) {
-    let (cluster, place) = (&plan.clusters()[site], &world.clusters()[site]);
-    let Some(disk) = cluster.config.quorum_disk().and_then(|disk| place.signature(disk)) else {
-        return;
+/// Returns the file name and content of each checkpoint of the cluster at `index`.
+pub(super) fn checkpoints(plan: &Plan, world: &World, index: usize) -> Vec<(String, Vec<u8>)> {
+    let mut files = Vec::new();
+    let (cluster, site) = (&plan.clusters()[index], &world.clusters()[index]);
+    let Some(disk) = site.spec().quorum_signature() else { return files };
+    let running = site.spec().hosts.iter().find_map(|&host| service(host, world));
+    let database = match running {
+        Some(service) => service.database(),
+        None => &Database::initial(&cluster.config),
     };
-    let services = place.spec().hosts.iter().filter_map(|&host| world.host(host).cluster());
-    let running = services.filter_map(|part| part.service()).map(ClusterNode::database).next();
-    let initial = running.is_none().then(|| Database::initial(&cluster.config));
-    let Some(database) = running.or(initial.as_ref()) else { return };
     for (resource, number, key) in database.all_checkpoints() {
-        let bytes = place.bus(world).file_bytes(disk, &database.checkpoint_file(resource, number));
+        let bytes = site.bus(world).file_bytes(disk, &database.checkpoint_file(resource, number));
         if bytes.is_empty() {
             continue;
         }
@@ -44,4 +40,5 @@ pub(super) fn checkpoints(
             None => (format!("{name}.cpt"), bytes),
         });
     }
+    files
 }

@@ -40,7 +40,7 @@ struct NodeMemory {
     writing: Vec<ResourceId>,
     /// The keys that were restored and whose resources have not started since.
     restored: BTreeSet<u64>,
-    challenges_since: Option<SimTime>,
+    challenge_start: Option<SimTime>,
 }
 
 pub(in crate::model) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
@@ -60,18 +60,15 @@ impl EventFormatter for ClusterFormatter {
                 *known = NodeMemory::default();
                 Some(Annotation::new(Lifecycle, "starts its cluster service".into(), Vec::new()))
             }
-            ClusterProtocolEvent::Observed(sighting) => known.observed(sighting, node, now),
+            ClusterProtocolEvent::Observed(observation) => known.observed(observation, node, now),
             ClusterProtocolEvent::Key { key, event, .. } => known.key(key, event, node, now),
             ClusterProtocolEvent::ResourceRuns { resource, runs } => {
                 let does = if runs { "starts" } else { "stops" };
                 let mut description =
                     format!("{does} the code of {}", now.resource(node, resource));
-                for (.., key) in checkpoints(node, now).into_iter().filter(|it| it.0 == resource) {
-                    let is = if known.restored.remove(&key_number(&key)) {
-                        "restored"
-                    } else {
-                        "not restored"
-                    };
+                for (.., key) in now.checkpoints(node).into_iter().filter(|it| it.0 == resource) {
+                    let was_restored = known.restored.remove(&key_number(&key));
+                    let is = if was_restored { "restored" } else { "not restored" };
                     description.extend(runs.then(|| format!(", with {key} {is}")));
                 }
                 Some(Annotation::new(Change, description, about(resource, node, now)))
@@ -94,10 +91,6 @@ fn about(id: ResourceId, node: NodeId, now: &ClusterStateView<'_>) -> Vec<String
     group.map(|group| group.name.clone()).into_iter().chain([now.resource(node, id)]).collect()
 }
 
-fn checkpoints(node: NodeId, now: &ClusterStateView<'_>) -> Vec<(ResourceId, u32, KeyPath)> {
-    now.service(node).map(|service| service.database().all_checkpoints()).unwrap_or_default()
-}
-
 impl NodeMemory {
     fn key(
         &mut self,
@@ -107,7 +100,7 @@ impl NodeMemory {
         now: &ClusterStateView<'_>,
     ) -> Option<Annotation> {
         let (of, _, key) =
-            checkpoints(node, now).into_iter().find(|it| key_number(&it.2) == number)?;
+            now.checkpoints(node).into_iter().find(|it| key_number(&it.2) == number)?;
         self.restored.extend((event == KeyEvent::Restored).then_some(number));
         let content = now.registry(node)?.key(&key);
         let before = self.keys.insert(number, content.cloned().unwrap_or_default());
@@ -133,26 +126,20 @@ impl NodeMemory {
 
     fn observed(
         &mut self,
-        sighting: ClusterObservation,
+        observation: ClusterObservation,
         node: NodeId,
         now: &ClusterStateView<'_>,
     ) -> Option<Annotation> {
-        let nodes =
-            |set: NodeSet| set.iter().map(|one| now.node(one)).collect::<Vec<_>>().join(", ");
+        let nodes = |set: NodeSet| Vec::from_iter(set.iter().map(|one| now.node(one))).join(", ");
         let update = |kind, does: &str, sequence: u64, digest: u64| {
             let update = format!("update {sequence}");
-            Annotation::new(
-                kind,
-                format!("{does} {update} (content {:04x})", digest as u16),
-                vec![update],
-            )
+            (kind, format!("{does} {update} (content {:04x})", digest as u16), vec![update])
         };
-        Some(match sighting {
-            ClusterObservation::ReplayBegan { sequence } => Annotation::new(
-                Change,
-                format!("loads the database as of update {sequence}, and replays the quorum log"),
-                Vec::new(),
-            ),
+        let (kind, description, subjects) = match observation {
+            ClusterObservation::ReplayBegan { sequence } => {
+                let loads = format!("loads the database as of update {sequence}");
+                (Change, loads + ", and replays the quorum log", Vec::new())
+            }
             ClusterObservation::Replayed { sequence, digest } => {
                 update(Decision, "replays from the quorum log", sequence, digest)
             }
@@ -169,36 +156,25 @@ impl NodeMemory {
                         format!("some members have update {newest}, others only update {oldest}")
                     }
                 };
-                let about = (oldest..=newest.saturating_add(1))
-                    .take(4)
-                    .map(|n| format!("update {n}"))
-                    .collect();
-                Annotation::new(Decision, format!("is the locker after the regroup: {has}"), about)
+                let updates = (oldest..=newest.saturating_add(1)).take(4);
+                let subjects = updates.map(|n| format!("update {n}")).collect();
+                (Decision, format!("is the locker after the regroup: {has}"), subjects)
             }
-            ClusterObservation::Members(members) => Annotation::new(
-                Change,
-                format!("goes on with the members {}", nodes(members)),
-                Vec::new(),
-            ),
-            ClusterObservation::Silent(silent) => Annotation::new(
-                Decision,
-                format!("gives {} up: the deadline for a heartbeat has expired", nodes(silent)),
-                Vec::new(),
-            ),
-            ClusterObservation::RegroupBegan => {
-                Annotation::new(Change, "begins a regroup".into(), Vec::new())
+            ClusterObservation::Members(members) => {
+                (Change, format!("goes on with the members {}", nodes(members)), Vec::new())
             }
+            ClusterObservation::Silent(silent) => {
+                let why = "the deadline for a heartbeat has expired";
+                (Decision, format!("gives {} up: {why}", nodes(silent)), Vec::new())
+            }
+            ClusterObservation::RegroupBegan => (Change, "begins a regroup".into(), Vec::new()),
             ClusterObservation::GroupGiven(group) => {
                 let name = now.plan.config.groups.get(usize::from(group.0))?.name.clone();
-                Annotation::new(Change, format!("gives {name} away"), vec![name])
+                (Change, format!("gives {name} away"), vec![name])
             }
             ClusterObservation::Resource { resource, state } if state != ResourceState::Failed => {
-                let description = format!(
-                    "notes that {} {}",
-                    now.resource(node, resource),
-                    describe_state(state)
-                );
-                Annotation::new(Routine, description, about(resource, node, now))
+                let (name, is) = (now.resource(node, resource), describe_state(state));
+                (Routine, format!("notes that {name} {is}"), about(resource, node, now))
             }
             ClusterObservation::CheckpointSaving { resource, .. } => {
                 self.writing.push(resource);
@@ -206,47 +182,32 @@ impl NodeMemory {
             }
             ClusterObservation::CheckpointSaved { resource, number, .. } => {
                 self.writing.retain(|other| *other != resource);
-                let (.., key) = checkpoints(node, now)
-                    .into_iter()
-                    .find(|it| (it.0, it.1) == (resource, number))?;
-                Annotation::new(
-                    Change,
-                    format!("has saved what it read of {key} to the quorum"),
-                    vec![key.to_string()],
-                )
+                let mut all = now.checkpoints(node).into_iter();
+                let key = all.find(|it| (it.0, it.1) == (resource, number))?.2.to_string();
+                (Change, format!("has saved what it read of {key} to the quorum"), vec![key])
             }
             ClusterObservation::DiskHeld { disk, held } => {
                 let name = now.plan.config.disks.get(usize::from(disk.0))?.name.clone();
                 let is_quorum = now.plan.config.quorum_disk() == Some(disk);
-                let (kind, description) = match (held, self.challenges_since.filter(|_| is_quorum))
-                {
-                    (true, Some(since)) => (
-                        Decision,
-                        format!(
-                            "reserves the disk {name}, {} into its challenge",
-                            now.at.since(since)
-                        ),
-                    ),
+                let subjects = is_quorum.then(|| QUORUM.into()).into_iter().chain([name.clone()]);
+                let challenged = self.challenge_start.filter(|_| is_quorum);
+                let (kind, text) = match (held, challenged.map(|since| now.at.since(since))) {
+                    (true, Some(time)) => {
+                        (Decision, format!("reserves the disk {name}, {time} into its challenge"))
+                    }
                     (true, None) => (Change, format!("reserves the disk {name}")),
                     (false, _) => (Change, format!("holds the disk {name} no more")),
                 };
-                Annotation::new(
-                    kind,
-                    description,
-                    is_quorum.then(|| QUORUM.into()).into_iter().chain([name]).collect(),
-                )
+                (kind, text, subjects.collect())
             }
             ClusterObservation::ArbitrationBegan { challenge } => {
-                self.challenges_since = challenge.then_some(now.at);
+                self.challenge_start = challenge.then_some(now.at);
                 let role = if challenge { "challenger" } else { "defender" };
-                Annotation::new(
-                    Decision,
-                    format!("begins an arbitration for the quorum, as {role}"),
-                    vec![QUORUM.into()],
-                )
+                let text = format!("begins an arbitration for the quorum, as {role}");
+                (Decision, text, vec![QUORUM.into()])
             }
             ClusterObservation::ArbitrationEnded { .. } => {
-                self.challenges_since = None;
+                self.challenge_start = None;
                 return None;
             }
             // The timeline already shows these.
@@ -258,6 +219,7 @@ impl NodeMemory {
             | ClusterObservation::GaveUp { .. }
             | ClusterObservation::CheckpointRestored { .. }
             | ClusterObservation::CheckpointWatched { .. } => return None,
-        })
+        };
+        Some(Annotation::new(kind, description, subjects))
     }
 }

@@ -75,13 +75,17 @@ impl ClusterViolation {
     }
 }
 
+/// The number of the Knowledge Base article that documents a violation as a known Windows bug, or
+/// `None` if no article explains the violation.
+pub(super) type Quirk = Option<&'static str>;
+
 /// The context in which an event is checked: its time and node, the cluster's state, and the
 /// violations found.
 pub(super) struct CheckContext<'a> {
     pub at: SimTime,
     pub node: NodeId,
     pub plan: &'a ClusterPlan,
-    pub look: &'a dyn ClusterInspector,
+    pub cluster: &'a dyn ClusterInspector,
     pub found: Vec<ClusterViolation>,
 }
 
@@ -90,20 +94,15 @@ impl<'a> CheckContext<'a> {
         &self.plan.config.profile
     }
 
-    /// Records a violation at the current time. `quirk` is the article that explains it, if any.
-    pub(super) fn violation(
-        &mut self,
-        name: &'static str,
-        quirk: Option<&'static str>,
-        detail: String,
-    ) {
+    /// Records a violation of the invariant `name` at the current time.
+    pub(super) fn report(&mut self, name: &'static str, quirk: Quirk, detail: String) {
         self.found.push(ClusterViolation { at: self.at, name, quirk, detail });
     }
 
     /// Records that the node being checked violated the invariant `name`. The message is the node's
     /// name followed by `action`.
-    pub(super) fn blame(&mut self, name: &'static str, quirk: Option<&'static str>, action: &str) {
-        self.violation(name, quirk, format!("{} {action}", self.look.node(self.node)));
+    pub(super) fn blame(&mut self, name: &'static str, quirk: Quirk, action: &str) {
+        self.report(name, quirk, format!("{} {action}", self.cluster.node(self.node)));
     }
 }
 
@@ -126,6 +125,11 @@ impl ClusterStateView<'_> {
         self.host(node)?.cluster()?.service()
     }
 
+    /// Returns the resource, number and key of each checkpoint in a node's database.
+    pub(super) fn checkpoints(&self, node: NodeId) -> Vec<(ResourceId, u32, KeyPath)> {
+        self.service(node).map(|service| service.database().all_checkpoints()).unwrap_or_default()
+    }
+
     pub(super) fn registry(&self, node: NodeId) -> Option<&Registry> {
         Some(self.host(node)?.system()?.registry())
     }
@@ -134,12 +138,9 @@ impl ClusterStateView<'_> {
 impl ClusterInspector for ClusterStateView<'_> {
     fn is_up(&self, node: NodeId, at: SimTime) -> bool {
         let knows = |since: SimTime| at > since + removal_detection_time(&self.plan.config.profile);
-        self.host(node).is_some_and(|host| {
-            matches!(host.state(), HostState::On | HostState::ShuttingDown)
-                && host
-                    .cluster()
-                    .is_some_and(|part| part.is_awake() && part.resumed_at().is_none_or(knows))
-        })
+        let is_on = |host: &&Host| matches!(host.state(), HostState::On | HostState::ShuttingDown);
+        let service = self.host(node).filter(is_on).and_then(|host| host.cluster());
+        service.is_some_and(|it| it.is_awake() && it.resumed_at().is_none_or(knows))
     }
 
     fn running(&self, node: NodeId, resource: ResourceId) -> Option<(GroupId, String)> {
@@ -183,8 +184,8 @@ impl ClusterInspector for ClusterStateView<'_> {
     }
 
     fn files(&self) -> Option<Vec<String>> {
-        let disk = self.plan.config.quorum_disk()?;
-        let names = self.site.bus(self.world).file_names(self.site.signature(disk)?, "MSCS\\");
+        let disk = self.site.spec().quorum_signature()?;
+        let names = self.site.bus(self.world).file_names(disk, "MSCS\\");
         Some(names.into_iter().filter(|name| name.to_uppercase().ends_with(".CPT")).collect())
     }
 
@@ -200,9 +201,7 @@ impl ClusterInspector for ClusterStateView<'_> {
     }
 
     fn key(&self, node: NodeId, key: u64) -> String {
-        let service = self.service(node);
-        let all = service.map(|service| service.database().all_checkpoints()).unwrap_or_default();
-        let found = all.into_iter().find(|(_, _, path)| key_number(path) == key);
+        let found = self.checkpoints(node).into_iter().find(|(_, _, path)| key_number(path) == key);
         found.map_or_else(|| "a key".to_string(), |(_, _, path)| path.to_string())
     }
 }

@@ -26,10 +26,31 @@ const VIOLATIONS_MAX: usize = 1000;
 /// once.
 const UPDATES_MAX: usize = 4096;
 
+/// The time by which a node that was removed from the cluster must have stopped running a group.
+#[derive(Copy, Clone, Debug)]
+struct ReleaseDeadline {
+    until: SimTime,
+    group: GroupId,
+    /// The node that now owns the group.
+    owner: NodeId,
+    /// The node that was removed.
+    removed: NodeId,
+}
+
+/// A node's reuse of the sequence number of a confirmed update for a new update.
+#[derive(Debug)]
+struct SequenceReuse {
+    /// The time at which the node knows whether it has been removed from the cluster.
+    check_at: SimTime,
+    node: NodeId,
+    sequence: u64,
+}
+
 /// The invariant checker for one cluster.
 #[derive(Debug, Default)]
 pub(super) struct Invariants {
     pub violations: Vec<ClusterViolation>,
+    /// The digest of each recent update, by sequence number.
     updates: BTreeMap<u64, u64>,
     last_applied: BTreeMap<NodeId, u64>,
     /// The digests of the confirmed changes that must be in the quorum log, by sequence number.
@@ -47,9 +68,8 @@ pub(super) struct Invariants {
     /// For each update, by sequence number, whether at least one node was down when the update was
     /// first applied. Only such updates are checked for loss.
     logged: BTreeMap<u64, bool>,
-    /// The deadlines by which nodes that were removed from the cluster must stop running a group.
-    /// Each entry is `(deadline, group, new owner, former owner)`.
-    release_deadlines: Vec<(SimTime, GroupId, NodeId, NodeId)>,
+    /// The pending deadlines, earliest first.
+    release_deadlines: Vec<ReleaseDeadline>,
     /// The nodes that believe they hold the quorum disk.
     ///
     /// Data disks are not tracked, because the winner of an arbitration may take a data disk from a
@@ -68,19 +88,16 @@ pub(super) struct Invariants {
     /// The holder notices the reset when it next renews the reservation. Until then, a node that is
     /// chosen as the new owner can take the disk without a challenge.
     unaware_until: BTreeMap<Option<NodeId>, SimTime>,
-    /// The pending checks on nodes that reused the sequence number of a confirmed update for a new
-    /// update. The check is delayed because such a node may not yet know that it has been removed
-    /// from the cluster.
-    ///
-    /// Each entry is `(time of the check, node, sequence number)`.
-    reused: Vec<(SimTime, NodeId, u64)>,
+    /// The reuses that have not been judged yet. A reuse is a violation only if its node keeps
+    /// running as a member.
+    reused: Vec<SequenceReuse>,
     /// The nodes that have formed or joined since their service started.
     in_cluster: NodeSet,
     /// Whether any node has challenged for or defended the quorum since all nodes last agreed on
     /// the membership. A violation is attributed to unsafe arbitration only while this is `true`.
     disputed: bool,
     watchers: BTreeMap<(ResourceId, u32), NodeSet>,
-    oracles: CheckpointChecker,
+    checkpoints: CheckpointChecker,
 }
 
 impl Invariants {
@@ -88,53 +105,52 @@ impl Invariants {
     pub(super) fn on_event(
         &mut self,
         at: SimTime,
-        what: HostEventKind,
+        event: HostEventKind,
         node: NodeId,
         plan: &ClusterPlan,
-        look: &dyn ClusterInspector,
+        cluster: &dyn ClusterInspector,
     ) {
-        let scene = &mut CheckContext { at, node, plan, look, found: Vec::new() };
-        let profile = scene.profile();
+        let cx = &mut CheckContext { at, node, plan, cluster, found: Vec::new() };
+        let profile = cx.profile();
         if !self.release_deadlines.is_empty() {
-            self.check_release_deadlines(scene);
+            self.check_release_deadlines(cx);
         }
-        self.oracles.overdue(scene);
-        match (what, what.protocol_event()) {
+        self.checkpoints.overdue(cx);
+        match (event, event.protocol_event()) {
             (_, Some(&ClusterProtocolEvent::ResourceRuns { resource, runs: true })) => {
-                self.one_owner(scene, resource);
-                self.oracles.runs(scene, resource);
+                self.one_owner(cx, resource);
+                self.checkpoints.runs(cx, resource);
             }
             (HostEventKind::Violated(BusViolation::TwoWriters { disk, nodes }), _) => {
                 // Two nodes that have mounted the same disk keep writing even after they share a
                 // membership again.
                 let quirk = profile.arbitration_min.is_zero().then_some("Q289863");
-                let [last, writer] = nodes.map(|node| look.node(NodeId(node.0 + 1)));
-                scene.violation(
-                    rule::ONE_WRITER,
-                    quirk,
-                    format!("{writer} {}", describe_overwrite(disk, last)),
-                );
+                let [last, writer] = nodes.map(|node| cluster.node(NodeId(node.0 + 1)));
+                let detail = format!("{writer} {}", describe_overwrite(disk, last));
+                cx.report(rule::ONE_WRITER, quirk, detail);
             }
-            (_, Some(&ClusterProtocolEvent::Down(why))) => self.down(scene, why),
+            (_, Some(&ClusterProtocolEvent::Down(why))) => self.down(cx, why),
             (HostEventKind::BusReset { is_fault, .. }, _) => {
                 let by = (!is_fault).then_some(node);
                 self.unaware_until.insert(by, at + profile.reservation_renewal);
                 self.resets.values_mut().for_each(|resets| *resets += 1);
             }
-            (HostEventKind::Logged(entry), _) => self.oracles.logged(at, node, entry.id, profile),
+            (HostEventKind::Logged(entry), _) => {
+                self.checkpoints.logged(at, node, entry.id, profile)
+            }
             (_, Some(&ClusterProtocolEvent::Key { key, event, digest })) => {
-                self.oracles.key(scene, key, event, digest);
+                self.checkpoints.key(cx, key, event, digest);
             }
             (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
-                self.observed(scene, observation);
-                self.oracles.observed(scene, observation);
+                self.observed(cx, observation);
+                self.checkpoints.observed(cx, observation);
             }
             _ => {}
         }
         if !self.reused.is_empty() {
-            self.check_reused_sequences(scene);
+            self.check_reused_sequences(cx);
         }
-        self.violations.append(&mut scene.found);
+        self.violations.append(&mut cx.found);
         self.violations.truncate(VIOLATIONS_MAX);
     }
 
@@ -153,140 +169,110 @@ impl Invariants {
             self.in_cluster != all || !all.iter().all(|node| self.members.get(&node) == Some(&all));
     }
 
-    fn down(&mut self, scene: &mut CheckContext, why: Option<HaltReason>) {
-        let node = scene.node;
+    fn down(&mut self, cx: &mut CheckContext, why: Option<HaltReason>) {
+        let node = cx.node;
         if why == Some(HaltReason::UpdateFailed) {
-            scene.blame(rule::UPDATE_ORDER, None, "cannot apply an update that others have");
+            cx.blame(rule::UPDATE_ORDER, None, "cannot apply an update that others have");
         }
         self.last_applied.remove(&node);
         self.replayed.remove(&node);
         self.holders.remove(node);
         self.in_cluster.remove(node);
         self.resets.remove(&node);
-        self.reused.retain(|(_, of, _)| *of != node);
+        self.reused.retain(|reuse| reuse.node != node);
         self.watchers.values_mut().for_each(|nodes| nodes.remove(node));
-        self.oracles.down(node);
+        self.checkpoints.down(node);
     }
 
-    fn one_owner(&mut self, scene: &mut CheckContext, resource: ResourceId) {
-        let CheckContext { at, node, plan, look, .. } = *scene;
-        let Some((group, mine)) = look.running(node, resource) else { return };
-        if !look.is_up(node, at) {
+    fn one_owner(&mut self, cx: &mut CheckContext, resource: ResourceId) {
+        let CheckContext { at, node, plan, cluster, .. } = *cx;
+        let Some((group, mine)) = cluster.running(node, resource) else { return };
+        if !cluster.is_up(node, at) {
             return;
         }
         for other in plan.config.node_ids().filter(|&other| other != node) {
-            let Some(r) = look.running_resource_of(other, group) else { continue };
-            if !look.is_up(other, at) {
-                self.release_deadlines.push((
-                    at + removal_detection_time(&plan.config.profile),
-                    group,
-                    node,
-                    other,
-                ));
-                continue;
-            }
-            // Determine which of the two was removed: the other node, or this one, which is
-            // restarting what it still owns.
+            let Some(r) = cluster.running_resource_of(other, group) else { continue };
+            // Determine which node was removed: the other one, or this one, which is restarting
+            // what it still owns. A node that is paused or hung counts as removed.
             let knows = |a, b| self.members.get(&a).is_some_and(|members| members.contains(b));
-            let expelled = match (knows(node, other), knows(other, node)) {
-                (false, _) => Some((node, other)),
-                (true, false) => Some((other, node)),
-                (true, true) => None,
-            };
-            if let Some((owner, expelled)) = expelled {
-                self.release_deadlines.push((
-                    at + removal_detection_time(&plan.config.profile),
-                    group,
-                    owner,
-                    expelled,
-                ));
+            let other_is_removed = !cluster.is_up(other, at) || !knows(node, other);
+            if other_is_removed || !knows(other, node) {
+                let (owner, removed) = if other_is_removed { (node, other) } else { (other, node) };
+                let until = at + removal_detection_time(&plan.config.profile);
+                self.release_deadlines.push(ReleaseDeadline { until, group, owner, removed });
                 continue;
             }
-            let its = look.running(other, r).map_or(String::new(), |(_, name)| name);
-            let action = format!("starts {mine} while {} runs {its}", look.node(other));
-            return scene.blame(rule::ONE_OWNER, self.dispute(&plan.config.profile), &action);
+            let its = cluster.running(other, r).map_or(String::new(), |(_, name)| name);
+            let action = format!("starts {mine} while {} runs {its}", cluster.node(other));
+            return cx.blame(rule::ONE_OWNER, self.dispute(&plan.config.profile), &action);
         }
     }
 
-    fn one_watcher(&mut self, scene: &mut CheckContext, of: (ResourceId, u32), watched: bool) {
-        let CheckContext { at, node, look, .. } = *scene;
+    fn one_watcher(&mut self, cx: &mut CheckContext, of: (ResourceId, u32), watched: bool) {
+        let CheckContext { at, node, cluster, .. } = *cx;
         let nodes = self.watchers.entry(of).or_default();
         nodes.remove(node);
         if !watched {
             return;
         }
         let members = self.members.get(&node).copied().unwrap_or_default();
-        let other = nodes.iter().find(|&other| members.contains(other) && look.is_up(other, at));
+        let other = nodes.iter().find(|&other| members.contains(other) && cluster.is_up(other, at));
         nodes.insert(node);
-        if let Some(other) = other.filter(|_| look.is_up(node, at)) {
-            let (a, b, resource) = (look.node(other), look.node(node), look.resource(node, of.0));
+        if let Some(other) = other.filter(|_| cluster.is_up(node, at)) {
+            let (a, b, resource) =
+                (cluster.node(other), cluster.node(node), cluster.resource(node, of.0));
             let detail = format!("{a} and {b} both watch checkpoint {} of {resource}", of.1);
-            scene.violation(rule::ONE_WATCHER, self.dispute(scene.profile()), detail);
+            cx.report(rule::ONE_WATCHER, self.dispute(cx.profile()), detail);
         }
     }
 
     /// Checks the nodes whose deadline for releasing a group has passed.
-    fn check_release_deadlines(&mut self, scene: &mut CheckContext) {
-        let CheckContext { at, plan, look, .. } = *scene;
-        let due = self.release_deadlines.partition_point(|(until, ..)| *until < at);
-        for (until, group, owner, other) in self.release_deadlines.drain(..due).collect::<Vec<_>>()
-        {
-            let runs = |node| look.running_resource_of(node, group);
-            let (Some(_), Some(r)) = (runs(owner), runs(other)) else { continue };
-            if !look.is_up(owner, at) || !look.is_up(other, at) {
-                // Either node is paused, or has not been running long enough to know.
-                self.release_deadlines.push((
-                    at + removal_detection_time(&plan.config.profile),
-                    group,
-                    owner,
-                    other,
-                ));
-            } else {
-                let name = look.running(other, r).map_or(String::new(), |(_, name)| name);
-                let [other, owner] = [other, owner].map(|node| look.node(node));
-                let detail = format!("{other} still runs {name}, which {owner} owns");
-                let quirk = self.dispute(&plan.config.profile);
-                scene.found.push(ClusterViolation {
-                    at: until,
-                    name: rule::ONE_OWNER,
-                    quirk,
-                    detail,
-                });
+    fn check_release_deadlines(&mut self, cx: &mut CheckContext) {
+        let CheckContext { at, plan, cluster, .. } = *cx;
+        let due = self.release_deadlines.partition_point(|deadline| deadline.until < at);
+        for deadline in self.release_deadlines.drain(..due).collect::<Vec<_>>() {
+            let ReleaseDeadline { until, group, owner, removed } = deadline;
+            let runs = |node| cluster.running_resource_of(node, group);
+            let (Some(_), Some(r)) = (runs(owner), runs(removed)) else { continue };
+            if !cluster.is_up(owner, at) || !cluster.is_up(removed, at) {
+                // One of the nodes is paused, or has not run long enough to know its status.
+                let until = at + removal_detection_time(&plan.config.profile);
+                self.release_deadlines.push(ReleaseDeadline { until, ..deadline });
+                continue;
             }
+            let name = cluster.running(removed, r).map_or(String::new(), |(_, name)| name);
+            let [removed, owner] = [removed, owner].map(|node| cluster.node(node));
+            let detail = format!("{removed} still runs {name}, which {owner} owns");
+            let quirk = self.dispute(&plan.config.profile);
+            cx.found.push(ClusterViolation { at: until, name: rule::ONE_OWNER, quirk, detail });
         }
     }
 
     /// Reports each node that reused the sequence number of a confirmed update. A node is reported
     /// only if it is still up after it has had time to learn of its removal from the cluster.
-    fn check_reused_sequences(&mut self, scene: &mut CheckContext) {
-        let CheckContext { at, plan, look, .. } = *scene;
-        let due: Vec<_> = self.reused.extract_if(.., |(from, ..)| *from <= at).collect();
-        for (_, node, sequence) in due {
-            if !look.is_up(node, at) {
-                self.reused.push((
-                    at + removal_detection_time(&plan.config.profile),
-                    node,
-                    sequence,
-                ));
+    fn check_reused_sequences(&mut self, cx: &mut CheckContext) {
+        let CheckContext { at, plan, cluster, .. } = *cx;
+        let due: Vec<_> = self.reused.extract_if(.., |reuse| reuse.check_at <= at).collect();
+        for SequenceReuse { node, sequence, .. } in due {
+            if !cluster.is_up(node, at) {
+                let check_at = at + removal_detection_time(&plan.config.profile);
+                self.reused.push(SequenceReuse { check_at, node, sequence });
                 continue;
             }
-            let who = look.node(node);
+            let who = cluster.node(node);
             let text = format!("{who} goes on without update {sequence}, which was confirmed");
             let unlogged = plan.switches.no_quorum_logging.then_some("Q258078");
             let quirk = unlogged.or(self.dispute(&plan.config.profile));
-            scene.violation(rule::NOTHING_COMMITTED_LOST, quirk, text);
+            cx.report(rule::NOTHING_COMMITTED_LOST, quirk, text);
         }
     }
 
-    fn observed(&mut self, scene: &mut CheckContext, observation: ClusterObservation) {
-        let CheckContext { at, node, plan, look, .. } = *scene;
-        let profile = &plan.config.profile;
+    fn observed(&mut self, cx: &mut CheckContext, observation: ClusterObservation) {
+        let CheckContext { node, plan, .. } = *cx;
         match observation {
-            ClusterObservation::Applied { sequence, digest } => {
-                self.applied(scene, sequence, digest)
-            }
+            ClusterObservation::Applied { sequence, digest } => self.applied(cx, sequence, digest),
             ClusterObservation::CheckpointWatched { resource, number, watched } => {
-                self.one_watcher(scene, (resource, number), watched);
+                self.one_watcher(cx, (resource, number), watched);
             }
             ClusterObservation::Members(members) => {
                 self.members.insert(node, members);
@@ -310,7 +296,7 @@ impl Invariants {
             }
             ClusterObservation::Formed => {
                 self.in_cluster.insert(node);
-                self.formed(scene);
+                self.formed(cx);
                 self.settle(plan);
             }
             ClusterObservation::Joined => {
@@ -331,38 +317,37 @@ impl Invariants {
             {
                 self.holders.remove(node);
                 if held {
-                    let disturbed = match self.resets.remove(&node) {
-                        Some(resets) => resets > 1,
-                        None => {
-                            let mut others =
-                                self.unaware_until.iter().filter(|(by, _)| **by != Some(node));
-                            others.any(|(_, until)| at < *until)
-                        }
-                    };
-                    let mut others = self.holders.iter().filter(|_| !disturbed);
-                    let other = others.find(|&other| look.is_up(other, at));
-                    self.holders.insert(node);
-                    if let Some(other) = other {
-                        let action =
-                            format!("takes the quorum disk while {} holds it", look.node(other));
-                        // A node of NT 4.0 that starts does not wait for a defender.
-                        let boots =
-                            !self.in_cluster.contains(node) && profile.booting_node_takes_quorum;
-                        let quirk = boots.then_some("Q248663").or(self.dispute(profile));
-                        scene.blame(rule::ONE_HOLDER, quirk, &action);
-                    }
+                    self.one_holder(cx);
                 }
             }
             _ => {}
         }
     }
 
-    fn applied(&mut self, scene: &mut CheckContext, sequence: u64, digest: u64) {
-        let CheckContext { at, node, plan, look, .. } = *scene;
+    /// Checks that no other node holds the quorum disk, which the current node has just reserved.
+    fn one_holder(&mut self, cx: &mut CheckContext) {
+        let CheckContext { at, node, cluster, .. } = *cx;
+        let mut others = self.unaware_until.iter().filter(|(by, _)| **by != Some(node));
+        let disturbed = match self.resets.remove(&node) {
+            Some(resets) => resets > 1,
+            None => others.any(|(_, until)| at < *until),
+        };
+        let other = self.holders.iter().find(|&other| !disturbed && cluster.is_up(other, at));
+        self.holders.insert(node);
+        let Some(other) = other else { return };
+        let action = format!("takes the quorum disk while {} holds it", cluster.node(other));
+        // A starting NT 4.0 node does not wait for a defender.
+        let boots = !self.in_cluster.contains(node) && cx.profile().booting_node_takes_quorum;
+        let quirk = boots.then_some("Q248663").or(self.dispute(cx.profile()));
+        cx.blame(rule::ONE_HOLDER, quirk, &action);
+    }
+
+    fn applied(&mut self, cx: &mut CheckContext, sequence: u64, digest: u64) {
+        let CheckContext { at, node, plan, cluster, .. } = *cx;
         let last = self.last_applied.insert(node, sequence);
         if let Some(last) = last.filter(|last| sequence != last + 1) {
             let action = format!("applied update {sequence} after update {last}");
-            scene.blame(rule::UPDATE_ORDER, None, &action);
+            cx.blame(rule::UPDATE_ORDER, None, &action);
         }
         // A sequence number that no remaining member has applied is reused. Also, no other node
         // will apply what a removed node applies before it learns of its removal.
@@ -373,17 +358,17 @@ impl Invariants {
         let is_new = !self.last_applied.iter().any(has);
         if is_new {
             if self.committed.get(&sequence).is_some_and(|other| *other != digest) {
-                let known = look.is_up(node, at);
+                let known = cluster.is_up(node, at);
                 let wait = removal_detection_time(&plan.config.profile) * u64::from(!known);
-                self.reused.push((at + wait, node, sequence));
+                self.reused.push(SequenceReuse { check_at: at + wait, node, sequence });
             }
             self.updates.insert(sequence, digest);
             self.logged.insert(sequence, members.len() < plan.config.nodes.len());
         }
         let first = *self.updates.entry(sequence).or_insert(digest);
-        if first != digest && look.is_up(node, at) {
+        if first != digest && cluster.is_up(node, at) {
             let action = format!("applied another change as update {sequence} than the others");
-            scene.blame(rule::UPDATE_ORDER, self.dispute(&plan.config.profile), &action);
+            cx.blame(rule::UPDATE_ORDER, self.dispute(&plan.config.profile), &action);
         }
         while self.updates.len() > UPDATES_MAX {
             self.updates.pop_first();
@@ -392,13 +377,13 @@ impl Invariants {
     }
 
     /// Checks that a node that has formed a cluster starts with every confirmed change.
-    fn formed(&mut self, scene: &mut CheckContext) {
-        let CheckContext { node, plan, look, .. } = *scene;
+    fn formed(&mut self, cx: &mut CheckContext) {
+        let CheckContext { node, plan, cluster, .. } = *cx;
         let profile = &plan.config.profile;
         // With this switch, no log was written.
         let unlogged = plan.switches.no_quorum_logging.then_some("Q258078");
         // A node that was paused in the meantime may stop at this same instant.
-        let Some(has) = look.sequence(node) else { return };
+        let Some(has) = cluster.sequence(node) else { return };
         let newest = self.committed.last_key_value().map_or(0, |(newest, _)| *newest);
         if newest > has {
             let action = format!(
@@ -407,7 +392,7 @@ impl Invariants {
             );
             let rebuilt = profile.bad_log == crate::BadLogPolicy::Rebuild;
             let quirk = unlogged.or(rebuilt.then_some("Q217147"));
-            scene.blame(rule::NOTHING_COMMITTED_LOST, quirk, &action);
+            cx.blame(rule::NOTHING_COMMITTED_LOST, quirk, &action);
         } else if let Some((from, changes)) = self.replayed.remove(&node) {
             let is_lost = |(sequence, digest): &(&u64, &u64)| changes.get(sequence) != Some(digest);
             let lost = self.committed.range(from + 1..).find(is_lost);
@@ -421,7 +406,7 @@ impl Invariants {
                 );
                 // A change that does not fit into a full log is dropped (Q225081).
                 let dropped = profile.full_log_drops_change.then_some("Q225081");
-                scene.blame(rule::NOTHING_COMMITTED_LOST, unlogged.or(dropped), &action);
+                cx.blame(rule::NOTHING_COMMITTED_LOST, unlogged.or(dropped), &action);
             }
         }
         // The forming node continues numbering from its own database.
@@ -430,10 +415,10 @@ impl Invariants {
     }
 
     /// Runs the final checks at the end of the run.
-    pub(super) fn end(&mut self, at: SimTime, plan: &ClusterPlan, look: &dyn ClusterInspector) {
-        let holder = plan.config.node_ids().find(|&node| look.holds_quorum(node));
-        if let Some(holder) = holder.filter(|&node| look.is_up(node, at)) {
-            CheckpointChecker::end(at, holder, look, &mut self.violations);
+    pub(super) fn end(&mut self, at: SimTime, plan: &ClusterPlan, cluster: &dyn ClusterInspector) {
+        let holder = plan.config.node_ids().find(|&node| cluster.holds_quorum(node));
+        if let Some(holder) = holder.filter(|&node| cluster.is_up(node, at)) {
+            CheckpointChecker::end(at, holder, cluster, &mut self.violations);
         }
     }
 }

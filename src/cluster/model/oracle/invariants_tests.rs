@@ -16,6 +16,7 @@ use winstorm_sim::shared::{BusViolation, Initiator, Signature};
 
 const A: NodeId = NodeId(1);
 const B: NodeId = NodeId(2);
+const C: NodeId = NodeId(3);
 const RESET: HostEventKind = HostEventKind::BusReset { dropped: 1, is_fault: false };
 const FILE: &str = "MSCS\\{1}\\00000001.CPT";
 const KEY: u64 = 7;
@@ -35,7 +36,7 @@ group.stock.resource.stock = { type = "generic-service", service = "Stock" }
 
 #[derive(Default)]
 struct Fake {
-    asleep: Vec<NodeId>,
+    paused: Vec<NodeId>,
     running: Vec<(NodeId, ResourceId)>,
     sequence: u64,
     resources: Vec<ResourceId>,
@@ -45,7 +46,7 @@ struct Fake {
 
 impl ClusterInspector for Fake {
     fn is_up(&self, node: NodeId, _: SimTime) -> bool {
-        !self.asleep.contains(&node)
+        !self.paused.contains(&node)
     }
     fn running(&self, _: NodeId, _: ResourceId) -> Option<(GroupId, String)> {
         Some((GroupId(1), "stock".into()))
@@ -82,7 +83,7 @@ impl ClusterInspector for Fake {
 struct History {
     plan: Plan,
     invariants: Invariants,
-    look: Fake,
+    cluster: Fake,
     at: SimTime,
     /// The group's resource.
     stock: ResourceId,
@@ -99,21 +100,16 @@ impl History {
         let resources = &plan.clusters()[0].config.resources;
         let stock = resources.iter().position(|r| r.name == "stock").expect("it is there");
         let stock = ResourceId(stock as u16);
-        let listed = vec![SeenCheckpoint {
-            resource: stock,
-            number: 1,
-            key: KEY,
-            file: FILE.into(),
-            digest: 5,
-        }];
-        let look =
+        let file = FILE.to_string();
+        let listed = vec![SeenCheckpoint { resource: stock, number: 1, key: KEY, file, digest: 5 }];
+        let cluster =
             Fake { resources: vec![stock], listed, files: vec![FILE.into()], ..Fake::default() };
         let at = SimTime::ZERO;
-        let mut story = History { plan, invariants: Invariants::default(), look, at, stock };
-        for node in [A, B, NodeId(3)] {
-            story.members(node, [A, B, NodeId(3)]);
+        let mut history = History { plan, invariants: Invariants::default(), cluster, at, stock };
+        for node in [A, B, C] {
+            history.members(node, [A, B, C]);
         }
-        story
+        history
     }
 
     fn w2k() -> History {
@@ -122,14 +118,24 @@ impl History {
 
     fn emit(&mut self, node: NodeId, what: HostEventKind) {
         self.at += SimDuration::from_millis(10);
-        self.invariants.on_event(self.at, what, node, &self.plan.clusters()[0], &self.look);
+        self.invariants.on_event(self.at, what, node, &self.plan.clusters()[0], &self.cluster);
+    }
+
+    fn report(&mut self, node: NodeId, event: ClusterProtocolEvent) {
+        self.emit(node, HostEventKind::from_protocol_event(&event));
     }
 
     fn seen(&mut self, node: NodeId, observation: ClusterObservation) {
-        self.emit(
-            node,
-            HostEventKind::from_protocol_event(&ClusterProtocolEvent::Observed(observation)),
-        );
+        self.report(node, ClusterProtocolEvent::Observed(observation));
+    }
+
+    /// Ends the cluster service on each of `nodes`.
+    fn down(&mut self, nodes: &[NodeId]) {
+        nodes.iter().for_each(|&node| self.report(node, ClusterProtocolEvent::Down(None)));
+    }
+
+    fn holds_quorum(&mut self, node: NodeId, held: bool) {
+        self.seen(node, ClusterObservation::DiskHeld { disk: DiskId(0), held });
     }
 
     fn members(&mut self, node: NodeId, members: impl IntoIterator<Item = NodeId>) {
@@ -138,16 +144,10 @@ impl History {
 
     fn runs(&mut self, node: NodeId, runs: bool) {
         let resource = self.stock;
-        self.look.running.retain(|(on, _)| *on != node);
-        self.emit(
-            node,
-            HostEventKind::from_protocol_event(&ClusterProtocolEvent::ResourceRuns {
-                resource,
-                runs,
-            }),
-        );
+        self.cluster.running.retain(|(on, _)| *on != node);
+        self.report(node, ClusterProtocolEvent::ResourceRuns { resource, runs });
         if runs {
-            self.look.running.push((node, resource));
+            self.cluster.running.push((node, resource));
         }
     }
 
@@ -157,22 +157,13 @@ impl History {
     }
 
     fn key(&mut self, node: NodeId, event: KeyEvent, digest: u64) {
-        self.emit(
-            node,
-            HostEventKind::from_protocol_event(&ClusterProtocolEvent::Key {
-                key: KEY,
-                event,
-                digest,
-            }),
-        );
+        self.report(node, ClusterProtocolEvent::Key { key: KEY, event, digest });
     }
 
     fn saving(&mut self, node: NodeId, digest: u64) {
         let (resource, cause) = (self.stock, SaveCause::Changed);
-        self.seen(
-            node,
-            ClusterObservation::CheckpointSaving { resource, number: 1, cause, digest },
-        );
+        let saving = ClusterObservation::CheckpointSaving { resource, number: 1, cause, digest };
+        self.seen(node, saving);
     }
 
     fn saved(&mut self, node: NodeId, digest: u64) {
@@ -209,77 +200,77 @@ impl History {
 
 #[test]
 fn a_group_on_two_nodes_breaks_one_owner() {
-    let mut story = History::w2k();
-    story.runs(A, true);
-    story.runs(A, false);
-    story.runs(B, true);
-    assert_eq!(story.violated(), [""; 0]);
-    story.runs(A, true);
-    assert_eq!(story.violated(), ["one-owner"]);
+    let mut history = History::w2k();
+    history.runs(A, true);
+    history.runs(A, false);
+    history.runs(B, true);
+    assert_eq!(history.violated(), [""; 0]);
+    history.runs(A, true);
+    assert_eq!(history.violated(), ["one-owner"]);
 }
 
 /// Checks that node B violates an invariant if it keeps its group after losing membership, and does
 /// not if it releases the group in time. `start` sets up the situation.
 fn has_to_give_up_in_time(start: impl Fn(&mut History)) {
     for gives_up in [true, false] {
-        let mut story = History::w2k();
-        start(&mut story);
-        assert_eq!(story.violated(), [""; 0]);
+        let mut history = History::w2k();
+        start(&mut history);
+        assert_eq!(history.violated(), [""; 0]);
         if gives_up {
-            story.runs(B, false);
+            history.runs(B, false);
         }
-        story.at += removal_detection_time(&ClusterProfile::w2k(4));
-        story.members(A, [A]);
-        assert_eq!(story.violated().len(), usize::from(!gives_up), "{:?}", story.violated());
+        history.at += removal_detection_time(&ClusterProfile::w2k(4));
+        history.members(A, [A]);
+        assert_eq!(history.violated().len(), usize::from(!gives_up), "{:?}", history.violated());
     }
 }
 
 #[test]
-fn a_node_that_was_put_out_has_to_give_its_groups_up_in_time() {
-    has_to_give_up_in_time(|story| {
-        story.runs(B, true);
-        story.members(A, [A]);
-        story.runs(A, true);
+fn a_removed_node_has_to_give_its_groups_up_in_time() {
+    has_to_give_up_in_time(|history| {
+        history.runs(B, true);
+        history.members(A, [A]);
+        history.runs(A, true);
     });
 }
 
 #[test]
-fn a_node_that_was_put_out_may_start_again_what_it_still_has() {
-    has_to_give_up_in_time(|story| {
-        story.members(A, [A]);
-        story.runs(A, true);
-        story.runs(B, true);
+fn a_removed_node_may_restart_what_it_still_owns() {
+    has_to_give_up_in_time(|history| {
+        history.members(A, [A]);
+        history.runs(A, true);
+        history.runs(B, true);
     });
 }
 
 #[test]
-fn a_sleeper_that_wakes_has_to_give_its_groups_up_in_time() {
+fn a_paused_node_that_resumes_has_to_give_its_groups_up_in_time() {
     let knows = removal_detection_time(&ClusterProfile::w2k(4));
     for gives_up in [true, false] {
-        let mut story = History::w2k();
-        story.runs(A, true);
-        story.look.asleep.push(A);
-        story.runs(B, true);
-        story.at += knows;
-        story.members(B, [B]);
-        story.look.asleep.clear();
+        let mut history = History::w2k();
+        history.runs(A, true);
+        history.cluster.paused.push(A);
+        history.runs(B, true);
+        history.at += knows;
+        history.members(B, [B]);
+        history.cluster.paused.clear();
         if gives_up {
-            story.runs(A, false);
+            history.runs(A, false);
         }
-        assert_eq!(story.violated(), [""; 0]);
-        story.at += knows;
-        story.members(B, [B]);
-        assert_eq!(story.violated().len(), usize::from(!gives_up), "{:?}", story.violated());
+        assert_eq!(history.violated(), [""; 0]);
+        history.at += knows;
+        history.members(B, [B]);
+        assert_eq!(history.violated().len(), usize::from(!gives_up), "{:?}", history.violated());
     }
 }
 
 #[test]
-fn a_sleeper_that_still_runs_a_group_breaks_nothing() {
-    let mut story = History::w2k();
-    story.runs(A, true);
-    story.look.asleep.push(A);
-    story.runs(B, true);
-    assert_eq!(story.violated(), [""; 0]);
+fn a_paused_node_that_still_runs_a_group_breaks_nothing() {
+    let mut history = History::w2k();
+    history.runs(A, true);
+    history.cluster.paused.push(A);
+    history.runs(B, true);
+    assert_eq!(history.violated(), [""; 0]);
 }
 
 #[test]
@@ -291,32 +282,31 @@ fn a_write_onto_anothers_volume_violates_one_writer_as_documented() {
         (ClusterProfile::nt40(6), true, Some("Q289863")),
         (ClusterProfile::nt40(6), false, Some("Q289863")),
     ] {
-        let mut story = History::new(profile);
-        for node in [A, B, NodeId(3)] {
-            story.seen(node, ClusterObservation::Joined);
+        let mut history = History::new(profile);
+        for node in [A, B, C] {
+            history.seen(node, ClusterObservation::Joined);
         }
-        story.seen(B, ClusterObservation::ArbitrationBegan { challenge: true });
+        history.seen(B, ClusterObservation::ArbitrationBegan { challenge: true });
         if !challenged {
             // All nodes share one membership again, but the disk is still mounted twice.
-            story.members(A, [A, B, NodeId(3)]);
+            history.members(A, [A, B, C]);
         }
-        story.emit(B, HostEventKind::Violated(violation));
-        assert_eq!((story.violated(), story.quirks()), (vec!["one-writer"], vec![quirk]));
+        history.emit(B, HostEventKind::Violated(violation));
+        assert_eq!((history.violated(), history.quirks()), (vec!["one-writer"], vec![quirk]));
     }
 }
 
 #[test]
 fn a_quorum_held_twice_breaks_one_holder() {
-    let disk = DiskId(0);
-    let mut story = History::w2k();
-    story.seen(A, ClusterObservation::DiskHeld { disk, held: true });
-    story.seen(A, ClusterObservation::DiskHeld { disk, held: false });
-    story.seen(B, ClusterObservation::DiskHeld { disk, held: true });
-    story.emit(B, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
-    story.seen(A, ClusterObservation::DiskHeld { disk, held: true });
-    assert_eq!(story.violated(), [""; 0]);
-    story.seen(B, ClusterObservation::DiskHeld { disk, held: true });
-    assert_eq!(story.violated(), ["one-holder"]);
+    let mut history = History::w2k();
+    history.holds_quorum(A, true);
+    history.holds_quorum(A, false);
+    history.holds_quorum(B, true);
+    history.down(&[B]);
+    history.holds_quorum(A, true);
+    assert_eq!(history.violated(), [""; 0]);
+    history.holds_quorum(B, true);
+    assert_eq!(history.violated(), ["one-holder"]);
 }
 
 #[test]
@@ -324,89 +314,81 @@ fn a_quorum_taken_by_a_node_that_boots_is_as_its_article_says() {
     for (is_member, challenges, quirk) in
         [(false, true, Some("Q248663")), (true, true, Some("Q289863")), (true, false, None)]
     {
-        let disk = DiskId(0);
-        let mut story = History::new(ClusterProfile::nt40(6));
-        story.seen(A, ClusterObservation::DiskHeld { disk, held: true });
+        let mut history = History::new(ClusterProfile::nt40(6));
+        history.holds_quorum(A, true);
         if is_member {
-            story.seen(B, ClusterObservation::Joined);
+            history.seen(B, ClusterObservation::Joined);
         }
         if challenges {
-            story.seen(B, ClusterObservation::ArbitrationBegan { challenge: true });
+            history.seen(B, ClusterObservation::ArbitrationBegan { challenge: true });
         }
-        story.seen(B, ClusterObservation::DiskHeld { disk, held: true });
-        assert_eq!(story.quirks(), [quirk]);
+        history.holds_quorum(B, true);
+        assert_eq!(history.quirks(), [quirk]);
     }
 }
 
 #[test]
 fn a_bus_reset_in_the_middle_of_a_challenge_may_cost_a_live_holder_the_quorum() {
-    for (resets, broken) in [(1, vec!["one-holder"]), (2, vec![])] {
-        let disk = DiskId(0);
-        let mut story = History::w2k();
-        story.seen(A, ClusterObservation::DiskHeld { disk, held: true });
-        story.seen(B, ClusterObservation::ArbitrationBegan { challenge: true });
-        (0..resets).for_each(|_| story.emit(B, RESET));
-        story.seen(B, ClusterObservation::DiskHeld { disk, held: true });
-        assert_eq!(story.violated(), broken);
+    for (resets, expected) in [(1, vec!["one-holder"]), (2, vec![])] {
+        let mut history = History::w2k();
+        history.holds_quorum(A, true);
+        history.seen(B, ClusterObservation::ArbitrationBegan { challenge: true });
+        (0..resets).for_each(|_| history.emit(B, RESET));
+        history.holds_quorum(B, true);
+        assert_eq!(history.violated(), expected);
     }
 }
 
 #[test]
 fn designated_holder_gets_the_disk_before_the_last_one_notices_a_bus_reset() {
     let wait = ClusterProfile::w2k(4).reservation_renewal;
-    for (reset, waits, broken) in [
+    for (reset, waits, expected) in [
         (true, SimDuration::ZERO, vec![]),
         (true, wait, vec!["one-holder"]),
         (false, SimDuration::ZERO, vec!["one-holder"]),
     ] {
-        let disk = DiskId(0);
-        let mut story = History::w2k();
-        story.seen(A, ClusterObservation::DiskHeld { disk, held: true });
+        let mut history = History::w2k();
+        history.holds_quorum(A, true);
         // A lost challenge has no bearing on the next one.
-        story.seen(B, ClusterObservation::ArbitrationBegan { challenge: true });
-        (0..2).for_each(|_| story.emit(B, RESET));
-        story.seen(B, ClusterObservation::ArbitrationEnded { won: false });
-        story.at += wait;
+        history.seen(B, ClusterObservation::ArbitrationBegan { challenge: true });
+        (0..2).for_each(|_| history.emit(B, RESET));
+        history.seen(B, ClusterObservation::ArbitrationEnded { won: false });
+        history.at += wait;
         if reset {
-            story.emit(B, HostEventKind::BusReset { dropped: 1, is_fault: true });
+            history.emit(B, HostEventKind::BusReset { dropped: 1, is_fault: true });
         }
-        story.at += waits;
-        story.seen(B, ClusterObservation::DiskHeld { disk, held: true });
-        assert_eq!(story.violated(), broken);
+        history.at += waits;
+        history.holds_quorum(B, true);
+        assert_eq!(history.violated(), expected);
     }
 }
 
 #[test]
 fn updates_that_differ_come_late_or_are_left_out_break_their_order() {
-    let mut story = History::w2k();
-    story.update(&[A, B, NodeId(3)], 1, 10);
-    story.update(&[B, A, NodeId(3)], 2, 20);
-    assert_eq!(story.violated(), [""; 0]);
-    story.seen(A, ClusterObservation::Applied { sequence: 3, digest: 30 });
-    story.seen(B, ClusterObservation::Applied { sequence: 3, digest: 31 });
-    assert_eq!(story.violated(), ["update-order"]);
-    story.seen(A, ClusterObservation::Applied { sequence: 2, digest: 20 });
-    assert_eq!(story.violated().len(), 2, "backwards");
-    story.seen(NodeId(3), ClusterObservation::Applied { sequence: 4, digest: 40 });
-    assert_eq!(story.violated().len(), 3, "one left out");
-    story.emit(
-        B,
-        HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(Some(
-            HaltReason::UpdateFailed,
-        ))),
-    );
-    assert_eq!(story.violated(), ["update-order"; 4]);
+    let mut history = History::w2k();
+    history.update(&[A, B, C], 1, 10);
+    history.update(&[B, A, C], 2, 20);
+    assert_eq!(history.violated(), [""; 0]);
+    history.seen(A, ClusterObservation::Applied { sequence: 3, digest: 30 });
+    history.seen(B, ClusterObservation::Applied { sequence: 3, digest: 31 });
+    assert_eq!(history.violated(), ["update-order"]);
+    history.seen(A, ClusterObservation::Applied { sequence: 2, digest: 20 });
+    assert_eq!(history.violated().len(), 2, "backwards");
+    history.seen(C, ClusterObservation::Applied { sequence: 4, digest: 40 });
+    assert_eq!(history.violated().len(), 3, "one left out");
+    history.report(B, ClusterProtocolEvent::Down(Some(HaltReason::UpdateFailed)));
+    assert_eq!(history.violated(), ["update-order"; 4]);
 }
 
 #[test]
 fn a_number_that_only_the_dead_have_used_is_given_out_again() {
-    let mut story = History::w2k();
-    story.update(&[A, B], 1, 10);
-    story.seen(A, ClusterObservation::Applied { sequence: 2, digest: 20 });
-    story.emit(A, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
-    story.members(B, [B]);
-    story.update(&[B], 2, 21);
-    assert_eq!(story.violated(), [""; 0]);
+    let mut history = History::w2k();
+    history.update(&[A, B], 1, 10);
+    history.seen(A, ClusterObservation::Applied { sequence: 2, digest: 20 });
+    history.down(&[A]);
+    history.members(B, [B]);
+    history.update(&[B], 2, 21);
+    assert_eq!(history.violated(), [""; 0]);
 }
 
 /// Checks that a node must stop in time if it reuses the sequence number of a confirmed update.
@@ -414,44 +396,40 @@ fn a_number_that_only_the_dead_have_used_is_given_out_again() {
 /// A node that was paused may reuse a number before it learns that it was removed from the cluster.
 /// If that node keeps running as a member, the confirmed update is lost.
 #[test]
-fn a_sleeper_that_gives_a_confirmed_number_to_another_change_has_to_stop_in_time() {
+fn a_paused_node_that_reuses_a_confirmed_number_has_to_stop_in_time() {
     for stops in [true, false] {
-        let mut story = History::w2k();
-        story.members(B, [B, NodeId(3)]);
-        story.update(&[B, NodeId(3)], 1, 10);
-        for node in [B, NodeId(3)] {
-            story.emit(node, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
-        }
-        story.members(A, [A]);
-        story.look.asleep.push(A);
-        story.seen(A, ClusterObservation::Applied { sequence: 1, digest: 11 });
-        story.look.asleep.clear();
+        let mut history = History::w2k();
+        history.members(B, [B, C]);
+        history.update(&[B, C], 1, 10);
+        history.down(&[B, C]);
+        history.members(A, [A]);
+        history.cluster.paused.push(A);
+        history.seen(A, ClusterObservation::Applied { sequence: 1, digest: 11 });
+        history.cluster.paused.clear();
         if stops {
-            story.emit(A, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
+            history.down(&[A]);
         }
-        story.at += removal_detection_time(&ClusterProfile::w2k(4));
-        story.members(A, [A]);
-        assert_eq!(story.violated().len(), usize::from(!stops), "{:?}", story.violated());
+        history.at += removal_detection_time(&ClusterProfile::w2k(4));
+        history.members(A, [A]);
+        assert_eq!(history.violated().len(), usize::from(!stops), "{:?}", history.violated());
     }
 }
 
 #[test]
 fn a_number_that_was_confirmed_is_not_given_to_another_change() {
-    for (confirmed, broken) in [(true, vec!["nothing-committed-lost"]), (false, vec![])] {
-        let mut story = History::w2k();
-        story.members(B, [B, NodeId(3)]);
-        for node in [B, NodeId(3)] {
-            story.seen(node, ClusterObservation::Applied { sequence: 1, digest: 10 });
+    for (confirmed, expected) in [(true, vec!["nothing-committed-lost"]), (false, vec![])] {
+        let mut history = History::w2k();
+        history.members(B, [B, C]);
+        for node in [B, C] {
+            history.seen(node, ClusterObservation::Applied { sequence: 1, digest: 10 });
         }
         if confirmed {
-            story.seen(B, ClusterObservation::Committed { sequence: 1, digest: 10 });
+            history.seen(B, ClusterObservation::Committed { sequence: 1, digest: 10 });
         }
-        for node in [B, NodeId(3)] {
-            story.emit(node, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
-        }
-        story.members(A, [A]);
-        story.seen(A, ClusterObservation::Applied { sequence: 1, digest: 11 });
-        assert_eq!(story.violated(), broken);
+        history.down(&[B, C]);
+        history.members(A, [A]);
+        history.seen(A, ClusterObservation::Applied { sequence: 1, digest: 11 });
+        assert_eq!(history.violated(), expected);
     }
 }
 
@@ -461,21 +439,19 @@ fn a_number_that_was_confirmed_is_not_given_to_another_change() {
 /// `replayed` lists the sequence number and digest of each update that node 2 replays. `has` is the
 /// sequence number that its database ends up with.
 fn form(profile: ClusterProfile, has: u64, replayed: &[(u64, u64)]) -> History {
-    let mut story = History::new(profile);
+    let mut history = History::new(profile);
     for node in [A, B] {
-        story.members(node, [A, B]);
+        history.members(node, [A, B]);
     }
-    (1..=3).for_each(|n| story.update(&[A, B], n, n * 10));
-    for node in [A, B] {
-        story.emit(node, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
-    }
-    story.look.sequence = has;
-    story.seen(B, ClusterObservation::ReplayBegan { sequence: 1 });
+    (1..=3).for_each(|n| history.update(&[A, B], n, n * 10));
+    history.down(&[A, B]);
+    history.cluster.sequence = has;
+    history.seen(B, ClusterObservation::ReplayBegan { sequence: 1 });
     for &(sequence, digest) in replayed {
-        story.seen(B, ClusterObservation::Replayed { sequence, digest });
+        history.seen(B, ClusterObservation::Replayed { sequence, digest });
     }
-    story.seen(B, ClusterObservation::Formed);
-    story
+    history.seen(B, ClusterObservation::Formed);
+    history
 }
 
 #[test]
@@ -487,35 +463,32 @@ fn a_confirmed_change_that_is_not_replayed_is_lost() {
     assert_eq!(form(w2k(), 2, &[(2, 20)]).violated(), lost, "the end is cut off");
     assert_eq!(form(w2k(), 3, &[(3, 30)]).violated(), lost, "one is left out");
     assert_eq!(form(w2k(), 3, &[(2, 21), (3, 30)]).violated(), lost, "another with its number");
-    let story = form(ClusterProfile::nt40(6), 3, &[(3, 30)]);
-    assert_eq!(story.quirks(), [Some("Q225081")]);
-    let story = form(ClusterProfile::nt40(6), 2, &[(2, 20)]);
-    assert_eq!(story.quirks(), [Some("Q217147")]);
+    let history = form(ClusterProfile::nt40(6), 3, &[(3, 30)]);
+    assert_eq!(history.quirks(), [Some("Q225081")]);
+    let history = form(ClusterProfile::nt40(6), 2, &[(2, 20)]);
+    assert_eq!(history.quirks(), [Some("Q217147")]);
 }
 
 #[test]
 fn what_was_changed_while_all_were_up_need_not_be_in_the_log() {
-    let mut story = History::w2k();
-    story.update(&[A, B, NodeId(3)], 1, 10);
-    for node in [A, B, NodeId(3)] {
-        story.emit(node, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
-    }
-    story.seen(B, ClusterObservation::Formed);
-    assert_eq!(story.violated(), [""; 0]);
+    let mut history = History::w2k();
+    history.update(&[A, B, C], 1, 10);
+    history.down(&[A, B, C]);
+    history.seen(B, ClusterObservation::Formed);
+    assert_eq!(history.violated(), [""; 0]);
 }
 
-/// Oracle 1.
 #[test]
 fn a_planned_move_brings_what_was_saved_last() {
-    for (found, broken) in [(11, vec![]), (10, vec!["saved-is-restored"])] {
-        let mut story = History::w2k();
-        story.saving(A, 10);
-        story.saved(A, 10);
-        story.watched(A, false);
-        story.saving(A, 11);
-        story.saved(A, 11);
-        story.restored(B, Some(found));
-        assert_eq!(story.violated(), broken);
+    for (found, expected) in [(11, vec![]), (10, vec!["saved-is-restored"])] {
+        let mut history = History::w2k();
+        history.saving(A, 10);
+        history.saved(A, 10);
+        history.watched(A, false);
+        history.saving(A, 11);
+        history.saved(A, 11);
+        history.restored(B, Some(found));
+        assert_eq!(history.violated(), expected);
     }
 }
 
@@ -523,22 +496,22 @@ fn a_planned_move_brings_what_was_saved_last() {
 /// resource that has failed is exempt.
 #[test]
 fn a_change_that_is_given_up_is_saved_unless_its_resource_had_failed() {
-    for (saves, fails, broken) in
+    for (saves, fails, expected) in
         [(true, false, vec![]), (false, true, vec![]), (false, false, vec!["saved-is-restored"])]
     {
-        let mut story = History::w2k();
-        story.key(A, KeyEvent::Changed, 1);
-        story.key(A, KeyEvent::Changed, 2);
+        let mut history = History::w2k();
+        history.key(A, KeyEvent::Changed, 1);
+        history.key(A, KeyEvent::Changed, 2);
         if fails {
-            story.state(A, ResourceState::Failed);
+            history.state(A, ResourceState::Failed);
         }
-        story.state(A, ResourceState::OfflinePending);
-        story.key(A, KeyEvent::Unwatched, 2);
+        history.state(A, ResourceState::OfflinePending);
+        history.key(A, KeyEvent::Unwatched, 2);
         if saves {
-            story.key(A, KeyEvent::Saved, 2);
+            history.key(A, KeyEvent::Saved, 2);
         }
-        story.state(A, ResourceState::Offline);
-        assert_eq!(story.violated(), broken);
+        history.state(A, ResourceState::Offline);
+        assert_eq!(history.violated(), expected);
     }
 }
 
@@ -546,16 +519,16 @@ fn a_change_that_is_given_up_is_saved_unless_its_resource_had_failed() {
 /// the one before it. Restoring any other state violates `saved-is-restored`.
 #[test]
 fn node_that_dies_during_release_leaves_its_last_save_or_the_one_before() {
-    for (found, broken) in [(10, vec![]), (11, vec![]), (12, vec!["saved-is-restored"])] {
-        let mut story = History::w2k();
-        story.saving(NodeId(3), 12);
-        story.saving(A, 10);
-        story.watched(A, false);
-        story.saved(A, 10);
-        story.saving(A, 11);
-        story.emit(A, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
-        story.restored(B, Some(found));
-        assert_eq!(story.violated(), broken, "{found}");
+    for (found, expected) in [(10, vec![]), (11, vec![]), (12, vec!["saved-is-restored"])] {
+        let mut history = History::w2k();
+        history.saving(C, 12);
+        history.saving(A, 10);
+        history.watched(A, false);
+        history.saved(A, 10);
+        history.saving(A, 11);
+        history.down(&[A]);
+        history.restored(B, Some(found));
+        assert_eq!(history.violated(), expected, "{found}");
     }
 }
 
@@ -563,21 +536,21 @@ fn node_that_dies_during_release_leaves_its_last_save_or_the_one_before() {
 /// was in progress.
 #[test]
 fn a_crash_leaves_a_state_that_was_saved() {
-    for (found, broken) in [
+    for (found, expected) in [
         (11, vec![]),
         (12, vec![]),
         (10, vec!["newest-is-restored"]),
         (99, vec!["newest-is-restored"]),
     ] {
-        let mut story = History::w2k();
+        let mut history = History::w2k();
         for digest in [10, 11] {
-            story.saving(A, digest);
-            story.saved(A, digest);
+            history.saving(A, digest);
+            history.saved(A, digest);
         }
-        story.saving(A, 12);
-        story.emit(A, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
-        story.restored(B, Some(found));
-        assert_eq!(story.violated(), broken, "{found}");
+        history.saving(A, 12);
+        history.down(&[A]);
+        history.restored(B, Some(found));
+        assert_eq!(history.violated(), expected, "{found}");
     }
 }
 
@@ -588,135 +561,133 @@ fn a_mixture_is_no_saved_state() {
     for (profile, quirk) in
         [(ClusterProfile::w2k(4), None), (ClusterProfile::nt40(6), Some("Q216064"))]
     {
-        let mut story = History::new(profile);
-        story.key(A, KeyEvent::Saved, 10);
-        story.key(A, KeyEvent::Saved, 11);
-        story.key(B, KeyEvent::Restored, 10);
-        assert_eq!(story.violated(), [""; 0]);
-        story.key(B, KeyEvent::Restored, 12);
-        assert_eq!((story.violated(), story.quirks()), (vec!["restored-was-saved"], vec![quirk]));
+        let mut history = History::new(profile);
+        history.key(A, KeyEvent::Saved, 10);
+        history.key(A, KeyEvent::Saved, 11);
+        history.key(B, KeyEvent::Restored, 10);
+        assert_eq!(history.violated(), [""; 0]);
+        history.key(B, KeyEvent::Restored, 12);
+        assert_eq!(
+            (history.violated(), history.quirks()),
+            (vec!["restored-was-saved"], vec![quirk])
+        );
     }
 }
 
-/// Oracle 3.
 #[test]
 fn code_starts_after_its_keys_are_restored() {
-    for (how, broken) in
+    for (how, expected) in
         [(Some(Some(10)), vec![]), (Some(None), vec![]), (None, vec!["restored-before-start"])]
     {
-        let mut story = History::w2k();
-        story.state(B, ResourceState::OnlinePending);
+        let mut history = History::w2k();
+        history.state(B, ResourceState::OnlinePending);
         if let Some(digest) = how {
-            story.restored(B, digest);
+            history.restored(B, digest);
         }
-        story.runs(B, true);
-        assert_eq!(story.violated(), broken, "{how:?}");
+        history.runs(B, true);
+        assert_eq!(history.violated(), expected, "{how:?}");
     }
 }
 
-/// Oracle 4.
 #[test]
 fn a_failed_restore_changes_nothing() {
-    let mut story = History::w2k();
-    story.key(B, KeyEvent::NotRestored, 5);
-    assert_eq!(story.violated(), [""; 0]);
-    story.key(B, KeyEvent::Spoilt, 6);
-    assert_eq!(story.violated(), ["failed-restore-changes-nothing"]);
+    let mut history = History::w2k();
+    history.key(B, KeyEvent::NotRestored, 5);
+    assert_eq!(history.violated(), [""; 0]);
+    history.key(B, KeyEvent::Spoilt, 6);
+    assert_eq!(history.violated(), ["failed-restore-changes-nothing"]);
 }
 
-/// Oracle 5.
 #[test]
 fn what_is_deleted_leaves_neither_an_entry_nor_a_file() {
     let at = SimTime::ZERO;
     let end = |change: &dyn Fn(&mut Fake)| {
-        let mut story = History::w2k();
-        change(&mut story.look);
+        let mut history = History::w2k();
+        change(&mut history.cluster);
         let mut out = Vec::new();
-        CheckpointChecker::end(at, A, &story.look, &mut out);
+        CheckpointChecker::end(at, A, &history.cluster, &mut out);
         out.len()
     };
     assert_eq!(end(&|_| ()), 0);
-    assert_eq!(end(&|look| look.resources.clear()), 1, "the entry");
-    assert_eq!(end(&|look| look.listed.clear()), 1, "the file");
-    assert_eq!(end(&|look| (look.listed.clear(), look.files.clear()).0), 0);
+    assert_eq!(end(&|cluster| cluster.resources.clear()), 1, "the entry");
+    assert_eq!(end(&|cluster| cluster.listed.clear()), 1, "the file");
+    assert_eq!(end(&|cluster| (cluster.listed.clear(), cluster.files.clear()).0), 0);
 }
 
-/// Oracle 6.
 #[test]
 fn two_nodes_that_watch_one_key_break_one_watcher() {
-    let mut story = History::w2k();
-    story.watched(A, true);
-    story.watched(A, false);
-    story.watched(B, true);
-    story.look.asleep.push(B);
-    story.watched(A, true);
-    story.emit(A, HostEventKind::from_protocol_event(&ClusterProtocolEvent::Down(None)));
-    story.look.asleep.clear();
-    assert_eq!(story.violated(), [""; 0]);
-    story.watched(A, true);
-    assert_eq!(story.violated(), ["one-watcher"]);
+    let mut history = History::w2k();
+    history.watched(A, true);
+    history.watched(A, false);
+    history.watched(B, true);
+    history.cluster.paused.push(B);
+    history.watched(A, true);
+    history.down(&[A]);
+    history.cluster.paused.clear();
+    assert_eq!(history.violated(), [""; 0]);
+    history.watched(A, true);
+    assert_eq!(history.violated(), ["one-watcher"]);
 }
 
-/// Oracle 7.
 #[test]
 fn a_key_whose_file_is_lost_is_as_the_node_has_it() {
-    for (digest, told, broken) in
+    for (digest, is_notified, expected) in
         [(5, false, vec![]), (6, true, vec![]), (6, false, vec!["nothing-comes-from-nothing"])]
     {
-        let mut story = History::w2k();
-        story.look.files.clear();
-        story.state(B, ResourceState::OnlinePending);
-        story.key(B, KeyEvent::Watched, 5);
-        if told {
-            story.key(B, KeyEvent::Changed, 6);
+        let mut history = History::w2k();
+        history.cluster.files.clear();
+        history.state(B, ResourceState::OnlinePending);
+        history.key(B, KeyEvent::Watched, 5);
+        if is_notified {
+            history.key(B, KeyEvent::Changed, 6);
         }
-        story.look.listed[0].digest = digest;
-        story.runs(B, true);
-        assert_eq!(story.violated(), broken);
+        history.cluster.listed[0].digest = digest;
+        history.runs(B, true);
+        assert_eq!(history.violated(), expected);
     }
-    let mut story = History::w2k();
-    story.look.files.clear();
-    story.restored(B, Some(10));
-    assert_eq!(story.violated(), ["nothing-comes-from-nothing"], "from a disk that was wiped");
+    let mut history = History::w2k();
+    history.cluster.files.clear();
+    history.restored(B, Some(10));
+    assert_eq!(history.violated(), ["nothing-comes-from-nothing"], "from a disk that was wiped");
 }
 
 #[test]
 fn a_change_during_a_save_is_saved_after_it() {
-    for is_told in [true, false] {
-        let mut story = History::w2k();
-        story.key(A, KeyEvent::Watched, 1);
-        story.key(A, KeyEvent::Changed, 2);
-        story.key(A, KeyEvent::Saved, 2);
-        story.saving(A, 20);
-        story.key(A, KeyEvent::Changed, 3);
+    for is_saved in [true, false] {
+        let mut history = History::w2k();
+        history.key(A, KeyEvent::Watched, 1);
+        history.key(A, KeyEvent::Changed, 2);
+        history.key(A, KeyEvent::Saved, 2);
+        history.saving(A, 20);
+        history.key(A, KeyEvent::Changed, 3);
         // The change must be saved no matter how long the disk takes.
-        story.at += SimDuration::from_mins(2);
-        story.members(A, [A]);
-        story.saved(A, 20);
-        story.at += ClusterProfile::w2k(4).checkpoint_save_delay;
-        if is_told {
-            story.key(A, KeyEvent::Saved, 3);
+        history.at += SimDuration::from_mins(2);
+        history.members(A, [A]);
+        history.saved(A, 20);
+        history.at += ClusterProfile::w2k(4).checkpoint_save_delay;
+        if is_saved {
+            history.key(A, KeyEvent::Saved, 3);
         }
-        story.at += SimDuration::from_secs(1);
-        story.members(A, [A]);
-        assert_eq!(story.violated().len(), usize::from(!is_told), "{:?}", story.violated());
+        history.at += SimDuration::from_secs(1);
+        history.members(A, [A]);
+        assert_eq!(history.violated().len(), usize::from(!is_saved), "{:?}", history.violated());
     }
 }
 
 #[test]
 fn a_disk_that_is_full_may_be_tried_again_later() {
-    let mut story = History::w2k();
-    story.key(A, KeyEvent::Watched, 1);
-    story.key(A, KeyEvent::Changed, 2);
-    story.key(A, KeyEvent::Saved, 2);
-    story.saving(A, 20);
-    story.key(A, KeyEvent::Changed, 3);
-    story.emit(A, HostEventKind::Logged(entry(1080)));
-    story.key(A, KeyEvent::Changed, 4);
-    story.at += SimDuration::from_secs(59);
-    story.members(A, [A]);
-    assert_eq!(story.violated(), [""; 0]);
-    story.at += SimDuration::from_secs(3);
-    story.members(A, [A]);
-    assert_eq!(story.violated(), ["changes-are-saved"]);
+    let mut history = History::w2k();
+    history.key(A, KeyEvent::Watched, 1);
+    history.key(A, KeyEvent::Changed, 2);
+    history.key(A, KeyEvent::Saved, 2);
+    history.saving(A, 20);
+    history.key(A, KeyEvent::Changed, 3);
+    history.emit(A, HostEventKind::Logged(entry(1080)));
+    history.key(A, KeyEvent::Changed, 4);
+    history.at += SimDuration::from_secs(59);
+    history.members(A, [A]);
+    assert_eq!(history.violated(), [""; 0]);
+    history.at += SimDuration::from_secs(3);
+    history.members(A, [A]);
+    assert_eq!(history.violated(), ["changes-are-saved"]);
 }

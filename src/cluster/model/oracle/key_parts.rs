@@ -22,8 +22,7 @@ pub(super) enum KeyPart {
     Value(String),
 }
 
-/// The content of one part of a registry key. A part is a value, a key's access rights, or the
-/// existence of a key.
+/// The content found at a [`PartPath`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum PartContent {
     Nothing,
@@ -131,7 +130,7 @@ pub(super) fn differences(
     }
     let gone = old.keys().filter(|(name, _)| new.key(name).is_none());
     for (name, _) in new.keys().chain(gone) {
-        // A name taken from a tree always forms a valid path.
+        // Only a hive that was restored from a damaged file can hold an invalid name.
         if let Ok(key) = below.join(name) {
             differences(old.key(name), new.key(name), &key, out);
         }

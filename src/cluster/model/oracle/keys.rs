@@ -105,7 +105,7 @@ pub(super) struct KeyTracker {
     /// reset when the timeline reports a restore, or a save for any other reason.
     saves: BTreeMap<CheckpointId, u32>,
     /// The nodes whose registry has changed at the current simulated time.
-    touched: BTreeSet<NodeId>,
+    changed_nodes: BTreeSet<NodeId>,
     pub losses: Vec<KeyLoss>,
     /// Findings about losses that have not been emitted yet.
     pub pending_findings: Vec<ClusterFinding>,
@@ -127,7 +127,7 @@ impl KeyTracker {
                 self.watched.retain(|(of, _)| *of != node);
                 self.saving.retain(|(of, _), _| *of != node);
             }
-            (HostEventKind::Registry, _) => drop(self.touched.insert(node)),
+            (HostEventKind::Registry, _) => drop(self.changed_nodes.insert(node)),
             (_, Some(&ClusterProtocolEvent::Key { key, event, .. })) => {
                 self.key(node, key, event, now)
             }
@@ -148,25 +148,21 @@ impl KeyTracker {
         let Some((&id, key)) = listed.next() else { return };
         let key = key.clone();
         match event {
-            KeyEvent::Saved => {
-                if now.service(node).is_none() {
-                    // With no service running, this is the initial save made during cluster setup.
-                    self.saved.insert(id, now.at);
-                    self.saved.extend(listed.map(|(&id, _)| (id, now.at)));
-                }
+            // With no service running, this is the initial save made during cluster setup.
+            KeyEvent::Saved if now.service(node).is_none() => {
+                self.saved.insert(id, now.at);
+                self.saved.extend(listed.map(|(&id, _)| (id, now.at)));
             }
             KeyEvent::NotSaved => {
-                let there = content(node, &key, now).is_some();
-                let why = match there {
-                    true => "the cluster service has no right to it",
-                    false => "it is not there",
+                let why = match content(node, &key, now) {
+                    Some(_) => "the cluster service has no right to it",
+                    None => "it is not there",
                 };
                 self.notes
                     .push(format!("cannot save {key}: {why}; its checkpoint stays as it was"));
             }
             KeyEvent::Restored | KeyEvent::Spoilt => self.reset_baseline(node, &key, now),
-            KeyEvent::NotRestored | KeyEvent::Changed | KeyEvent::Watched | KeyEvent::Unwatched => {
-            }
+            _ => {}
         }
     }
 
@@ -182,6 +178,7 @@ impl KeyTracker {
             }
             ClusterObservation::CheckpointSaving { resource, number, cause, .. } => {
                 let id = (resource, number);
+                // A checkpoint that is being added or deleted is not listed.
                 let Some(key) = self.listed.get(&id) else { return };
                 let read = self.read.get(&(node, key_number(key))).copied().unwrap_or(now.at);
                 self.saving.insert((node, id), (read, cause));
@@ -266,7 +263,7 @@ impl KeyTracker {
 
     /// Records the registry changes made at the instant that has just ended.
     pub(crate) fn record_changes(&mut self, now: &ClusterStateView) {
-        for node in std::mem::take(&mut self.touched) {
+        for node in std::mem::take(&mut self.changed_nodes) {
             for key in self.keys() {
                 let has = content(node, &key, now);
                 let copy = self.copies.entry((node, key.clone())).or_default();
@@ -304,7 +301,7 @@ impl KeyTracker {
     ) -> Option<String> {
         let key = self.listed.get(&id)?.clone();
         self.saved.insert(id, read);
-        let event = self.copies.get_mut(&(node, key.clone())).map(|copy| copy.saved_until(read));
+        let values = self.copies.get_mut(&(node, key.clone())).map(|copy| copy.saved_until(read));
         let why = match cause {
             SaveCause::Added => format!("it is new on the list of {resource}"),
             SaveCause::Changed => format!("it has changed while {resource} is online"),
@@ -320,9 +317,9 @@ impl KeyTracker {
         }
         let before =
             if cause == SaveCause::Changed { String::new() } else { self.take_omitted_note(id) };
-        let event = event.filter(|event| !event.is_empty());
-        let event = event.map_or(String::new(), |event| format!(" ({event})"));
-        Some(format!("saves {key}: {why}{event}{before}"))
+        let values = values.filter(|values| !values.is_empty());
+        let values = values.map_or(String::new(), |values| format!(" ({values})"));
+        Some(format!("saves {key}: {why}{values}{before}"))
     }
 
     /// Returns a suffix that states how many saves the timeline omitted, and resets the count.
@@ -351,19 +348,19 @@ impl KeyTracker {
         let content = copy.content.take();
         let known = self.losses.len();
         for ((on, _), copy) in self.copies.iter_mut().filter(|((_, of), _)| *of == key) {
-            let (here, gave_up) = (*on == node, !self.watched.contains(&(*on, id)));
+            let (here, is_unwatched) = (*on == node, !self.watched.contains(&(*on, id)));
             let ends = |change: &mut PartChange| match here {
                 true => restored,
-                false => gave_up && change.owned.contains(&id),
+                false => is_unwatched && change.owned.contains(&id),
             };
             let mut parts: BTreeMap<PartPath, Vec<PartChange>> = BTreeMap::new();
             for change in copy.changes.extract_if(.., ends) {
                 parts.entry(change.place.clone()).or_default().push(change);
             }
-            for (place, line) in parts {
+            for (place, history) in parts {
                 let is = content_at(content.as_ref(), &place);
-                let kept = line.iter().rposition(|change| change.after == is);
-                let lost = &line[kept.map_or(0, |kept| kept + 1)..];
+                let kept = history.iter().rposition(|change| change.after == is);
+                let lost = &history[kept.map_or(0, |kept| kept + 1)..];
                 let (Some(first), Some(last)) = (lost.first(), lost.last()) else { continue };
                 self.losses.push(KeyLoss {
                     at: now.at,
@@ -440,7 +437,7 @@ impl KeyCopy {
     /// Marks as saved all changes made at or before `read`, the time at which the key was read for
     /// saving. Returns a description of the changes that had not been saved before.
     fn saved_until(&mut self, read: SimTime) -> String {
-        let (mut event, mut seen) = (Vec::new(), BTreeSet::new());
+        let (mut unsaved, mut seen) = (Vec::new(), BTreeSet::new());
         let mut changes = std::mem::take(&mut self.changes);
         changes.reverse();
         changes.retain_mut(|change| {
@@ -449,7 +446,7 @@ impl KeyCopy {
             }
             let is_last = seen.insert(change.place.clone());
             if is_last && !change.saved {
-                event.push(change.place.text(&change.after));
+                unsaved.push(change.place.text(&change.after));
             }
             change.saved = true;
             change.count = 1;
@@ -458,13 +455,11 @@ impl KeyCopy {
         });
         changes.reverse();
         self.changes = changes;
-        event.reverse();
-        let more = event.len().saturating_sub(NAMED_MAX);
-        event.truncate(NAMED_MAX);
-        match more {
-            0 => event.join(", "),
-            more => format!("{} and {more} more", event.join(", ")),
-        }
+        unsaved.reverse();
+        let more = unsaved.len().saturating_sub(NAMED_MAX);
+        unsaved.truncate(NAMED_MAX);
+        let named = unsaved.join(", ");
+        if more == 0 { named } else { format!("{named} and {more} more") }
     }
 }
 

@@ -90,38 +90,34 @@ pub(crate) struct ClusterOracle {
 }
 
 pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
-    let (sites, names) = (
-        plan.clusters().iter().map(ObservedCluster::new).collect(),
-        inspector::names_of_nodes(plan),
-    );
+    let sites = plan.clusters().iter().map(ObservedCluster::new).collect();
+    let names = inspector::names_of_nodes(plan);
     Some(Box::new(ClusterOracle { plan: plan.clone(), nodes: nodes_of(plan)?, names, sites }))
 }
 
 impl Oracle for ClusterOracle {
-    fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
-        let host = HostRef(host_event.host.0);
+    fn on_event(&mut self, event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
+        let host = HostRef(event.host.0);
         let Some((site, node)) = self.nodes[host.index()] else { return };
-        if let Some(&ClusterProtocolEvent::Answer { request, error }) =
-            host_event.kind.protocol_event()
+        if let Some(&ClusterProtocolEvent::Answer { request, error }) = event.kind.protocol_event()
         {
-            return out.request_completed(request, &|| {
-                Some(format!("refused: {}", ClusterError(error?)))
-            });
+            let refusal = || Some(format!("refused: {}", ClusterError(error?)));
+            return out.request_completed(request, &refusal);
         }
-        let (watch, now) = self.site(site, host_event.at, world);
-        watch.invariants.on_event(now.at, host_event.kind, node, now.plan, &now);
-        watch.on_event(host_event.kind, node, &now);
-        watch.keys.on_event(node, host_event.kind, &now);
-        for text in watch.notes.drain(..).chain(watch.keys.notes.drain(..)) {
+        let (observed, now) = self.site(site, event.at, world);
+        observed.invariants.on_event(now.at, event.kind, node, now.plan, &now);
+        observed.on_event(event.kind, node, &now);
+        observed.keys.on_event(node, event.kind, &now);
+        for text in observed.notes.drain(..).chain(observed.keys.notes.drain(..)) {
             out.note(host, text);
         }
-        watch.emit_findings(host, out);
+        observed.emit_findings(host, out);
     }
 
     fn settled(&mut self, at: SimTime, _: Option<HostRef>, world: &World, _: &mut dyn OracleSink) {
         for site in 0..self.sites.len() {
-            let (watch, now) = self.site(site, at, world);
-            watch.keys.record_changes(&now);
+            let (observed, now) = self.site(site, at, world);
+            observed.keys.record_changes(&now);
         }
     }
 
@@ -132,28 +128,24 @@ impl Oracle for ClusterOracle {
         out: &mut dyn OracleSink,
     ) -> Vec<ExpectationResult> {
         for site in 0..self.sites.len() {
-            let (watch, now) = self.site(site, at, world);
-            watch.invariants.end(at, now.plan, &now);
-            watch.keys.end(&now);
-            let groups = (0..watch.groups.len() as u16).map(GroupId);
+            let (observed, now) = self.site(site, at, world);
+            observed.invariants.end(at, now.plan, &now);
+            observed.keys.end(&now);
+            let groups = (0..observed.groups.len() as u16).map(GroupId);
             let wanted = groups.filter(|&group| is_wanted(group, now.site, world));
-            watch.pending_findings.extend(wanted.map(ClusterFinding::StillWanted));
-            let violations = watch.invariants.violations.iter();
-            watch
-                .pending_findings
-                .extend(violations.map(|one| ClusterFinding::Violation(one.name, one.quirk)));
-            watch.emit_findings(now.plan.hosts[0], out);
+            observed.pending_findings.extend(wanted.map(ClusterFinding::StillWanted));
+            let violations = observed.invariants.violations.iter();
+            let violations = violations.map(|it| ClusterFinding::Violation(it.name, it.quirk));
+            observed.pending_findings.extend(violations);
+            observed.emit_findings(now.plan.hosts[0], out);
         }
         self.unexpected_violations()
     }
 
-    fn cause(&self, host_event: &HostEvent<'_>, host: &str) -> Option<String> {
-        let (site, _) = self.nodes[host_event.host.0 as usize]?;
-        Some(describe::cause(
-            host_event.kind.protocol_event()?,
-            host,
-            &self.plan.clusters()[site].config,
-        ))
+    fn cause(&self, event: &HostEvent<'_>, host: &str) -> Option<String> {
+        let (site, _) = self.nodes[event.host.0 as usize]?;
+        let config = &self.plan.clusters()[site].config;
+        Some(describe::cause(event.kind.protocol_event()?, host, config))
     }
 
     fn shows_registry(&self, host: HostRef) -> bool {
@@ -161,9 +153,8 @@ impl Oracle for ClusterOracle {
     }
 
     fn exports(&self, world: &World) -> Vec<(&'static str, String, Vec<u8>)> {
-        let mut files = Vec::new();
-        (0..self.sites.len()).for_each(|n| exports::checkpoints(&self.plan, world, n, &mut files));
-        files.into_iter().map(|(name, bytes)| ("checkpoints", name, bytes)).collect()
+        let files = (0..self.sites.len()).flat_map(|n| exports::checkpoints(&self.plan, world, n));
+        files.map(|(name, bytes)| ("checkpoints", name, bytes)).collect()
     }
 }
 
@@ -181,8 +172,8 @@ impl ClusterOracle {
     /// Returns the violations that the scenario does not expect, as failed expectations.
     fn unexpected_violations(&self) -> Vec<ExpectationResult> {
         let mut results: Vec<ExpectationResult> = Vec::new();
-        for (index, watch) in self.sites.iter().enumerate() {
-            for violation in &watch.invariants.violations {
+        for (index, observed) in self.sites.iter().enumerate() {
+            for violation in &observed.invariants.violations {
                 if violation.quirk.is_some_and(|quirk| self.is_expected(index, quirk)) {
                     continue;
                 }
@@ -191,8 +182,8 @@ impl ClusterOracle {
                     continue;
                 }
                 let quirk = violation.quirk.map_or(String::new(), |quirk| format!(" ({quirk})"));
-                let what = format!("{}{quirk}", violation.detail);
-                results.push(ExpectationResult::violated(name, violation.name, violation.at, what));
+                let text = format!("{}{quirk}", violation.detail);
+                results.push(ExpectationResult::violated(name, violation.name, violation.at, text));
             }
         }
         results
@@ -210,30 +201,27 @@ impl ObservedCluster {
     fn new(plan: &ClusterPlan) -> ObservedCluster {
         let group = |name: &str| ObservedGroup { name: name.into(), ..ObservedGroup::default() };
         let groups = plan.config.groups.iter().map(|config| group(&config.name)).collect();
-        ObservedCluster {
-            groups,
-            keys: KeyTracker::new(&plan.config),
-            ..ObservedCluster::default()
-        }
+        let keys = KeyTracker::new(&plan.config);
+        ObservedCluster { groups, keys, ..ObservedCluster::default() }
     }
 
-    /// Returns the outage of a group that overlaps the interval `stretch` for the longest time,
+    /// Returns the outage of a group that overlaps `interval` for the longest time,
     /// together with the length of that overlap.
     pub(crate) fn longest_outage(
         &self,
         group: GroupId,
-        stretch: (SimTime, SimTime),
+        interval: (SimTime, SimTime),
     ) -> Option<(SimDuration, &GroupOutage)> {
         let group = self.groups.get(usize::from(group.0))?;
         let all = group.outages.iter().chain(&group.down);
-        let lengths = all.map(|absence| (absence.within(stretch), absence));
+        let lengths = all.map(|outage| (outage.within(interval), outage));
         lengths.filter(|(length, _)| !length.is_zero()).max_by_key(|(length, _)| *length)
     }
 
     /// Returns `true` if the group has ever been online.
     pub(crate) fn was_online(&self, group: GroupId) -> bool {
-        let watch = self.groups.get(usize::from(group.0));
-        watch.is_some_and(|group| group.online || group.down.is_some())
+        let observed = self.groups.get(usize::from(group.0));
+        observed.is_some_and(|group| group.online || group.down.is_some())
     }
 
     /// Returns the invariant violations within an interval.
@@ -258,20 +246,20 @@ impl ObservedCluster {
         self.keys.losses.iter().filter(within)
     }
 
-    fn on_event(&mut self, what: HostEventKind, node: NodeId, now: &ClusterStateView) {
-        match (what, what.protocol_event()) {
+    fn on_event(&mut self, event: HostEventKind, node: NodeId, now: &ClusterStateView) {
+        match (event, event.protocol_event()) {
             (_, Some(&ClusterProtocolEvent::Down(why))) => {
                 self.notes
                     .extend(why.map(|why| format!("cluster service ends: {}", describe_halt(why))));
-                self.update_groups(what, node, now);
+                self.update_groups(event, node, now);
             }
             (HostEventKind::Down(how), _) => {
-                self.update_groups(what, node, now);
+                self.update_groups(event, node, now);
                 // The host's service ended just before this event, so record the host going down as
                 // the real cause.
-                for absence in self.groups.iter_mut().filter_map(|group| group.down.as_mut()) {
-                    if absence.from == now.at {
-                        absence.why = format!("{} {}", now.node(node), how.description());
+                for outage in self.groups.iter_mut().filter_map(|group| group.down.as_mut()) {
+                    if outage.from == now.at {
+                        outage.why = format!("{} {}", now.node(node), how.description());
                     }
                 }
             }
@@ -283,7 +271,7 @@ impl ObservedCluster {
                 self.notes.push(describe_overwrite(disk, now.node(NodeId(last.0 + 1))));
             }
             (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
-                self.observed(what, node, observation, now)
+                self.observed(event, node, observation, now)
             }
             _ => {}
         }
@@ -297,7 +285,7 @@ impl ObservedCluster {
 
     fn observed(
         &mut self,
-        what: HostEventKind,
+        event: HostEventKind,
         node: NodeId,
         observation: ClusterObservation,
         now: &ClusterStateView,
@@ -311,30 +299,30 @@ impl ObservedCluster {
                 self.notes.push(format!("{how} the arbitration for the quorum"));
             }
             ClusterObservation::GroupTaken(group) => {
-                let Some(watch) = self.groups.get_mut(usize::from(group.0)) else { return };
-                let awaited = !watch.online && is_wanted(group, site, world);
+                let Some(observed) = self.groups.get_mut(usize::from(group.0)) else { return };
+                let awaited = !observed.online && is_wanted(group, site, world);
                 self.pending_findings.push(ClusterFinding::Taken { group, awaited });
-                self.notes.push(format!("owns {}", watch.name));
-                self.update_group(what, node, group, now);
+                self.notes.push(format!("owns {}", observed.name));
+                self.update_group(event, node, group, now);
             }
-            ClusterObservation::GroupGiven(group) => self.update_group(what, node, group, now),
+            ClusterObservation::GroupGiven(group) => self.update_group(event, node, group, now),
             // The groups' resources may have been deleted, created or moved between groups.
-            ClusterObservation::Reloaded => self.update_groups(what, node, now),
+            ClusterObservation::Reloaded => self.update_groups(event, node, now),
             ClusterObservation::Resource { resource: id, state } => {
                 if state == ResourceState::Failed {
                     self.notes.push(format!("{} has failed", name_of(id, site, world)));
                 }
                 if let Some(config) = resource(id, site, world) {
-                    self.update_group(what, node, config.group, now);
+                    self.update_group(event, node, config.group, now);
                 }
             }
             ClusterObservation::GaveUp { resource: id, why } => {
                 let text = format!("{}: {}", name_of(id, site, world), describe_give_up(why));
                 let group = resource(id, site, world).map(|config| usize::from(config.group.0));
                 let group = group.and_then(|group| self.groups.get_mut(group));
-                if let Some(absence) = group.and_then(|group| group.down.as_mut()) {
+                if let Some(outage) = group.and_then(|group| group.down.as_mut()) {
                     let node = now.node(node);
-                    absence.gave_up = Some(format!("{node} gave up {text} (at {at})"));
+                    outage.gave_up = Some(format!("{node} gave up {text} (at {at})"));
                 }
                 self.notes.push(format!("gives up {text}"));
             }
@@ -342,16 +330,16 @@ impl ObservedCluster {
         }
     }
 
-    fn update_groups(&mut self, what: HostEventKind, node: NodeId, now: &ClusterStateView) {
+    fn update_groups(&mut self, event: HostEventKind, node: NodeId, now: &ClusterStateView) {
         for group in 0..self.groups.len() as u16 {
-            self.update_group(what, node, GroupId(group), now);
+            self.update_group(event, node, GroupId(group), now);
         }
     }
 
     /// Updates a group's online state, and records the start or end of an outage.
     fn update_group(
         &mut self,
-        what: HostEventKind,
+        event: HostEventKind,
         node: NodeId,
         group: GroupId,
         now: &ClusterStateView,
@@ -359,44 +347,36 @@ impl ObservedCluster {
         let &ClusterStateView { at, site, world, .. } = now;
         let online = group_online(group, site, world);
         let owner = site.owner(group);
-        let Some(watch) = self.groups.get_mut(usize::from(group.0)) else { return };
+        let Some(observed) = self.groups.get_mut(usize::from(group.0)) else { return };
         self.pending_findings.push(ClusterFinding::Owner(group, owner));
-        if online == watch.online {
+        if online == observed.online {
             return;
         }
-        watch.online = online;
+        observed.online = online;
         self.pending_findings.push(ClusterFinding::Online(group, online));
         if !online {
-            let node = now.node(node);
-            let why = match (what, what.protocol_event()) {
-                (HostEventKind::Down(how), _) => format!("{node} {}", how.description()),
-                (_, Some(&ClusterProtocolEvent::Down(_))) => {
-                    format!("the cluster service of {node} ends")
-                }
-                (
-                    _,
-                    Some(&ClusterProtocolEvent::Observed(ClusterObservation::Resource {
-                        resource,
-                        state,
-                    })),
-                ) => {
-                    let resource = name_of(resource, site, world);
-                    match state {
-                        ResourceState::Failed => format!("{resource} has failed on {node}"),
-                        _ => format!("{resource} goes offline on {node}"),
-                    }
-                }
-                (_, Some(&ClusterProtocolEvent::Observed(ClusterObservation::GroupGiven(_)))) => {
-                    format!("{node} gives it away")
-                }
-                _ => "it has other resources".into(),
-            };
-            self.notes.push(format!("{} is not online any more", watch.name));
-            watch.down = Some(GroupOutage { from: at, until: SimTime::MAX, why, gave_up: None });
+            let why = outage_cause(event, now.node(node), now);
+            self.notes.push(format!("{} is not online any more", observed.name));
+            observed.down = Some(GroupOutage { from: at, until: SimTime::MAX, why, gave_up: None });
             return;
         }
-        self.notes.push(format!("{} is online", watch.name));
-        let over = watch.down.take().filter(|_| watch.outages.len() < OUTAGES_MAX);
-        watch.outages.extend(over.map(|absence| GroupOutage { until: at, ..absence }));
+        self.notes.push(format!("{} is online", observed.name));
+        let over = observed.down.take().filter(|_| observed.outages.len() < OUTAGES_MAX);
+        observed.outages.extend(over.map(|outage| GroupOutage { until: at, ..outage }));
+    }
+}
+
+/// Describes `event`, which occurred on the node named `node`, as the cause of a group's outage.
+fn outage_cause(event: HostEventKind, node: &str, now: &ClusterStateView) -> String {
+    use ClusterProtocolEvent::{Down, Observed};
+    match (event, event.protocol_event()) {
+        (HostEventKind::Down(how), _) => format!("{node} {}", how.description()),
+        (_, Some(Down(_))) => format!("the cluster service of {node} ends"),
+        (_, Some(&Observed(ClusterObservation::Resource { resource, state }))) => {
+            let does = if state == ResourceState::Failed { "has failed" } else { "goes offline" };
+            format!("{} {does} on {node}", name_of(resource, now.site, now.world))
+        }
+        (_, Some(Observed(ClusterObservation::GroupGiven(_)))) => format!("{node} gives it away"),
+        _ => "it has other resources".into(),
     }
 }

@@ -106,17 +106,17 @@ impl ClusterHost {
         &mut self,
         network: NetworkId,
         works: bool,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
-        let seen = self.spec.config.profile.detects_link_failure;
+        let detects_failure = self.spec.config.profile.detects_link_failure;
         for (resource, interface, _) in self.attached().collect::<Vec<_>>() {
             let kind = self.dll(resource).map(|dll| &dll.config.kind);
             let is_there =
                 matches!(kind, Some(ResourceKind::IpAddress { network: on, .. }) if *on == network);
             if is_there {
-                desk.set_adapter_up(interface, works);
+                cx.set_adapter_up(interface, works);
             }
-            if is_there && seen && self.phase(resource) == DllPhase::Running {
+            if is_there && detects_failure && self.phase(resource) == DllPhase::Running {
                 self.report_health(resource, works);
             }
         }

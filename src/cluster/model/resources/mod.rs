@@ -17,8 +17,9 @@ mod address;
 mod name;
 mod program;
 
+use super::events::ClusterProtocolEvent;
+use super::plan::dependency_closure;
 use super::service::{ClusterHost, ScheduledWork};
-use crate::model::events::ClusterProtocolEvent;
 use crate::{
     ClusterInput, FailureCause, ResourceCall, ResourceConfig, ResourceEvent, ResourceId,
     ResourceKind,
@@ -27,8 +28,8 @@ use std::sync::Arc;
 use winstorm_base::SimDuration;
 use winstorm_registry::KeyPath;
 use winstorm_registry::services::{dhcp, wins};
-use winstorm_sim::HostContext;
 use winstorm_sim::net::InterfaceId;
+use winstorm_sim::{HostContext, HostNotice, StopKind};
 
 /// The time that a resource takes to go online or offline if it does not run a program. The real
 /// value is undocumented ("a moment").
@@ -45,9 +46,8 @@ const NO_MODULE: ResourceFailure = ResourceFailure::with(126, FailureCause::DllN
 /// The disk is checked only when the share is created. The share does not notice what happens to
 /// the disk later (Q174940).
 const NO_FOLDER: ResourceFailure = ResourceFailure::with(3, FailureCause::ShareNotMade);
-/// The registry key, value name and default of a node's Windows folder.
-const SYSTEM_ROOT: (&str, &str, &str) =
-    (r"Software\Microsoft\Windows NT\CurrentVersion", "SystemRoot", r"C:\WINNT");
+/// The registry key whose `SystemRoot` value names a node's Windows folder.
+const CURRENT_VERSION: &str = r"Software\Microsoft\Windows NT\CurrentVersion";
 
 /// The lifecycle phase of one resource in its DLL.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -73,7 +73,7 @@ pub(super) struct Dll {
 }
 
 /// The simulated behaviour of a resource type.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum DllBehavior {
     /// The resource goes online or offline after a short delay and does nothing else.
     Delay,
@@ -173,6 +173,7 @@ impl ClusterHost {
         let service = self.machine.as_ref();
         let config =
             service.and_then(|s| s.database().resource_config(resource, &self.spec.config));
+        // The resource may have been deleted.
         let Some(config) = config else { return };
         let place = usize::from(resource.0);
         while self.dlls.len() <= place {
@@ -193,9 +194,9 @@ impl ClusterHost {
         let (Some(service), Some(dll)) = (&self.machine, self.dll(resource)) else { return true };
         let Some(file) = service.database().dll_of_type(&dll.config.kind) else { return true };
         let Some((folder, _)) = file.rsplit_once('\\') else { return true };
-        let root = KeyPath::parse(SYSTEM_ROOT.0).ok();
-        let root = root.and_then(|key| cx.registry()?.get(&key, SYSTEM_ROOT.1)?.as_text());
-        let root = root.unwrap_or(SYSTEM_ROOT.2).to_lowercase();
+        let key = KeyPath::parse(CURRENT_VERSION).expect("the constant is a valid path");
+        let root = cx.registry().and_then(|registry| registry.get(&key, "SystemRoot")?.as_text());
+        let root = root.unwrap_or(r"C:\WINNT").to_lowercase();
         folder.to_lowercase().starts_with(&root)
     }
 
@@ -214,11 +215,9 @@ impl ClusterHost {
 
     /// Tells the cluster service whether its next `LooksAlive` and `IsAlive` polls of a resource
     /// will succeed.
-    fn report_health(&mut self, resource: ResourceId, well: bool) {
-        self.report_to_service(
-            resource,
-            ResourceEvent::Health { looks_alive: well, is_alive: well },
-        );
+    fn report_health(&mut self, resource: ResourceId, is_healthy: bool) {
+        let event = ResourceEvent::Health { looks_alive: is_healthy, is_alive: is_healthy };
+        self.report_to_service(resource, event);
     }
 
     /// Calls an entry point of a resource's DLL, as the resource monitor does.
@@ -247,28 +246,22 @@ impl ClusterHost {
             ResourceCall::Online => {
                 dll.phase = DllPhase::Starting;
                 cx.emit_event(ClusterProtocolEvent::ResourceRuns { resource, runs: true });
-                match &dll.code {
+                match dll.code.clone() {
                     DllBehavior::Delay => self.done_after(resource, TRANSITION_DELAY, cx),
                     DllBehavior::Address(_) => self.done_after(resource, ARP_PROBES, cx),
                     DllBehavior::Name => self.name_online(resource, cx),
                     DllBehavior::Share => self.share_online(resource, cx),
-                    DllBehavior::Program { name, .. } => {
-                        let name = name.clone();
-                        self.program_online(resource, name, cx);
-                    }
+                    DllBehavior::Program { name, .. } => self.program_online(resource, name, cx),
                 }
             }
             ResourceCall::Offline => {
                 dll.phase = DllPhase::Stopping;
-                match &dll.code {
+                match dll.code.clone() {
                     DllBehavior::Delay | DllBehavior::Address(_) | DllBehavior::Share => {
                         self.done_after(resource, TRANSITION_DELAY, cx);
                     }
                     DllBehavior::Name => self.name_offline(resource, cx),
-                    DllBehavior::Program { name, .. } => {
-                        let name = name.clone();
-                        self.program_offline(resource, name, cx);
-                    }
+                    DllBehavior::Program { name, .. } => self.program_offline(resource, name, cx),
                 }
             }
             ResourceCall::Terminate => self.end_resource(resource, cx),
@@ -277,7 +270,9 @@ impl ClusterHost {
 
     fn share_online(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
         let config = self.dll(resource).map(|dll| &dll.config.kind);
-        let Some(ResourceKind::FileShare { path, .. }) = config else { return };
+        let Some(ResourceKind::FileShare { path, .. }) = config else {
+            unreachable!("only a file share has the behavior of one")
+        };
         match cx.shared_file(path) {
             Some((None, _)) => self.failed(resource, NO_FOLDER, cx),
             // The folder is on a local disk, or on a shared disk that is mounted here.
@@ -288,7 +283,7 @@ impl ClusterHost {
     /// Schedules the pending online or offline call of `resource` to complete after the delay
     /// `time`. The completion is ignored if the resource receives another call in the meantime.
     fn done_after(&mut self, resource: ResourceId, time: SimDuration, cx: &HostContext<'_>) {
-        let Some(dll) = self.dll(resource) else { return };
+        let dll = &self.dlls[usize::from(resource.0)];
         let (call, online) = (dll.call, dll.phase == DllPhase::Starting);
         self.later(cx.time() + time, ScheduledWork::Step { resource, call, online });
     }
@@ -311,10 +306,8 @@ impl ClusterHost {
     }
 
     fn finish_online(&mut self, resource: ResourceId) {
-        if let Some(dll) = self.dlls.get_mut(usize::from(resource.0)) {
-            dll.phase = DllPhase::Running;
-            self.report_to_service(resource, ResourceEvent::Online);
-        }
+        self.dlls[usize::from(resource.0)].phase = DllPhase::Running;
+        self.report_to_service(resource, ResourceEvent::Online);
     }
 
     fn finish_offline(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
@@ -332,7 +325,7 @@ impl ClusterHost {
 
     /// Stops a resource immediately, and removes its address, name or program from this node.
     fn end_resource(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
-        let Some(dll) = self.dlls.get_mut(usize::from(resource.0)) else { return };
+        let dll = &mut self.dlls[usize::from(resource.0)];
         dll.call += 1;
         if std::mem::take(&mut dll.phase) == DllPhase::Stopped {
             return;
@@ -341,28 +334,18 @@ impl ClusterHost {
             DllBehavior::Delay | DllBehavior::Share => {}
             DllBehavior::Address(_) => self.drop_address(resource, cx),
             DllBehavior::Name => self.drop_name(resource, cx),
-            DllBehavior::Program { name, .. } => program::kill(name, cx),
+            DllBehavior::Program { name, .. } => {
+                cx.notify(HostNotice::Halt(name.clone(), StopKind::Crash))
+            }
         }
         cx.emit_event(ClusterProtocolEvent::ResourceRuns { resource, runs: false });
     }
 
     /// Returns `resource` and all of its transitive dependencies.
-    fn dependency_closure(&self, resource: ResourceId) -> Vec<ResourceId> {
-        let (mut seen, mut next) = (vec![false; self.dlls.len()], vec![resource]);
-        let mut below = Vec::new();
-        while let Some(at) = next.pop() {
-            let Some(dll) = self.dll(at) else { continue };
-            if !std::mem::replace(&mut seen[usize::from(at.0)], true) {
-                below.push(at);
-                next.extend(&dll.config.depends_on);
-            }
-        }
-        below
+    pub(super) fn dependency_closure(&self, resource: ResourceId) -> Vec<ResourceId> {
+        dependency_closure(resource, &self.dlls, |dll| &dll.config)
     }
-}
 
-/// Resource monitors.
-impl ClusterHost {
     /// Kills the resource monitor that hosts `resource`, along with all code in it.
     pub(super) fn kill_monitor(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
         let separate = |r| self.dll(r).is_some_and(|dll| dll.config.separate_monitor);

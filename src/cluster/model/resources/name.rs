@@ -73,7 +73,7 @@ impl ClusterHost {
         number: u16,
         name: NetbiosName,
         state: VirtualNameStatus,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
         if !self.has_address(ResourceId(number)) {
             return;
@@ -85,7 +85,7 @@ impl ClusterHost {
         let all = (0..self.dlls.len() as u16).map(ResourceId);
         let concerned: Vec<ResourceId> =
             all.filter(|&r| self.runs(r) && self.names_of(r).contains(&name)).collect();
-        concerned.into_iter().for_each(|r| self.check_name(r, desk));
+        concerned.into_iter().for_each(|r| self.check_name(r, cx));
     }
 
     /// Checks whether a pending registration or release has completed, or a registered name has

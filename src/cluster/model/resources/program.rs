@@ -30,11 +30,6 @@ pub(super) fn file_name(command_line: &str) -> String {
     program.rsplit(['\\', '/']).next().unwrap_or(program).to_owned()
 }
 
-/// Kills the named program if it is still running.
-pub(super) fn kill(name: &Arc<str>, cx: &mut HostContext<'_>) {
-    cx.notify(HostNotice::Halt(name.clone(), StopKind::Crash));
-}
-
 impl ClusterHost {
     pub(super) fn program_online(
         &mut self,
@@ -66,22 +61,22 @@ impl ClusterHost {
         &mut self,
         name: &str,
         runs: bool,
-        desk: &mut HostContext<'_>,
+        cx: &mut HostContext<'_>,
     ) {
-        let is_behind = |dll: &Dll| match &dll.code {
+        let runs_program = |dll: &Dll| match &dll.code {
             DllBehavior::Program { name: own, .. } => dll.runs() && same_program(own, name),
             _ => false,
         };
-        let all = self.dlls.iter().zip(0..).filter(|(dll, _)| is_behind(dll));
+        let all = self.dlls.iter().zip(0..).filter(|(dll, _)| runs_program(dll));
         for resource in all.map(|(_, r)| ResourceId(r)).collect::<Vec<_>>() {
             let code = self.dll(resource).map(|dll| &dll.code);
             let watched = matches!(code, Some(DllBehavior::Program { watched: true, .. }));
             match (self.phase(resource), runs) {
                 (DllPhase::Starting, true) => self.finish_online(resource),
-                (DllPhase::Starting, false) => self.failed(resource, ENDED, desk),
-                (DllPhase::Running, false) if watched => self.failed(resource, ENDED, desk),
+                (DllPhase::Starting, false) => self.failed(resource, ENDED, cx),
+                (DllPhase::Running, false) if watched => self.failed(resource, ENDED, cx),
                 (DllPhase::Running, false) => self.report_health(resource, false),
-                (DllPhase::Stopping, false) => self.finish_offline(resource, desk),
+                (DllPhase::Stopping, false) => self.finish_offline(resource, cx),
                 _ => {}
             }
         }
@@ -105,10 +100,8 @@ impl ClusterHost {
         let named = if file.is_empty() || file.ends_with('\\') { default } else { "" };
         let below = self.dependency_closure(resource);
         let is_name = |r: &ResourceId| {
-            let dll = self.dll(*r);
-            dll.is_some_and(|dll| {
-                matches!(dll.code, DllBehavior::Name) && dll.phase == DllPhase::Running
-            })
+            let dll = &self.dlls[usize::from(r.0)];
+            matches!(dll.code, DllBehavior::Name) && dll.phase == DllPhase::Running
         };
         let address =
             self.attached().find(|(r, _, _)| below.contains(r)).ok_or(MISSING_DEPENDENCY)?;
