@@ -21,7 +21,7 @@ pub const CLIENT_PORT: u16 = 68;
 /// them (RFC 1542 2.1).
 pub const MESSAGE_MIN: usize = 300;
 
-/// The offset of the `sname` field in a DHCP message (RFC 2131 2, figure 1).
+// The offsets of fields in a DHCP message (RFC 2131 2, figure 1).
 const SNAME: usize = 44;
 const FILE: usize = 108;
 const MAGIC: usize = 236;
@@ -144,17 +144,9 @@ impl DhcpMessage {
 
     /// Creates a reply to this message, without options (RFC 2131 4.3.1, table 3).
     pub fn reply(&self, kind: MessageType) -> DhcpMessage {
-        DhcpMessage {
-            is_request: false,
-            kind,
-            hops: 0,
-            secs: 0,
-            client: Ipv4Addr::UNSPECIFIED,
-            yours: Ipv4Addr::UNSPECIFIED,
-            next_server: Ipv4Addr::UNSPECIFIED,
-            options: Options::default(),
-            ..*self
-        }
+        let DhcpMessage { xid, broadcast, relay, hardware, .. } = *self;
+        let empty = DhcpMessage::request(kind, xid, hardware);
+        DhcpMessage { is_request: false, broadcast, relay, ..empty }
     }
 
     /// Decodes a message.
@@ -260,6 +252,7 @@ impl DhcpMessage {
 
 /// The offset of the `hops` field in a DHCP message. A relay agent increments this field.
 pub(super) const HOPS: usize = 3;
+/// The offset of the `giaddr` field.
 pub(super) const RELAY: usize = 24;
 
 /// Converts `duration` to whole seconds for use in a DHCP option. A duration that does not fit

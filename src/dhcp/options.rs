@@ -151,24 +151,18 @@ impl Options {
 
     fn read(&mut self, mut rest: &[u8]) -> Result<(), OptionError> {
         loop {
-            let Some((&code, behind)) = rest.split_first() else {
-                return Err(OptionError::NoEnd);
-            };
+            let code = *rest.split_off_first().ok_or(OptionError::NoEnd)?;
             match OptionCode::from(code) {
-                OptionCode::Pad => rest = behind,
+                OptionCode::Pad => {}
                 OptionCode::End => return Ok(()),
                 option => {
                     let cut_off = OptionError::CutOff(code);
-                    let (&length, behind) = behind.split_first().ok_or(cut_off)?;
-                    let value = behind.get(..length.into()).ok_or(cut_off)?;
+                    let length = usize::from(*rest.split_off_first().ok_or(cut_off)?);
+                    let value = rest.split_off(..length).ok_or(cut_off)?;
                     match self.get(option) {
                         None => self.set(option, value),
-                        Some(before) => {
-                            let joined = [before, value].concat();
-                            self.set(option, &joined)
-                        }
+                        Some(before) => self.set(option, &[before, value].concat()),
                     };
-                    rest = &behind[length.into()..];
                 }
             }
         }
@@ -214,7 +208,7 @@ impl Options {
 }
 
 /// Returns `bytes` as an address, or `None` unless it is four bytes long.
-pub(super) fn get_address(bytes: &[u8]) -> Option<Ipv4Addr> {
+fn get_address(bytes: &[u8]) -> Option<Ipv4Addr> {
     <[u8; 4]>::try_from(bytes).ok().map(Ipv4Addr::from)
 }
 

@@ -66,12 +66,8 @@ impl RelayAgent {
         RelayAgent { config, interfaces }
     }
 
-    fn request(
-        &mut self,
-        message: &DhcpMessage,
-        input: RelayInput<'_>,
-        out: &mut Outbox<RelayOutput>,
-    ) {
+    /// Forwards a client's request to every server.
+    fn request(&self, message: &DhcpMessage, input: RelayInput<'_>, out: &mut Outbox<RelayOutput>) {
         if message.hops >= self.config.hops_max {
             return;
         }
@@ -92,12 +88,8 @@ impl RelayAgent {
         }
     }
 
-    fn reply(
-        &mut self,
-        message: &DhcpMessage,
-        input: RelayInput<'_>,
-        out: &mut Outbox<RelayOutput>,
-    ) {
+    /// Passes a server's reply on to the client.
+    fn reply(&self, message: &DhcpMessage, input: RelayInput<'_>, out: &mut Outbox<RelayOutput>) {
         // Drop replies that are addressed to another relay agent.
         let Some(&interface) = self.interfaces.iter().find(|&&own| own == message.relay) else {
             return;

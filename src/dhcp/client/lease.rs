@@ -86,17 +86,10 @@ impl Lease {
     pub(super) fn read(ack: &DhcpMessage, now: Now) -> Option<Lease> {
         let options = &ack.options;
         let lasts = options.number(OptionCode::AddressLeaseTime).filter(|&lasts| lasts > 0)?;
-        // RFC 2131 4.4.5: T1 and T2 default to 1/2 and 7/8 of the lease, unless the server sends
-        // consistent values.
-        let part = |eighths: u64| (u64::from(lasts) * eighths / 8) as u32;
-        let text = (options.number(OptionCode::Renewal), options.number(OptionCode::Rebinding));
-        let (renews, rebinds) = match text {
-            _ if lasts == Lease::INFINITE => (lasts, lasts),
-            (Some(renews), Some(rebinds)) if renews < rebinds && rebinds < lasts => {
-                (renews, rebinds)
-            }
-            _ => (part(4), part(7)),
-        };
+
+        let sent = options.number(OptionCode::Renewal).zip(options.number(OptionCode::Rebinding));
+        let is_consistent = |&(t1, t2): &_| t1 < t2 && t2 < lasts && lasts != Lease::INFINITE;
+        let (renews, rebinds) = sent.filter(is_consistent).unwrap_or(Lease::default_times(lasts));
         let scope = options.text(OptionCode::NetBiosScope).unwrap_or_default();
         let read = LeaseOptions {
             mask: options.address(OptionCode::SubnetMask).unwrap_or_else(|| class_mask(ack.yours)),
@@ -119,6 +112,12 @@ impl Lease {
             renewal_secs: renews,
             rebinding_secs: rebinds,
         })
+    }
+
+    /// Returns the default T1 and T2 in seconds: 1/2 and 7/8 of the lease (RFC 2131 4.4.5).
+    pub(crate) fn default_times(lease: u32) -> (u32, u32) {
+        let part = |eighths: u64| (u64::from(lease) * eighths / 8) as u32;
+        if lease == Lease::INFINITE { (lease, lease) } else { (part(4), part(7)) }
     }
 
     /// Returns the time from `now` until the lease is `seconds` old, or zero if it is already

@@ -18,9 +18,7 @@ use dhcproto::v4::MessageType;
 use phases::LeasePhase;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{
-    Machine, Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, SuspendedRngStream,
-};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, RngStream, SimTime, SuspendedRngStream};
 
 /// The maximum number of host name bytes sent: a NetBIOS name without its suffix.
 pub const HOST_NAME_MAX: usize = 15;
@@ -163,14 +161,14 @@ impl Machine for DhcpClient {
             ClientInput::Datagram { bytes } => self.on_datagram(bytes, now, out),
             ClientInput::AddressInUse { address } => self.on_address_in_use(address, now, out),
             ClientInput::RouterAnswered if self.phase == LeasePhase::AskingRouter => {
-                self.check_address(now, out);
+                self.check(LeaseOrigin::Kept, now, out);
             }
-            ClientInput::RouterAnswered => {}
+
             ClientInput::LinkUp if self.profile.senses_link && self.phase != LeasePhase::Off => {
                 let lease = self.lease.take();
                 self.start(lease, now, out);
             }
-            ClientInput::LinkUp => {}
+            ClientInput::RouterAnswered | ClientInput::LinkUp => {}
             ClientInput::Renew if self.phase.has_address() => {
                 self.enter_and_send(LeasePhase::Renewing, now, out)
             }
@@ -191,9 +189,4 @@ impl Machine for DhcpClient {
     fn next_deadline(&self) -> Option<SimTime> {
         (self.deadline != SimTime::MAX).then_some(self.deadline)
     }
-}
-
-/// Returns the time `wait` after `now`, saturating at [`SimTime::MAX`].
-fn after(now: Now, wait: SimDuration) -> SimTime {
-    now.time + wait
 }

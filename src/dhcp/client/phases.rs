@@ -14,11 +14,10 @@
 //! | `CheckingPrivate` | ARP for a private address | the address is free | `Pausing` |
 //! | `Pausing` | | the pause ends | `Selecting` |
 
+use super::DhcpClient;
 use super::io::{ClientOutput, LeaseOrigin, LossReason};
-use super::lease::{Lease, LeaseOptions};
-use super::{DhcpClient, after};
-use crate::injected_bugs::DhcpClientInjectedBug;
-use crate::message::{DhcpMessage, HardwareAddress};
+use super::lease::Lease;
+use crate::{ClientId, DhcpClientInjectedBug, DhcpMessage, HardwareAddress};
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -119,16 +118,16 @@ impl DhcpClient {
         if self.phase == LeasePhase::Requesting {
             options.set_address(OptionCode::ServerIdentifier, self.server);
         }
-        options.set(OptionCode::Hostname, &self.host_name.bytes[..self.host_name.length.into()]);
-        if self.host_name.length == 0 {
-            options.remove(OptionCode::Hostname);
+        if self.host_name.length > 0 {
+            options
+                .set(OptionCode::Hostname, &self.host_name.bytes[..self.host_name.length.into()]);
         }
         if !self.profile.vendor_class.is_empty() {
             options.set(OptionCode::ClassIdentifier, self.profile.vendor_class.as_bytes());
         }
         options.set(OptionCode::ParameterRequestList, self.profile.wants);
         self.send(&message, to, out);
-        self.deadline = after(now, self.wait(now));
+        self.deadline = now.time + self.wait(now);
     }
 
     /// Creates a message with the fields that all client messages share.
@@ -141,15 +140,13 @@ impl DhcpClient {
         } else {
             message.broadcast = self.profile.broadcast;
         }
-        let id = [&[hardware.kind()], hardware.as_bytes()].concat();
-        message.options.set(OptionCode::ClientIdentifier, &id);
+        let id = ClientId::from_hardware(hardware);
+        message.options.set(OptionCode::ClientIdentifier, id.as_bytes());
         message
     }
 
     fn send(&self, message: &DhcpMessage, to: Ipv4Addr, out: &mut ClientOut) {
-        let bytes = out.write(|bytes| {
-            message.encode(OPTIONS_MAX, bytes);
-        });
+        let bytes = out.write(|bytes| _ = message.encode(OPTIONS_MAX, bytes));
         out.push(ClientOutput::Send { from: message.client, to, bytes });
     }
 
@@ -190,25 +187,24 @@ impl DhcpClient {
                 self.lose(LossReason::Moved, out);
                 self.discover(now, out);
             }
-            LeasePhase::Checking(how) => self.use_lease(how, now, out),
+            LeasePhase::Checking(origin) => self.use_lease(origin, now, out),
             LeasePhase::Bound
             | LeasePhase::Unconfirmed
             | LeasePhase::Renewing
-            | LeasePhase::Rebinding => {
-                self.age(now, out);
-            }
+            | LeasePhase::Rebinding => self.age(now, out),
             LeasePhase::CheckingPrivate => {
                 if let Some(address) = self.private {
                     out.push(ClientOutput::Private { address });
                 }
-                self.pause(self.profile.pause, now);
+                self.wait_in(LeasePhase::Pausing, self.profile.pause, now);
             }
             LeasePhase::Pausing => self.discover(now, out),
         }
     }
 
-    fn pause(&mut self, pause: SimDuration, now: Now) {
-        (self.phase, self.deadline) = (LeasePhase::Pausing, after(now, pause));
+    /// Enters `phase`, whose deadline is `wait` from now.
+    fn wait_in(&mut self, phase: LeasePhase, wait: SimDuration, now: Now) {
+        (self.phase, self.deadline) = (phase, now.time + wait);
     }
 
     /// Gives up the current phase after all retransmissions went unanswered.
@@ -220,11 +216,10 @@ impl DhcpClient {
                 let router = options.and_then(|options| options.routers.first().copied());
                 match router.filter(|_| self.profile.asks_gateway) {
                     Some(router) => {
-                        self.phase = LeasePhase::AskingRouter;
-                        self.deadline = after(now, self.profile.probe_wait);
+                        self.wait_in(LeasePhase::AskingRouter, self.profile.probe_wait, now);
                         out.push(ClientOutput::PingRouter { router });
                     }
-                    None => self.check_address(now, out),
+                    None => self.check(LeaseOrigin::Kept, now, out),
                 }
             }
             _ => {
@@ -233,7 +228,7 @@ impl DhcpClient {
                     self.tries = 0;
                     return self.choose_private(now, out);
                 }
-                self.pause(self.profile.pause, now);
+                self.wait_in(LeasePhase::Pausing, self.profile.pause, now);
             }
         }
     }
@@ -244,8 +239,7 @@ impl DhcpClient {
         let [high, low] = self.draw(|stream| stream.between(0x0100, 0xFEFF) as u16).to_be_bytes();
         let address = Ipv4Addr::new(169, 254, high, low);
         self.private = Some(address);
-        (self.phase, self.deadline) =
-            (LeasePhase::CheckingPrivate, after(now, self.profile.probe_wait));
+        self.wait_in(LeasePhase::CheckingPrivate, self.profile.probe_wait, now);
         out.push(ClientOutput::ProbeAddress { address });
     }
 
@@ -260,7 +254,9 @@ impl DhcpClient {
         let Some(mut lease) = Lease::read(ack, now) else { return };
         if let Some(before) = self.lease().filter(|before| before.address == lease.address) {
             if self.profile.node_type_at_start {
-                lease.options = with_node_type_of(&lease.options, &before.options);
+                let options = Arc::make_mut(&mut lease.options);
+                options.node_type = before.options.node_type;
+                options.scope = before.options.scope.clone();
             }
             self.lease = Some(lease);
             return self.use_lease(LeaseOrigin::Renewed, now, out);
@@ -270,34 +266,28 @@ impl DhcpClient {
         self.check(if again { LeaseOrigin::Renewed } else { LeaseOrigin::New }, now, out);
     }
 
-    /// Resumes using the lease that the client held before it restarted, although no server has
-    /// confirmed that lease. If the profile requires it, first checks that no other host has the
+    /// Starts to use the lease. If the profile requires it, first checks that no other host has the
     /// address.
-    pub(super) fn check_address(&mut self, now: Now, out: &mut ClientOut) {
-        self.check(LeaseOrigin::Kept, now, out);
-    }
-
-    fn check(&mut self, how: LeaseOrigin, now: Now, out: &mut ClientOut) {
-        let Some(lease) = &self.lease else { return };
+    pub(super) fn check(&mut self, origin: LeaseOrigin, now: Now, out: &mut ClientOut) {
+        let lease = self.lease.as_ref().expect("this phase has a lease");
         if !self.profile.checks_address {
-            return self.use_lease(how, now, out);
+            return self.use_lease(origin, now, out);
         }
         out.push(ClientOutput::ProbeAddress { address: lease.address });
-        (self.phase, self.deadline) =
-            (LeasePhase::Checking(how), after(now, self.profile.probe_wait));
+        self.wait_in(LeasePhase::Checking(origin), self.profile.probe_wait, now);
     }
 
-    fn use_lease(&mut self, how: LeaseOrigin, now: Now, out: &mut ClientOut) {
-        let Some(lease) = &self.lease else { return };
+    fn use_lease(&mut self, origin: LeaseOrigin, now: Now, out: &mut ClientOut) {
+        let lease = self.lease.as_ref().expect("this phase has a lease");
         (self.requested_address, self.private, self.declines) = (lease.address, None, 0);
-        out.push(ClientOutput::Configured { lease: lease.clone(), origin: how });
+        out.push(ClientOutput::Configured { lease: lease.clone(), origin });
         // A client that got no reply at start-up tries again after a pause (Q238917).
-        let (phase, pause) = match how {
+        let (phase, pause) = match origin {
             LeaseOrigin::Kept => (LeasePhase::Unconfirmed, self.profile.pause),
             _ => (LeasePhase::Bound, SimDuration::MAX),
         };
         let wait = lease.left(lease.renewal_secs, now).min(pause).max(WAIT_MIN);
-        (self.phase, self.deadline) = (phase, after(now, wait));
+        self.wait_in(phase, wait, now);
     }
 
     /// Takes the action that the lease's age calls for: renewing with the original server, asking
@@ -305,37 +295,37 @@ impl DhcpClient {
     ///
     /// The age is measured by the host's clock, so setting that clock forward can end a lease.
     fn age(&mut self, now: Now, out: &mut ClientOut) {
-        let Some(lease) = &self.lease else { return };
+        let lease = self.lease.as_ref().expect("this phase has a lease");
         let left = |seconds| lease.left(seconds, now);
-        let clings = self.profile.planted.contains(&DhcpClientInjectedBug::KeepsExpiredAddress);
-        if left(lease.duration_secs).is_zero() && clings {
+        let ignores_expiry =
+            self.profile.planted.contains(&DhcpClientInjectedBug::KeepsExpiredAddress);
+        if left(lease.duration_secs).is_zero() && ignores_expiry {
             self.enter_and_send(LeasePhase::Rebinding, now, out);
-            self.deadline = after(now, self.profile.pause);
+            self.deadline = now.time + self.profile.pause;
         } else if left(lease.duration_secs).is_zero() {
             self.lose(LossReason::Expired, out);
             if self.profile.pause_after_end.is_zero() {
                 self.discover(now, out);
             } else {
-                self.pause(self.profile.pause_after_end, now);
+                self.wait_in(LeasePhase::Pausing, self.profile.pause_after_end, now);
             }
         } else if left(lease.rebinding_secs).is_zero() {
-            let again = self.phase == LeasePhase::Rebinding;
-            if again {
-                self.transmit(now, out)
-            } else {
-                self.enter_and_send(LeasePhase::Rebinding, now, out)
-            }
+            self.retry_in(LeasePhase::Rebinding, now, out);
         } else if left(lease.renewal_secs).is_zero() {
-            let again = self.phase == LeasePhase::Renewing;
-            if again {
-                self.transmit(now, out)
-            } else {
-                self.enter_and_send(LeasePhase::Renewing, now, out)
-            }
+            self.retry_in(LeasePhase::Renewing, now, out);
         } else if self.phase == LeasePhase::Unconfirmed {
             self.enter_and_send(LeasePhase::Unconfirmed, now, out);
         } else {
-            self.deadline = after(now, left(lease.renewal_secs));
+            self.deadline = now.time + left(lease.renewal_secs);
+        }
+    }
+
+    /// Sends the message of `phase`, as a retransmission if the client is already in that phase.
+    fn retry_in(&mut self, phase: LeasePhase, now: Now, out: &mut ClientOut) {
+        if self.phase == phase {
+            self.transmit(now, out)
+        } else {
+            self.enter_and_send(phase, now, out)
         }
     }
 
@@ -347,28 +337,26 @@ impl DhcpClient {
 
     /// Discards the lease and reports the loss of the address, whether it was in use or about to
     /// be.
-    fn lose(&mut self, why: LossReason, out: &mut ClientOut) {
+    fn lose(&mut self, reason: LossReason, out: &mut ClientOut) {
         let address = self.lease.take().map_or(self.requested_address, |lease| lease.address);
-        out.push(ClientOutput::Lost { address, reason: why });
+        out.push(ClientOutput::Lost { address, reason });
     }
 
     pub(super) fn on_address_in_use(&mut self, address: Ipv4Addr, now: Now, out: &mut ClientOut) {
-        match self.phase {
-            LeasePhase::CheckingPrivate if self.private == Some(address) => {
+        match (self.phase, &self.lease) {
+            (LeasePhase::CheckingPrivate, _) if self.private == Some(address) => {
                 self.tries += 1;
                 if self.tries < CONFLICTS_MAX {
                     return self.choose_private(now, out);
                 }
                 self.private = None;
-                self.pause(self.profile.pause, now);
+                self.wait_in(LeasePhase::Pausing, self.profile.pause, now);
             }
-            LeasePhase::Checking(_)
-                if self.lease.as_ref().is_some_and(|l| l.address == address) =>
-            {
+            (LeasePhase::Checking(_), Some(lease)) if lease.address == address => {
                 let mut message = self.message(MessageType::Decline, now);
-                let server = self.lease.as_ref().map_or(Ipv4Addr::UNSPECIFIED, |l| l.server);
+
                 message.options.set_address(OptionCode::RequestedIpAddress, address);
-                message.options.set_address(OptionCode::ServerIdentifier, server);
+                message.options.set_address(OptionCode::ServerIdentifier, lease.server);
                 self.send(&message, Ipv4Addr::BROADCAST, out);
                 self.lose(LossReason::InUse, out);
                 self.requested_address = Ipv4Addr::UNSPECIFIED;
@@ -376,7 +364,7 @@ impl DhcpClient {
                 if self.profile.declines_max.is_some_and(|most| self.declines >= most) {
                     return self.idle_in(LeasePhase::Off);
                 }
-                self.pause(self.profile.declined_pause, now);
+                self.wait_in(LeasePhase::Pausing, self.profile.declined_pause, now);
             }
             _ => {}
         }
@@ -391,11 +379,4 @@ impl DhcpClient {
         self.send(&message, server, out);
         self.lose(LossReason::Released, out);
     }
-}
-
-/// Returns a copy of the renewed options `now` in which the NetBIOS node type and scope are taken
-/// from the earlier options `before`.
-fn with_node_type_of(now: &LeaseOptions, before: &LeaseOptions) -> Arc<LeaseOptions> {
-    let (node_type, scope) = (before.node_type, before.scope.clone());
-    Arc::new(LeaseOptions { node_type, scope, ..now.clone() })
 }

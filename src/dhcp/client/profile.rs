@@ -61,26 +61,20 @@ pub struct ClientProfile {
     pub wants: &'static [u8],
 }
 
-const fn secs<const N: usize>(waits: [u64; N]) -> [SimDuration; N] {
-    let mut out = [SimDuration::ZERO; N];
-    let mut n = 0;
-    while n < N {
-        out[n] = SimDuration::from_secs(waits[n]);
-        n += 1;
-    }
-    out
+const fn secs(n: u64) -> SimDuration {
+    SimDuration::from_secs(n)
 }
 
 /// Reply timeouts that double with each retry, for a first try and three retries (Q190552). The
 /// last timeout continues the doubling, which makes one minute in total.
-static DOUBLING: [SimDuration; 4] = secs([4, 8, 16, 32]);
+static DOUBLING: [SimDuration; 4] = [secs(4), secs(8), secs(16), secs(32)];
 
 /// Reply timeouts of two seconds each, for a first try and four retries (Q147872).
-static EVERY_TWO: [SimDuration; 5] = secs([2, 2, 2, 2, 2]);
+static EVERY_TWO: [SimDuration; 5] = [secs(2); 5];
 
 /// Reply timeouts of four seconds per try, as used by Windows for Workgroups (Q147872). The number
 /// of tries is assumed to be the same as in Windows 95.
-static EVERY_FOUR: [SimDuration; 5] = secs([4, 4, 4, 4, 4]);
+static EVERY_FOUR: [SimDuration; 5] = [secs(4); 5];
 
 impl ClientProfile {
     /// Returns the profile of Windows for Workgroups 3.11 with TCP/IP-32.
@@ -137,14 +131,14 @@ impl ClientProfile {
         ClientProfile {
             label: "nt40",
             waits: &DOUBLING,
-            jitter: SimDuration::from_secs(1),
+            jitter: secs(1),
             forgets_tries: false,
             pause: SimDuration::from_mins(5),
             private_address: false,
             asks_gateway: false,
             checks_address: true,
-            probe_wait: SimDuration::from_secs(1),
-            declined_pause: SimDuration::from_secs(10),
+            probe_wait: secs(1),
+            declined_pause: secs(10),
             declines_max: None,
             pause_after_end: SimDuration::ZERO,
             renew_wait_min: SimDuration::from_mins(1),

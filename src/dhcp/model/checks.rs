@@ -41,7 +41,7 @@ impl ServerFact {
 
     /// Returns the DHCP server on `host`, if any.
     pub(super) fn on(plan: &Plan, host: HostRef) -> Option<&ServerFact> {
-        ServerFact::of(plan).find(|(hosts, _)| hosts.contains(&host)).map(|(_, serves)| serves)
+        ServerFact::of(plan).find(|(hosts, _)| hosts.contains(&host)).map(|(_, server)| server)
     }
 }
 
@@ -50,12 +50,8 @@ fn facts<T: Any>(plan: &Plan) -> impl Iterator<Item = (&[HostRef], &T)> {
     installed.flat_map(|one| one.what.facts.of().map(|fact| (&*one.hosts, fact)))
 }
 
-/// Returns the location of `error` within a scope's table, and a hint for fixing it.
-pub(super) fn locate_error(
-    error: &ConfigError,
-    scope: Span,
-    table: &Table,
-) -> (Span, Option<&'static str>) {
+/// Returns the diagnostic for `error`, which was found in the scope that `table` defines.
+pub(super) fn diagnose(error: &ConfigError, scope: Span, table: &Table) -> Diagnostic {
     let (key, hint) = match error {
         ConfigError::NoSubnet(_) => ("subnet", None),
         ConfigError::SubnetsOverlap(..) => {
@@ -74,9 +70,10 @@ pub(super) fn locate_error(
         }
         ConfigError::NodeType { .. }
         | ConfigError::OptionLength { .. }
-        | ConfigError::OwnOption { .. } => return (scope, None),
+        | ConfigError::OwnOption { .. } => return Diagnostic::new(scope, error.to_string()),
     };
-    (table.get(key).map_or(scope, |node| node.span), hint)
+    let diagnostic = Diagnostic::new(table.span_or(key, scope), error.to_string());
+    hint.into_iter().fold(diagnostic, Diagnostic::hint)
 }
 
 /// Validates the finished plan, emitting errors and warnings.
@@ -104,10 +101,10 @@ fn static_address_conflicts(builder: &PlanBuilder<'_>) -> Vec<Diagnostic> {
                 Diagnostic::new(node.span, "an address beside `dhcp`, which brings another one");
             found.push(diagnostic.hint("remove one of them, or reserve the address at the server"));
         }
-        let serves = builder.plan.part_of_group::<NeedsFixedAddress>(host).is_some()
+        let is_server = builder.plan.part_of_group::<NeedsFixedAddress>(host).is_some()
             || ServerFact::on(&builder.plan, host).is_some()
             || builder.plan.failover_set_of(host).is_some();
-        if serves {
+        if is_server {
             let diagnostic = Diagnostic::new(*span, "a server whose address comes by DHCP");
             found.push(diagnostic.hint("others know it by its address: give it one of its own"));
         }
@@ -121,16 +118,16 @@ fn static_address_conflicts(builder: &PlanBuilder<'_>) -> Vec<Diagnostic> {
 fn cluster_mismatches(plan: &Plan) -> Vec<Diagnostic> {
     let has_resource =
         |host| plan.failover_set_of(host).is_some_and(|set| set.services.contains(&dhcp::SERVICE));
-    let diagnostic = |(hosts, serves): (&[HostRef], &ServerFact)| {
-        let odd = hosts.iter().find(|&&host| has_resource(host) != serves.clustered.is_some())?;
+    let diagnostic = |(hosts, server): (&[HostRef], &ServerFact)| {
+        let odd = hosts.iter().find(|&&host| has_resource(host) != server.clustered.is_some())?;
         let name = plan.name_of(*odd);
-        Some(match serves.clustered {
+        Some(match server.clustered {
             Some(span) => {
                 Diagnostic::new(span, format!("`{name}` is in no cluster with a DHCP resource"))
                     .hint("add one with `type = \"dhcp\"`, or remove `clustered`")
             }
             None => {
-                Diagnostic::new(serves.span, format!("the cluster of `{name}` has a DHCP resource"))
+                Diagnostic::new(server.span, format!("the cluster of `{name}` has a DHCP resource"))
                     .hint("add `clustered = true`: else it serves wherever that is")
             }
         })
@@ -141,15 +138,15 @@ fn cluster_mismatches(plan: &Plan) -> Vec<Diagnostic> {
 /// Reports fully excluded scopes, and relay agents that forward to an address that no host has.
 fn ineffective_settings(plan: &Plan) -> Vec<Diagnostic> {
     let mut found = Vec::new();
-    for (span, scope) in ServerFact::of(plan).flat_map(|(_, serves)| &serves.scopes) {
+    for (span, scope) in ServerFact::of(plan).flat_map(|(_, server)| &server.scopes) {
         if scope.is_active && shared_address(scope, scope).is_none() {
-            found
-                .push(Diagnostic::new(*span, "all of this range is excluded").hint("exclude less"));
+            let warning = Diagnostic::new(*span, "all of this range is excluded");
+            found.push(warning.hint("exclude less"));
         }
     }
-    let is_a_clusters = |at| plan.failover_sets().iter().any(|set| set.addresses.contains(&at));
+    let is_virtual = |at| plan.failover_sets().iter().any(|set| set.addresses.contains(&at));
     for (_, RelayFact { span, servers }) in facts(plan) {
-        for at in servers.iter().filter(|&&at| host_at(plan, at).is_none() && !is_a_clusters(at)) {
+        for at in servers.iter().filter(|&&at| host_at(plan, at).is_none() && !is_virtual(at)) {
             let warning = Diagnostic::new(*span, format!("nobody has the address {at}"));
             found.push(warning.hint("name a host with `dhcp_server`"));
         }
@@ -162,12 +159,10 @@ fn ineffective_settings(plan: &Plan) -> Vec<Diagnostic> {
 fn relay_port_conflicts(plan: &Plan) -> Vec<Diagnostic> {
     let agents = facts::<RelayFact>(plan)
         .filter(|(agents, _)| ServerFact::of(plan).any(|(servers, _)| servers[0] == agents[0]));
-    let warning = |(_, relays): (_, &RelayFact)| {
-        Diagnostic::new(
-            relays.span,
-            "the DHCP server beside this relay agent hears nothing (Q180557)",
-        )
-        .hint("the agent belongs on another machine, or on none")
+    let warning = |(_, relay): (_, &RelayFact)| {
+        let message = "the DHCP server beside this relay agent hears nothing (Q180557)";
+        Diagnostic::new(relay.span, message)
+            .hint("the agent belongs on another machine, or on none")
     };
     agents.map(warning).collect()
 }
@@ -176,13 +171,12 @@ fn relay_port_conflicts(plan: &Plan) -> Vec<Diagnostic> {
 /// skipped, since they may belong to a cluster.
 fn relays_to_non_servers(plan: &Plan) -> Vec<Diagnostic> {
     let mut found = Vec::new();
-    for (_, relays) in facts::<RelayFact>(plan) {
-        for &server in &relays.servers {
+    for (_, relay) in facts::<RelayFact>(plan) {
+        for &server in &relay.servers {
             let Some(host) = host_at(plan, server) else { continue };
             if ServerFact::on(plan, host).is_none() {
                 let name = plan.name_of(host);
-                let diagnostic =
-                    Diagnostic::new(relays.span, format!("`{name}` is no DHCP server"));
+                let diagnostic = Diagnostic::new(relay.span, format!("`{name}` is no DHCP server"));
                 found.push(diagnostic.hint("give it `dhcp_server`, or name another host"));
             }
         }
@@ -194,11 +188,8 @@ fn host_at(plan: &Plan, address: Ipv4Addr) -> Option<HostRef> {
     let has = |host: &winstorm_scenario::HostPlan| {
         host.address == address || host.interfaces.iter().any(|i| i.address == address)
     };
-    plan.hosts
-        .iter()
-        .position(has)
-        .filter(|_| !address.is_unspecified())
-        .map(|host| HostRef(host as u32))
+    let index = plan.hosts.iter().position(has).filter(|_| !address.is_unspecified())?;
+    Some(HostRef(index as u32))
 }
 
 /// Reports pairs of DHCP servers whose address ranges overlap. Neither server knows the other's
@@ -209,26 +200,24 @@ fn overlapping_ranges(plan: &Plan) -> Vec<Diagnostic> {
     let mut servers: Vec<_> = each.collect();
     // The nodes of a cluster are one server.
     let mut seen = BTreeSet::new();
-    servers.retain(|(host, serves)| {
-        let cluster = serves.clustered.map(|_| plan.failover_set_of(*host).map(|it| &it.name));
+    servers.retain(|(host, server)| {
+        let cluster = server.clustered.map(|_| plan.failover_set_of(*host).map(|it| &it.name));
         cluster.is_none_or(|cluster| seen.insert(cluster))
     });
     let mut found = Vec::new();
-    for (n, (host, serves)) in servers.iter().enumerate() {
-        for (span, scope) in &serves.scopes {
-            let others = servers[..n].iter().flat_map(|(host, serves)| {
-                serves.scopes.iter().map(move |(_, other)| (*host, other))
+    for (n, (host, server)) in servers.iter().enumerate() {
+        for (span, scope) in &server.scopes {
+            let others = servers[..n].iter().flat_map(|(host, server)| {
+                server.scopes.iter().map(move |(_, other)| (*host, other))
             });
             for (other_host, other) in others {
                 let Some(address) = shared_address(scope, other) else { continue };
                 let [one, two] = [other_host, *host].map(|h| &plan.hosts[h.index()].name);
                 let message = format!("`{one}` and `{two}` both give out {address}");
-                let warning =
-                    Diagnostic::new(*span, message).hint("split the range with `exclude`");
-                found.push(warning.note(
-                    "neither knows the other's leases: a client finds its new address in use, and \
-                     asks again",
-                ));
+                let hint = "split the range with `exclude`";
+                let note = "neither knows the other's leases: a client finds its new address in \
+                            use, and asks again";
+                found.push(Diagnostic::new(*span, message).hint(hint).note(note));
             }
         }
     }
@@ -258,8 +247,8 @@ fn unused_reservations(plan: &Plan) -> Vec<Diagnostic> {
         .map(|host| super::addressing::client_of(host.0))
         .collect();
     let mut found = Vec::new();
-    for (_, serves) in ServerFact::of(plan) {
-        for (span, scope) in &serves.scopes {
+    for (_, server) in ServerFact::of(plan) {
+        for (span, scope) in &server.scopes {
             let idle = scope.reservations.iter().filter(|r| !asking.contains(&r.client));
             found.extend(idle.map(|reservation| {
                 let message =
@@ -273,7 +262,7 @@ fn unused_reservations(plan: &Plan) -> Vec<Diagnostic> {
 
 /// Reports subnets with clients whose broadcasts no server answers.
 fn unserved_subnets(plan: &Plan) -> Vec<Diagnostic> {
-    let stands_on = |hosts: &[HostRef], subnet: SubnetId| {
+    let is_on = |hosts: &[HostRef], subnet: SubnetId| {
         hosts.iter().any(|host| plan.hosts[host.index()].address_on(subnet).is_some())
     };
     let mut seen = BTreeSet::new();
@@ -284,20 +273,18 @@ fn unserved_subnets(plan: &Plan) -> Vec<Diagnostic> {
             continue;
         }
         let own = &plan.subnets[subnet.index()];
-        let has_scope = |serves: &ServerFact| {
-            serves
-                .scopes
-                .iter()
-                .any(|(_, scope)| scope.is_active && own.prefix.contains(scope.range.first))
+        let has_scope = |server: &ServerFact| {
+            let mut active = server.scopes.iter().filter(|(_, scope)| scope.is_active);
+            active.any(|(_, scope)| own.prefix.contains(scope.range.first))
         };
         let serving: Vec<_> =
-            ServerFact::of(plan).filter(|(_, serves)| has_scope(serves)).collect();
-        let relays: Vec<Ipv4Addr> = facts::<RelayFact>(plan)
-            .filter(|(hosts, _)| stands_on(hosts, subnet))
-            .flat_map(|(_, relays)| relays.servers.iter().copied())
+            ServerFact::of(plan).filter(|(_, server)| has_scope(server)).collect();
+        let targets: Vec<Ipv4Addr> = facts::<RelayFact>(plan)
+            .filter(|(hosts, _)| is_on(hosts, subnet))
+            .flat_map(|(_, relay)| relay.servers.iter().copied())
             .collect();
         let is_relayed = |hosts: &[HostRef]| {
-            relays.iter().any(|&to| host_at(plan, to).is_none_or(|host| hosts.contains(&host)))
+            targets.iter().any(|&to| host_at(plan, to).is_none_or(|host| hosts.contains(&host)))
         };
         let forwards = plan.routers.iter().any(|router| {
             router.config.forward_broadcasts && router.attached.iter().any(|(on, _)| *on == subnet)
@@ -306,7 +293,7 @@ fn unserved_subnets(plan: &Plan) -> Vec<Diagnostic> {
             let message = format!("no DHCP server has addresses for subnet `{}`", own.name);
             (message, "add a scope for it to a `dhcp_server`")
         } else if !forwards
-            && !serving.iter().any(|(hosts, _)| stands_on(hosts, subnet) || is_relayed(hosts))
+            && !serving.iter().any(|(hosts, _)| is_on(hosts, subnet) || is_relayed(hosts))
         {
             let message = format!("no DHCP server hears the clients of subnet `{}`", own.name);
             (message, "broadcasts end at routers: give its router `dhcp_relay`")
@@ -318,7 +305,7 @@ fn unserved_subnets(plan: &Plan) -> Vec<Diagnostic> {
     found
 }
 
-/// The DHCP hooks for registry setup.
+/// The DHCP hooks for scenario setup.
 pub(super) struct DhcpSetup;
 
 impl Setup for DhcpSetup {
@@ -336,7 +323,7 @@ impl Setup for DhcpSetup {
 
     fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
         let why = "a DHCP server has the scopes of its scenario; the values are kept";
-        // In a cluster, checkpoints carry them from node to node.
+        // In a cluster, checkpoints carry the registry values from node to node.
         let idle = IdleService { service: dhcp::SERVICE, why };
         Vec::from_iter(plan.failover_set_of(host).is_none().then_some(idle))
     }

@@ -46,20 +46,15 @@ pub(super) fn install_client(
     let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
         open_ports(world);
         let version = profile_of(plan.group_of(host).profile);
-        let profile = shared_profile(
-            ClientProfile { releases_at_shutdown, planted: planted.clone(), ..version },
-            world,
-        );
+        let profile = ClientProfile { releases_at_shutdown, planted: planted.clone(), ..version };
+        let profile = shared_profile(profile, world);
         let name = &plan.hosts[host.index()].name;
         let rng = SuspendedRngStream::new(&format!("host/{name}/dhcp"));
         let computer = plan.hosts[host.index()].computer.as_bytes();
-        let machine =
-            |streams| DhcpClient::new(profile, adapter_of(host.0), computer, streams, rng);
-        let client = machine(world.rng_factory().clone());
-        world.add_service(
-            host.id(),
-            Box::new(ClientService { client, remembered: None, was_moved: false }),
-        );
+        let streams = world.rng_factory().clone();
+        let client = DhcpClient::new(profile, adapter_of(host.0), computer, streams, rng);
+        let service = ClientService { client, remembered: None, was_moved: false };
+        world.add_service(host.id(), Box::new(service));
     };
     InstalledService { is_first: true, ..InstalledService::new(description, install) }
 }
@@ -93,6 +88,7 @@ fn profile_of(version: HostProfile) -> ClientProfile {
 #[derive(Debug)]
 struct ClientService {
     client: DhcpClient,
+    /// The lease stored on the host's disk.
     remembered: Option<Lease>,
     /// Whether the host has been moved to another subnet since it last ran.
     was_moved: bool,

@@ -22,59 +22,56 @@ pub(super) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
 }
 
 impl EventFormatter for DhcpFormatter {
-    fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation> {
-        let host = host_event.host;
-        if let HostEventKind::Up = host_event.kind {
+    fn describe(&mut self, event: &HostEvent<'_>, world: &World) -> Option<Annotation> {
+        let host = event.host;
+        if let HostEventKind::Up = event.kind {
             let kept = BTreeMap::from_iter(server_of(world.host(host))?.leases());
-            let lost = self
-                .leased
-                .extract_if(.., |(by, address), _| *by == host && !kept.contains_key(address));
-            let lost = Vec::from_iter(lost.map(|((_, address), _)| address.to_string()));
-            let description = format!(
-                "starts DHCP; the leases of {} are not among those saved on its disk",
-                abbreviate_list(&lost)
-            );
-            return (!lost.is_empty()).then_some(Annotation::new(Decision, description, lost));
+            let is_lost = |(by, address): &(HostId, Ipv4Addr), _: &mut _| {
+                *by == host && !kept.contains_key(address)
+            };
+            let lost =
+                Vec::from_iter(self.leased.extract_if(.., is_lost).map(|it| it.0.1.to_string()));
+            let list = abbreviate_list(&lost);
+            let text =
+                format!("starts DHCP; the leases of {list} are not among those saved on its disk");
+            return (!lost.is_empty()).then_some(Annotation::new(Decision, text, lost));
         }
-        if let Some(&ClientProtocolEvent::Has(address, server, how)) =
-            host_event.kind.protocol_event()
+        if let Some(&ClientProtocolEvent::Has(address, server, origin)) =
+            event.kind.protocol_event()
         {
             let server = host_name_at(&self.plan, world, server);
-            let (kind, description) = match how {
-                LeaseOrigin::New => (Change, format!("has a lease of {address} from {server}")),
-                LeaseOrigin::Renewed => {
-                    (Change, format!("has its lease of {address} renewed by {server}"))
-                }
+            let description = match origin {
+                LeaseOrigin::New => format!("has a lease of {address} from {server}"),
+                LeaseOrigin::Renewed => format!("has its lease of {address} renewed by {server}"),
                 LeaseOrigin::Kept => return None,
             };
-            return Some(Annotation::new(kind, description, vec![address.to_string()]));
+            return Some(Annotation::new(Change, description, vec![address.to_string()]));
         }
-        let who = |client: HardwareAddress| {
+        let name = |client: HardwareAddress| {
             super::addressing::owner_of(client.as_bytes(), &self.plan).unwrap_or(client.to_string())
         };
-        let (kind, description, address) = match *host_event.kind.protocol_event()? {
+        let (kind, description, address) = match *event.kind.protocol_event()? {
             ServerEvent::Offered { address, client } => {
-                (Routine, format!("offers {address} to {}", who(client)), address)
+                (Routine, format!("offers {address} to {}", name(client)), address)
             }
             ServerEvent::Leased { address, client, renewed } => {
-                let description = format!("leases {address} to {}", who(client));
+                let description = format!("leases {address} to {}", name(client));
                 match self.leased.insert((host, address), client).filter(|last| *last != client) {
-                    Some(last) => (
-                        Decision,
-                        format!("{description}; it was leased to {} and not freed", who(last)),
-                        address,
-                    ),
+                    Some(last) => {
+                        let conflict = format!("; it was leased to {} and not freed", name(last));
+                        (Decision, description + &conflict, address)
+                    }
                     None => (if renewed { Routine } else { Change }, description, address),
                 }
             }
             ServerEvent::Refused { address, client, .. } => {
-                (Decision, format!("refuses {} the address {address}", who(client)), address)
+                (Decision, format!("refuses {} the address {address}", name(client)), address)
             }
-            ServerEvent::NotKnown { address, client } => (
-                Decision,
-                format!("knows no lease of {address}, and does not answer {}", who(client)),
-                address,
-            ),
+            ServerEvent::NotKnown { address, client } => {
+                let text =
+                    format!("knows no lease of {address}, and does not answer {}", name(client));
+                (Decision, text, address)
+            }
             ServerEvent::Released { address } => {
                 self.leased.remove(&(host, address));
                 (Change, format!("takes {address} back: it was released"), address)

@@ -87,15 +87,11 @@ impl InvariantChecker for LeaseChecker {
             // Bad addresses may be lost in a restart, because the server does not wait for them to
             // become durable.
             ledger.bad.clear();
-            for (address, (to, then)) in
-                ledger.leased.extract_if(.., |&of, to| !is_leased_to(server, of, to.0))
-            {
+            let lost = ledger.leased.extract_if(.., |&of, to| !is_leased_to(server, of, to.0));
+            for (address, (to, then)) in lost {
                 let to = client_name(to, run);
-                (run.report_violation)(
-                    LEASE_KEPT,
-                    at,
-                    format!("{name} has lost {address}, which it gave to {to} at {then}"),
-                );
+                let what = format!("{name} has lost {address}, which it gave to {to} at {then}");
+                (run.report_violation)(LEASE_KEPT, at, what);
             }
         }
         match what.protocol_event().copied() {
@@ -108,8 +104,8 @@ impl InvariantChecker for LeaseChecker {
                 }
             }
             Some(ServerEvent::Offered { address, client }) => {
-                if let Some((then, _)) =
-                    ledger.bad.remove(&address).filter(|bad| wall + SLACK < bad.1)
+                if let Some((then, until)) = ledger.bad.remove(&address)
+                    && wall + SLACK < until
                 {
                     let to = client_name(client, run);
                     let what =
@@ -141,9 +137,7 @@ impl LeaseLedger {
         client: HardwareAddress,
         at: SimTime,
     ) -> Option<(HardwareAddress, SimTime)> {
-        if let Some(former) =
-            self.latest.insert(client, address).filter(|&former| former != address)
-        {
+        if let Some(former) = self.latest.insert(client, address).filter(|&it| it != address) {
             self.may_have_ended(server, former);
         }
         // The lease may have ended while its reply was waiting for the disk.
@@ -169,6 +163,7 @@ fn client_name(client: HardwareAddress, run: &InvariantContext<'_>) -> String {
     owner_of(client.as_bytes(), run.plan).unwrap_or_else(|| "a client".into())
 }
 
+/// Checks that hosts stop using their addresses when their leases expire.
 #[derive(Default)]
 struct ExpiryChecker {
     /// The lease of each running host. An entry holds the leased address, the lease's expiry in
@@ -179,12 +174,9 @@ struct ExpiryChecker {
 }
 
 impl InvariantChecker for ExpiryChecker {
-    fn on_event(
-        &mut self,
-        &HostEvent { at, host, kind: what }: &HostEvent<'_>,
-        run: &mut InvariantContext<'_>,
-    ) {
-        let goes_on = match (what, what.protocol_event()) {
+    fn on_event(&mut self, event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+        let &HostEvent { at, host, kind: what } = event;
+        let uses_lease = match (what, what.protocol_event()) {
             (HostEventKind::Paused(false), _)
             | (_, Some(ClientProtocolEvent::Has(..) | ClientProtocolEvent::Carried(true))) => true,
             (HostEventKind::Paused(true) | HostEventKind::Down(_), _) | (_, Some(_)) => false,
@@ -194,9 +186,8 @@ impl InvariantChecker for ExpiryChecker {
             self.ends.remove(&(end, host));
         }
         let machine = run.world.host(host);
-        if let Some(lease) =
-            lease_of(machine).filter(|lease| goes_on && lease.duration_secs != Lease::INFINITE)
-        {
+        let lease = lease_of(machine).filter(|lease| lease.duration_secs != Lease::INFINITE);
+        if uses_lease && let Some(lease) = lease {
             let by_clock = lease.obtained + SimDuration::from_secs(lease.duration_secs.into());
             let end = at + SimDuration(by_clock.0.saturating_sub(machine.wall(at).0));
             self.leases.insert(host, (lease.address, end, by_clock));
@@ -211,10 +202,8 @@ impl InvariantChecker for ExpiryChecker {
             if let Some((address, _, by_clock)) = self.leases.remove(&host)
                 && run.world.host(host).wall(now) >= by_clock + now.since(end)
             {
-                let what = format!(
-                    "{} still uses {address}, which was its own until {end}",
-                    run.name_of(host)
-                );
+                let name = run.name_of(host);
+                let what = format!("{name} still uses {address}, which was its own until {end}");
                 (run.report_violation)(LEASED_ONLY, end + SLACK, what);
             }
         }

@@ -1,6 +1,6 @@
 //! The DHCP keywords of scenario files.
 
-use super::checks::{ClientFact, RelayFact, ServerFact, locate_error};
+use super::checks::{ClientFact, RelayFact, ServerFact, diagnose};
 use super::client::install_client;
 use super::relay::relay;
 use super::server::{ServerService, change_server_options, install_server};
@@ -9,7 +9,7 @@ use crate::{
     OptionCode, Options, Reservation, ScopeConfig, ScopeSubnet,
 };
 use std::net::Ipv4Addr;
-use winstorm_scenario::diagnose::Diagnostic;
+
 use winstorm_scenario::document::{Entry, Item, Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
@@ -105,77 +105,60 @@ pub(super) static STEPS: &[Keyword<Step>] = &[keyword(
     key("set_dhcp_options", Table(&CHANGE), "Changes what a DHCP server tells its clients."),
     "An administrator opens DHCP Manager and changes option 44 or 46; clients learn of it when \
      they renew.",
-    |builder, entry| {
-        let table = entry.node.table()?;
-        let host = builder.host(table.get("server")?)?;
-        let options = options(builder, table);
-        let name = builder.plan.hosts[host.index()].name.clone();
-        let Some(serves) = ServerFact::on(&builder.plan, host) else {
-            let diagnostic =
-                Diagnostic::new(table.get("server")?.span, format!("`{name}` is no DHCP server"));
-            builder.out.add(diagnostic.hint("give it `dhcp_server`, or name another host"));
-            return None;
-        };
-        let cluster = serves.clustered.and(builder.plan.failover_set_of(host));
-        let is_clustered = cluster.is_some();
-        let hosts = cluster.map_or(vec![host], |cluster| cluster.hosts.clone());
-        let scopes =
-            Vec::from_iter(serves.scopes.iter().map(|(_, scope)| (scope.subnet, scope.lease)));
-        let scope = table
-            .get("subnet")
-            .and_then(|node| builder.subnet(node))
-            .map(|on| scope_subnet(builder, on));
-        let changed = scopes.iter().filter(|(own, _)| scope.is_none_or(|scope| scope == *own));
-        let renewal = changed.clone().filter_map(|(_, lease)| *lease).max().unwrap_or_default() / 2;
-        if scope.is_some() && changed.count() == 0 {
-            builder.report_error(
-                table.span("subnet"),
-                format!("`{name}` has no scope for this subnet"),
-            );
-        } else if scope.is_some() && is_clustered {
-            builder.report_error(
-                table.span("subnet"),
-                "the options of a clustered server change for all scopes at once",
-            );
-        }
-        let there = table.text("subnet").map_or(String::new(), |subnet| format!(" on {subnet}"));
-        if options.is_empty() {
-            builder.out.refuse(
-                entry.key_span,
-                "this changes no option",
-                "add `wins` or `node_type`",
-            );
-            return None;
-        }
-        let mut alone = DhcpConfig {
-            options: Options::default(),
-            scopes: Vec::new(),
-            profile: DhcpProfile::w2k(),
-        };
-        change_server_options(&mut alone, &options);
-        if let Some(error) = alone.check().first() {
-            builder.report_error(entry.key_span, error.to_string());
-            return None;
-        }
-        Some(
-            Step::new(
-                format!("{name}: DHCP says{there} {}", describe_options(table)),
-                move |context| {
-                    let set = |server: &mut ServerService, cx: &mut HostContext<'_>| {
-                        server.set_options(&options, scope, cx)
-                    };
-                    if !hosts
-                        .iter()
-                        .any(|on| context.world.with(on.id(), context.sched, set) == Some(true))
-                    {
-                        context.note("no server takes it");
-                    }
-                },
-            )
-            .with_fact(PropagationDelay(renewal)),
-        )
-    },
+    set_options,
 )];
+
+fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
+    let table = entry.node.table()?;
+    let host = builder.host(table.get("server")?)?;
+    let options = options(builder, table);
+    let name = builder.plan.name_of(host).to_string();
+    let Some(server) = ServerFact::on(&builder.plan, host) else {
+        let hint = "give it `dhcp_server`, or name another host";
+        builder.out.refuse(table.span("server"), format!("`{name}` is no DHCP server"), hint);
+        return None;
+    };
+    let cluster = server.clustered.and(builder.plan.failover_set_of(host));
+    let is_clustered = cluster.is_some();
+    let hosts = cluster.map_or(vec![host], |cluster| cluster.hosts.clone());
+    let scopes = Vec::from_iter(server.scopes.iter().map(|(_, scope)| (scope.subnet, scope.lease)));
+    let subnet = table.get("subnet").and_then(|node| builder.subnet(node));
+    let scope = subnet.map(|subnet| scope_subnet(builder, subnet));
+    let changed = scopes.iter().filter(|(own, _)| scope.is_none_or(|scope| scope == *own));
+    let renewal = changed.clone().filter_map(|(_, lease)| *lease).max().unwrap_or_default() / 2;
+    if scope.is_some() && changed.count() == 0 {
+        let message = format!("`{name}` has no scope for this subnet");
+        builder.report_error(table.span("subnet"), message);
+    } else if scope.is_some() && is_clustered {
+        let message = "the options of a clustered server change for all scopes at once";
+        builder.report_error(table.span("subnet"), message);
+    }
+    if options.is_empty() {
+        builder.out.refuse(entry.key_span, "this changes no option", "add `wins` or `node_type`");
+        return None;
+    }
+    if let Some(error) = without_scopes(DhcpProfile::w2k(), &options).check().first() {
+        builder.report_error(entry.key_span, error.to_string());
+        return None;
+    }
+    let there = table.text("subnet").map_or(String::new(), |subnet| format!(" on {subnet}"));
+    let description = format!("{name}: DHCP says{there} {}", describe_options(table));
+    let step = Step::new(description, move |context| {
+        let set =
+            |it: &mut ServerService, cx: &mut HostContext<'_>| it.set_options(&options, scope, cx);
+        if !hosts.iter().any(|on| context.world.with(on.id(), context.sched, set) == Some(true)) {
+            context.note("no server takes it");
+        }
+    });
+    Some(step.with_fact(PropagationDelay(renewal)))
+}
+
+/// Returns a server configuration with the given server-wide options and no scopes.
+fn without_scopes(profile: DhcpProfile, options: &Options) -> DhcpConfig {
+    let mut config = DhcpConfig { options: Options::default(), scopes: Vec::new(), profile };
+    change_server_options(&mut config, options);
+    config
+}
 
 static CLIENT: Spec = spec(
     "a DHCP client",
@@ -276,8 +259,7 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
     profile.lease = table.parse("lease", values::interval).unwrap_or(profile.lease);
     profile.planted = table.value("planted").unwrap_or_default();
     profile.probes = table.count("conflict_detection").map_or(profile.probes, |n| n as u8);
-    let mut config = DhcpConfig { options: Options::default(), scopes: Vec::new(), profile };
-    change_server_options(&mut config, &options(builder, table));
+    let mut config = without_scopes(profile, &options(builder, table));
     let (mut description, mut spans) = (Vec::new(), Vec::new());
     for node in table.items("scopes") {
         let Some(table) = node.table() else { continue };
@@ -287,13 +269,7 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
         config.scopes.push(scope);
         // Earlier scopes were valid, so any error comes from the new one.
         let errors = config.check();
-        for error in &errors {
-            let (span, hint) = locate_error(error, node.span, table);
-            let diagnostic = Diagnostic::new(span, error.to_string());
-            builder
-                .out
-                .add(hint.iter().fold(diagnostic, |diagnostic, hint| diagnostic.hint(*hint)));
-        }
+        errors.iter().for_each(|error| builder.out.add(diagnose(error, node.span, table)));
         match errors.is_empty() {
             true => spans.push(table.span_or("range", node.span)),
             false => drop(config.scopes.pop()),
@@ -301,12 +277,10 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
     }
     let clustered = table.is_on("clustered").then(|| table.span_or("clustered", entry.key_span));
     let scopes = spans.into_iter().zip(config.scopes.clone()).collect();
-    let description = format!("gives out {} by DHCP", description.join(" and "));
-    let description = if config.options.is_empty() {
-        description
-    } else {
-        format!("{description}, with {}", describe_options(table))
-    };
+    let mut description = format!("gives out {} by DHCP", description.join(" and "));
+    if !config.options.is_empty() {
+        description += &format!(", with {}", describe_options(table));
+    }
     let mut installed = install_server(description, config, clustered.is_some());
     installed.facts.add(ServerFact { span: entry.key_span, clustered, scopes });
     Some(installed)
@@ -327,8 +301,8 @@ fn scope(builder: &mut PlanBuilder<'_>, table: &Table, config: &DhcpConfig) -> O
     }
     scope.lease = table.parse("lease", values::interval).or(scope.lease);
     scope.is_active = table.switch("active").unwrap_or(true);
-    let routers = builder.plan.routers.iter().flat_map(|router| &router.attached);
-    let usual = routers.into_iter().find(|(on, _)| *on == subnet).map(|(_, address)| *address);
+    let mut routers = builder.plan.routers.iter().flat_map(|router| &router.attached);
+    let usual = routers.find(|(on, _)| *on == subnet).map(|(_, address)| *address);
     let router = match table.get("router") {
         Some(node) => builder.address_of(node).map(|(address, _)| address),
         None => usual,
@@ -338,9 +312,8 @@ fn scope(builder: &mut PlanBuilder<'_>, table: &Table, config: &DhcpConfig) -> O
     }
     for entry in &table.inner("reserve").entries {
         let Some(hosts) = builder.select(&entry.key, entry.key_span) else { continue };
-        for (host, address) in
-            hosts.iter().zip(builder.addresses_for_hosts(&entry.node, hosts.len(), false))
-        {
+        let addresses = builder.addresses_for_hosts(&entry.node, hosts.len(), false);
+        for (host, address) in hosts.iter().zip(addresses) {
             if own.contains(address) && !range.contains(address) {
                 let message = format!("the reserved address {address} is not in the range {range}");
                 builder.out.refuse(entry.node.span, message, "widen the range");

@@ -52,7 +52,8 @@ struct DhcpCollector {
     reported_no_server: BTreeSet<HostId>,
     /// The hosts that have a leased address.
     served: BTreeSet<HostId>,
-    line: Vec<(f64, f64)>,
+    /// The number of hosts with a leased address over time, in seconds.
+    series: Vec<(f64, f64)>,
     /// The kinds of event that have already been reported for each server.
     reported: BTreeSet<(HostId, &'static str)>,
     /// Whether any DHCP event has occurred in this run.
@@ -64,18 +65,18 @@ impl DhcpCollector {
         self.reported_no_server.remove(&host);
         self.times.record_since(self.waiting.remove(&host), at);
         if self.served.insert(host) {
-            self.draw(at);
+            self.add_point(at);
         }
     }
 
     fn address_lost(&mut self, host: HostId, at: SimTime) {
         if self.served.remove(&host) {
-            self.draw(at);
+            self.add_point(at);
         }
     }
 
-    fn draw(&mut self, at: SimTime) {
-        self.line.push((at.as_secs_f64(), self.served.len() as f64));
+    fn add_point(&mut self, at: SimTime) {
+        self.series.push((at.as_secs_f64(), self.served.len() as f64));
     }
 }
 
@@ -90,10 +91,7 @@ fn describe_loss(why: LossReason) -> &'static str {
 }
 
 impl Collector for DhcpCollector {
-    fn on_event(
-        &mut self,
-        &HostEvent { at, host, kind: ref what }: &HostEvent<'_>,
-    ) -> Option<String> {
+    fn on_event(&mut self, &HostEvent { at, host, kind: what }: &HostEvent<'_>) -> Option<String> {
         if let HostEventKind::Down(_) = what {
             self.address_lost(host, at);
             self.reported_no_server.remove(&host);
@@ -164,10 +162,10 @@ impl Collector for DhcpCollector {
             ServerEvent::TornFile { bytes } => {
                 ("torn", Some(format!("finds its lease file torn: {bytes} bytes are lost")))
             }
-            ServerEvent::WriteFailed => (
-                "write failed",
-                Some("cannot write its lease file: that client gets no answer".into()),
-            ),
+            ServerEvent::WriteFailed => {
+                let text = "cannot write its lease file: that client gets no answer";
+                ("write failed", Some(text.into()))
+            }
             // New leases are counted at the client, because a server repeats the event if its reply
             // is lost.
             ServerEvent::Leased { renewed: false, .. }
@@ -187,7 +185,7 @@ impl Collector for DhcpCollector {
         if !self.seen {
             return;
         }
-        out.steps("addresses", "hosts with a leased address", "hosts", self.line.clone());
+        out.steps("addresses", "hosts with a leased address", "hosts", self.series.clone());
         let out = out.under(Heading::NAMES);
         let without = self.waiting.len();
         for since in std::mem::take(&mut self.waiting).into_values() {

@@ -17,14 +17,11 @@ use winstorm_sim::{HostContext, HostId, Received, Service, StopKind, Subscriptio
 /// Returns a service definition that installs a DHCP relay agent, which forwards client requests to
 /// `servers`.
 pub(super) fn relay(description: String, servers: Vec<Ipv4Addr>) -> InstalledService {
-    InstalledService::new(
-        description,
-        move |_: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
-            open_ports(world);
-            let (servers, agent) = (servers.clone(), None);
-            world.add_service(host.id(), Box::new(Relay { servers, agent }));
-        },
-    )
+    let install = move |_: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
+        open_ports(world);
+        world.add_service(host.id(), Box::new(Relay { servers: servers.clone(), agent: None }));
+    };
+    InstalledService::new(description, install)
 }
 
 /// The hosts on which a relay agent holds the server port. A DHCP server on such a host receives

@@ -23,8 +23,8 @@ use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::disk::Drive;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{
-    Adapter, HardwareSpec, Host, HostContext, HostEventKind, HostNotice, ProtocolEvent, Received,
-    Service, ServicePlacement, StopKind, Subscription, World,
+    Adapter, Host, HostContext, HostEventKind, HostNotice, ProtocolEvent, Received, Service,
+    ServicePlacement, StopKind, Subscription, World,
 };
 
 /// The path of the lease file on the host's local disk.
@@ -78,20 +78,17 @@ pub(super) fn install_server(
     let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, sched: &mut Kernel| {
         open_ports(world);
         let name = format!("host/{}/dhcp-server", plan.hosts[host.index()].name);
-        let hardware: HardwareSpec = plan.group_of(host).hardware();
-        world.add_hardware(host.id(), hardware, &name, sched);
-        let config = config.clone();
-        world.add_service(
-            host.id(),
-            Box::new(ServerService {
-                config,
-                is_clustered,
-                place: None,
-                server: None,
-                writes: VecDeque::new(),
-                broken: false,
-            }),
-        );
+        world.add_hardware(host.id(), plan.group_of(host).hardware(), &name, sched);
+        let (config, writes) = (config.clone(), VecDeque::new());
+        let service = ServerService {
+            config,
+            is_clustered,
+            place: None,
+            server: None,
+            writes,
+            broken: false,
+        };
+        world.add_service(host.id(), Box::new(service));
     };
     InstalledService { is_server: true, ..InstalledService::new(description, install) }
 }
@@ -110,6 +107,7 @@ impl ProtocolEvent for LeasesRead {}
 pub(super) struct ServerService {
     pub(super) config: DhcpConfig,
     pub(super) is_clustered: bool,
+    /// The address and shared disk that the cluster has assigned to a clustered server.
     place: Option<ServicePlacement>,
     server: Option<DhcpServer>,
     /// The disk writes in progress. Each entry holds the time at which the write completes and the

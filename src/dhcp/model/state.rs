@@ -1,6 +1,7 @@
 //! The state tables for leases granted by servers and held by clients, and a server's lane on the
 //! timeline.
 
+use super::addressing::owner_of;
 use super::client::lease_of;
 use super::server::server_of;
 use crate::Lease;
@@ -14,18 +15,9 @@ const HELD: StateTableHeader = ("leases held", &["address", "from", "renews", "e
 
 pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
     for (address, lease) in server_of(view.host()).iter().flat_map(|server| server.leases()) {
-        let client = lease
-            .holder
-            .as_ref()
-            .and_then(|it| super::addressing::owner_of(it.client.as_bytes(), view.plan));
-        out.row(
-            GIVEN,
-            &[
-                &address,
-                &client.unwrap_or("a bad address".into()),
-                &view.describe_wall_time(lease.until),
-            ],
-        );
+        let client = lease.holder.as_ref().and_then(|it| owner_of(it.client.as_bytes(), view.plan));
+        let client = client.unwrap_or("a bad address".into());
+        out.row(GIVEN, &[&address, &client, &view.describe_wall_time(lease.until)]);
     }
     if let Some(lease) = lease_of(view.host()).filter(|_| view.host().is_up()) {
         let [renews, expires] = [lease.renewal_secs, lease.duration_secs].map(|seconds| {
@@ -41,9 +33,7 @@ pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
 pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {
     // The server emits no event when a cluster starts or stops it, so check whenever roles move.
     if matches!(what, HostEventKind::Up) || what.moves_roles() {
-        out.set_host_state(
-            "dhcp",
-            server_of(view.host()).map(|_| (LaneTone::Serving, "serving DHCP".into())),
-        );
+        let state = server_of(view.host()).map(|_| (LaneTone::Serving, "serving DHCP".into()));
+        out.set_host_state("dhcp", state);
     }
 }

@@ -2,10 +2,10 @@
 
 use super::config::ScopeSubnet;
 use super::io::{Refusal, ServerEvent, ServerOutput};
-use super::{DhcpServer, RequestContext};
-use crate::Destination;
+use super::{DhcpServer, Request};
 use crate::message::DhcpMessage;
 use crate::options::Options;
+use crate::{Destination, Lease};
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 use winstorm_base::{Now, Outbox};
@@ -14,6 +14,7 @@ use winstorm_base::{Now, Outbox};
 /// fixed DHCP fields. Subtracting this from a client's maximum message size gives the room for
 /// options (RFC 2132 9.10).
 const HEADERS: u16 = 28 + 240;
+/// The datagram size that every client must accept, in bytes (RFC 2132 9.10).
 const DATAGRAM_MIN: u16 = 576;
 
 pub(super) type ServerOut = Outbox<ServerOutput>;
@@ -36,98 +37,88 @@ impl DhcpServer {
             (u16::from_be_bytes(size).max(DATAGRAM_MIN) - HEADERS)
                 .min(self.config.profile.options_max)
         });
-        let bytes = out.write(|bytes| {
-            reply.encode(room.into(), bytes);
-        });
+        let bytes = out.write(|bytes| _ = reply.encode(room.into(), bytes));
         out.push(ServerOutput::Send { interface, to: Destination::of_reply(&reply), bytes });
     }
 
     pub(super) fn offer(
         &mut self,
-        asked: RequestContext<'_>,
+        req: Request<'_>,
         address: Ipv4Addr,
         now: Now,
         out: &mut ServerOut,
     ) {
         let until = now.time + self.config.profile.offer_hold;
-        self.pools[asked.scope].offer(address, asked.client, until);
-        let mut reply = self.with_lease(MessageType::Offer, asked, address);
+        self.pools[req.scope].offer(address, req.client, until);
+        let mut reply = self.grant(MessageType::Offer, req, address);
         reply.client = Ipv4Addr::UNSPECIFIED;
-        self.send(asked.interface, &reply, out);
-        let client = asked.request.hardware;
+        self.send(req.interface, &reply, out);
+        let client = req.message.hardware;
         out.push(ServerOutput::Observe(ServerEvent::Offered { address, client }));
-    }
-
-    /// Builds the DHCPACK for a granted request.
-    pub(super) fn ack(&self, asked: RequestContext<'_>, address: Ipv4Addr) -> DhcpMessage {
-        self.with_lease(MessageType::Ack, asked, address)
     }
 
     pub(super) fn refuse(
         &mut self,
-        asked: RequestContext<'_>,
+        req: Request<'_>,
         address: Ipv4Addr,
         why: Refusal,
         out: &mut ServerOut,
     ) {
-        let mut reply = asked.request.reply(MessageType::Nak);
-        reply.options.set_address(OptionCode::ServerIdentifier, asked.interface);
+        let mut reply = req.message.reply(MessageType::Nak);
+        reply.options.set_address(OptionCode::ServerIdentifier, req.interface);
         // The relay agent must broadcast the NAK, since the client cannot be reached at its address
         // (RFC 2131 4.3.2).
         reply.broadcast |= !reply.relay.is_unspecified();
-        echo_relay_information(asked.request, &mut reply);
-        self.send(asked.interface, &reply, out);
-        let client = asked.request.hardware;
+        echo_relay_information(req.message, &mut reply);
+        self.send(req.interface, &reply, out);
+        let client = req.message.hardware;
         out.push(ServerOutput::Observe(ServerEvent::Refused { address, client, reason: why }));
     }
 
     /// Answers a DHCPINFORM with options but no lease, for a host that already has an address (RFC
     /// 2131 4.3.5).
-    pub(super) fn inform(&mut self, asked: RequestContext<'_>, out: &mut ServerOut) {
-        if !self.config.profile.answers_inform || asked.request.client.is_unspecified() {
+    pub(super) fn inform(&mut self, req: Request<'_>, out: &mut ServerOut) {
+        if !self.config.profile.answers_inform || req.message.client.is_unspecified() {
             return;
         }
-        let mut reply = asked.request.reply(MessageType::Ack);
-        reply.client = asked.request.client;
+        let mut reply = req.message.reply(MessageType::Ack);
+        reply.client = req.message.client;
         reply.relay = Ipv4Addr::UNSPECIFIED;
-        reply.options.set_address(OptionCode::SubnetMask, self.subnet(asked.scope).mask);
-        reply.options.set_address(OptionCode::ServerIdentifier, asked.interface);
-        self.add_configured(asked, &mut reply.options);
+        reply.options.set_address(OptionCode::SubnetMask, self.subnet(req.scope).mask);
+        reply.options.set_address(OptionCode::ServerIdentifier, req.interface);
+        self.add_configured(req, &mut reply.options);
         reply.options.remove(OptionCode::Renewal);
         reply.options.remove(OptionCode::Rebinding);
-        self.send(asked.interface, &reply, out);
+        self.send(req.interface, &reply, out);
     }
 
     /// Builds a reply that carries a lease.
     ///
     /// As in Windows, the mask comes first, then the times and the server identifier, then the
     /// options that the client requested.
-    fn with_lease(
+    pub(super) fn grant(
         &self,
         kind: MessageType,
-        asked: RequestContext<'_>,
+        req: Request<'_>,
         address: Ipv4Addr,
     ) -> DhcpMessage {
-        let mut reply = asked.request.reply(kind);
-        reply.client = asked.request.client;
+        let mut reply = req.message.reply(kind);
+        reply.client = req.message.client;
         reply.yours = address;
-        let lease = self.config.scopes[asked.scope].lease_seconds();
-        let part = |eighths: u64| match lease {
-            u32::MAX => u32::MAX,
-            lease => (u64::from(lease) * eighths / 8) as u32,
-        };
+        let lease = self.config.scopes[req.scope].lease_seconds();
+        let (t1, t2) = Lease::default_times(lease);
         let options = &mut reply.options;
-        options.set_address(OptionCode::SubnetMask, self.subnet(asked.scope).mask);
-        let layers = self.layers(asked);
-        for (code, usual) in [(OptionCode::Renewal, part(4)), (OptionCode::Rebinding, part(7))] {
+        options.set_address(OptionCode::SubnetMask, self.subnet(req.scope).mask);
+        let layers = self.layers(req);
+        for (code, usual) in [(OptionCode::Renewal, t1), (OptionCode::Rebinding, t2)] {
             let set = layers.iter().find_map(|layer| layer.number(code));
             options.set_number(code, set.unwrap_or(usual));
         }
         options.set_number(OptionCode::AddressLeaseTime, lease);
-        options.set_address(OptionCode::ServerIdentifier, asked.interface);
-        self.add_configured(asked, options);
-        echo_relay_information(asked.request, &mut reply);
-        if let Some(size) = asked.request.options.get(OptionCode::MaxMessageSize) {
+        options.set_address(OptionCode::ServerIdentifier, req.interface);
+        self.add_configured(req, options);
+        echo_relay_information(req.message, &mut reply);
+        if let Some(size) = req.message.options.get(OptionCode::MaxMessageSize) {
             reply.options.set(OptionCode::MaxMessageSize, size);
         }
         reply
@@ -135,11 +126,11 @@ impl DhcpServer {
 
     /// Returns the options of the reservation, the scope and the server, in order of precedence
     /// (Q187742).
-    fn layers(&self, asked: RequestContext<'_>) -> [&Options; 3] {
-        let scope = &self.config.scopes[asked.scope];
-        let reserved = self.pools[asked.scope].is_reserved_for(asked.client);
+    fn layers(&self, req: Request<'_>) -> [&Options; 3] {
+        let scope = &self.config.scopes[req.scope];
+        let reserved = self.pools[req.scope].is_reserved_for(req.client);
         let mut reservations = scope.reservations.iter().filter(|_| reserved);
-        let nearest = reservations.find(|reservation| reservation.client == *asked.client);
+        let nearest = reservations.find(|reservation| reservation.client == *req.client);
         let nearest = nearest.map_or(&NO_OPTIONS, |reservation| &reservation.options);
         [nearest, &scope.options, &self.config.options]
     }
@@ -147,14 +138,14 @@ impl DhcpServer {
     /// Adds configured options to the reply's `options`. If the client sent a parameter request
     /// list (option 55), adds the options in that list, in the client's order. Otherwise, adds
     /// every configured option.
-    fn add_configured(&self, asked: RequestContext<'_>, options: &mut Options) {
-        let layers = self.layers(asked);
+    fn add_configured(&self, req: Request<'_>, options: &mut Options) {
+        let layers = self.layers(req);
         let mut add = |code: OptionCode, value: &[u8]| {
             if options.get(code).is_none() {
                 options.set(code, value);
             }
         };
-        match asked.request.options.get(OptionCode::ParameterRequestList) {
+        match req.message.options.get(OptionCode::ParameterRequestList) {
             Some(list) => {
                 for code in list.iter().map(|&code| OptionCode::from(code)) {
                     if let Some(value) = layers.iter().find_map(|layer| layer.get(code)) {
@@ -162,11 +153,7 @@ impl DhcpServer {
                     }
                 }
             }
-            None => {
-                for (code, value) in layers.into_iter().flat_map(Options::iter) {
-                    add(code, value);
-                }
-            }
+            None => layers.into_iter().flat_map(Options::iter).for_each(|(code, it)| add(code, it)),
         }
     }
 }

@@ -175,11 +175,9 @@ impl DhcpConfig {
         for (n, scope) in self.scopes.iter().enumerate() {
             scope.check(&mut errors);
             let before = self.scopes[..n].iter().map(|scope| scope.subnet);
-            errors.extend(
-                before
-                    .filter(|other| other.overlaps(scope.subnet))
-                    .map(|other| ConfigError::SubnetsOverlap(other, scope.subnet)),
-            );
+            let overlapping = before.filter(|other| other.overlaps(scope.subnet));
+            errors
+                .extend(overlapping.map(|other| ConfigError::SubnetsOverlap(other, scope.subnet)));
         }
         errors
     }
@@ -211,36 +209,32 @@ impl ScopeConfig {
         if !scope.is_valid() {
             return errors.push(ConfigError::NoSubnet(scope));
         }
-        if range.first > range.last {
+        if range.is_empty() {
             errors.push(ConfigError::EmptyRange { scope, range });
         } else if !scope.contains(range.first) || !scope.contains(range.last) {
             errors.push(ConfigError::RangeOutside { scope, range });
         } else {
-            let no_hosts = scope.non_host_addresses().into_iter().flatten();
-            errors.extend(
-                no_hosts
-                    .filter(|&address| range.contains(address))
-                    .map(|address| ConfigError::NoHost { scope, address }),
-            );
+            let no_hosts = scope.non_host_addresses().into_iter().filter(|&it| range.contains(it));
+            errors.extend(no_hosts.map(|address| ConfigError::NoHost { scope, address }));
         }
         for (n, &exclusion) in self.exclusions.iter().enumerate() {
             let inside = range.contains(exclusion.first) && range.contains(exclusion.last);
-            if !inside || exclusion.first > exclusion.last {
+            if !inside || exclusion.is_empty() {
                 errors.push(ConfigError::ExclusionOutside { scope, exclusion });
             }
             let before = self.exclusions[..n].iter().filter(|other| other.overlaps(exclusion));
+            let second = exclusion;
             errors.extend(before.map(|&first| ConfigError::ExclusionsOverlap {
                 scope,
                 first,
-                second: exclusion,
+                second,
             }));
         }
         for (n, reservation) in self.reservations.iter().enumerate() {
             let address = reservation.address;
             if !scope.contains(address) {
                 errors.push(ConfigError::ReservationOutside { scope, address });
-            } else if scope.non_host_addresses().into_iter().flatten().any(|other| other == address)
-            {
+            } else if scope.non_host_addresses().contains(&address) {
                 errors.push(ConfigError::NoHost { scope, address });
             }
             if self.exclusions.iter().any(|exclusion| exclusion.contains(address)) {
@@ -297,11 +291,14 @@ impl ScopeSubnet {
         self.contains(other.address) || other.contains(self.address)
     }
 
-    /// Returns the network and broadcast addresses, or `None` for /31 and /32 subnets, which have
-    /// neither (RFC 3021).
-    fn non_host_addresses(self) -> Option<[Ipv4Addr; 2]> {
-        let hosts = !u32::from(self.mask);
-        (hosts > 1).then(|| [self.address, self.broadcast()])
+    /// Returns the two addresses that no host of the subnet may have: the network address and the
+    /// broadcast address. A /31 or /32 subnet has neither of its own (RFC 3021), but 0.0.0.0 and
+    /// 255.255.255.255 remain special.
+    fn non_host_addresses(self) -> [Ipv4Addr; 2] {
+        match !u32::from(self.mask) {
+            0 | 1 => [Ipv4Addr::UNSPECIFIED, Ipv4Addr::BROADCAST],
+            _ => [self.address, self.broadcast()],
+        }
     }
 }
 
@@ -316,9 +313,10 @@ impl AddressRange {
         (self.first..=self.last).contains(&address)
     }
 
-    /// Returns the number of addresses in the range.
+    /// Returns the number of addresses in the range, saturating at `u32::MAX`.
     pub fn len(self) -> u32 {
-        (u32::from(self.last) + 1).saturating_sub(self.first.into())
+        let span = u32::from(self.last).checked_sub(self.first.into());
+        span.map_or(0, |span| span.saturating_add(1))
     }
 
     /// Returns `true` if the range ends before it begins.

@@ -109,6 +109,7 @@ pub(super) fn append(address: Ipv4Addr, lease: Option<&StoredLease>, out: &mut V
     out.extend_from_slice(&sum.to_be_bytes());
 }
 
+/// An address and its new state. `None` means that the address is free.
 type LeaseRecord = (Ipv4Addr, Option<StoredLease>);
 
 /// Returns the first record and the remaining bytes, or `None` if the record is incomplete or
@@ -124,19 +125,16 @@ fn read_record(bytes: &[u8]) -> Option<(LeaseRecord, &[u8])> {
 
 fn read_body(body: &[u8]) -> Option<LeaseRecord> {
     let (&kind, body) = body.split_first()?;
-    let (&address, mut body) = body.split_first_chunk::<4>()?;
+    let (&address, body) = body.split_first_chunk::<4>()?;
     let address = Ipv4Addr::from(address);
     if kind == 3 {
         return Some((address, None));
     }
-    let (&until, behind) = body.split_first_chunk::<8>()?;
-    body = behind;
+    let (&until, mut body) = body.split_first_chunk::<8>()?;
     let until = WallTime(u64::from_be_bytes(until).saturating_mul(1_000_000_000));
     let mut text = || {
-        let (&length, behind) = body.split_first()?;
-        let (text, behind) = behind.split_at_checked(length.into())?;
-        body = behind;
-        Some(text)
+        let length = usize::from(*body.split_off_first()?);
+        body.split_off(..length)
     };
     let holder = match kind {
         1 => Some(Holder { client: ClientId::from_bytes(text()?)?, name: text()?.into() }),

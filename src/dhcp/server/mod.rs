@@ -22,11 +22,12 @@ pub use profile::DhcpProfile;
 
 use super::ClientId;
 use super::message::DhcpMessage;
+use answers::ServerOut;
 use dhcproto::v4::MessageType;
 use pool::Pool;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
-use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime};
+use winstorm_base::{Machine, Now, SimDuration, SimTime};
 
 /// The maximum number of replies waiting for the disk. Beyond it the disk is considered hung, and
 /// clients have to retry.
@@ -85,12 +86,12 @@ struct HeldReply {
 
 /// A request being handled, with the context derived from it.
 #[derive(Copy, Clone)]
-struct RequestContext<'a> {
+struct Request<'a> {
     client: &'a ClientId,
     /// The index of the scope for the client's subnet.
     scope: usize,
     interface: Ipv4Addr,
-    request: &'a DhcpMessage,
+    message: &'a DhcpMessage,
 }
 
 impl DhcpServer {
@@ -186,17 +187,17 @@ impl DhcpServer {
 
     fn on_datagram(
         &mut self,
-        (interface, broadcast, bytes): (Ipv4Addr, bool, &[u8]),
+        interface: Ipv4Addr,
+        broadcast: bool,
+        bytes: &[u8],
         now: Now,
-        out: &mut Outbox<ServerOutput>,
+        out: &mut ServerOut,
     ) {
         let request = match DhcpMessage::decode(bytes) {
             Ok(request) if request.is_request => request,
             // Ignore broadcast replies from other servers.
             Ok(_) => return,
-            Err(damage) => {
-                return out.push(ServerOutput::Observe(ServerEvent::Damaged(damage)));
-            }
+            Err(error) => return out.push(ServerOutput::Observe(ServerEvent::Damaged(error))),
         };
         let Some(client) = ClientId::of(&request) else { return };
         let relayed = !request.relay.is_unspecified();
@@ -210,28 +211,27 @@ impl DhcpServer {
         let Some(scope) = self.scope_of(at) else {
             return out.push(ServerOutput::Observe(ServerEvent::NoScope { at }));
         };
-        let asked = RequestContext { client: &client, scope, interface, request: &request };
+        let req = Request { client: &client, scope, interface, message: &request };
         if !self.config.scopes[scope].is_active {
-            return self.on_inactive_scope(asked, out);
+            return self.on_inactive_scope(req, out);
         }
         match request.kind {
-            MessageType::Discover => self.discover(asked, now, out),
-            MessageType::Request => self.request(asked, now, out),
-            MessageType::Decline => self.decline(asked, now, out),
-            MessageType::Release => self.release(asked, out),
-            MessageType::Inform => self.inform(asked, out),
+            MessageType::Discover => self.discover(req, now, out),
+            MessageType::Request => self.request(req, now, out),
+            MessageType::Decline => self.decline(req, now, out),
+            MessageType::Release => self.release(req, out),
+            MessageType::Inform => self.inform(req, out),
             _ => {}
         }
     }
 
     /// Frees expired leases and reports scopes that are nearly full.
-    fn clean_up(&mut self, now: Now, out: &mut Outbox<ServerOutput>) {
+    fn clean_up(&mut self, now: Now, out: &mut ServerOut) {
         for scope in 0..self.pools.len() {
             self.reclaim(scope, now, out);
-            let ((used, size), subnet) =
-                (self.pools[scope].usage(), self.config.scopes[scope].subnet);
+            let (used, size) = (self.pools[scope].used(), self.pools[scope].size());
             if u64::from(used) * 100 >= u64::from(size) * NEARLY_FULL_PERCENT && size > 0 {
-                let event = ServerEvent::NearlyFull { scope: subnet, used, size };
+                let event = ServerEvent::NearlyFull { scope: self.subnet(scope), used, size };
                 out.push(ServerOutput::Observe(event));
             }
         }
@@ -242,7 +242,7 @@ impl DhcpServer {
         self.cleanup_at = now.time + self.config.profile.cleanup;
     }
 
-    fn reclaim(&mut self, scope: usize, now: Now, out: &mut Outbox<ServerOutput>) {
+    fn reclaim(&mut self, scope: usize, now: Now, out: &mut ServerOut) {
         for address in self.pools[scope].reclaim(now) {
             out.push(ServerOutput::Observe(ServerEvent::Freed { address }));
             self.write(address, None, out);
@@ -254,11 +254,11 @@ impl DhcpServer {
         &mut self,
         address: Ipv4Addr,
         lease: Option<&StoredLease>,
-        out: &mut Outbox<ServerOutput>,
+        out: &mut ServerOut,
     ) -> u64 {
         self.last_ticket += 1;
         let ticket = self.last_ticket;
-        let leases: usize = self.pools.iter().map(|pool| pool.usage().0 as usize).sum();
+        let leases: usize = self.pools.iter().map(|pool| pool.used() as usize).sum();
         match &mut self.records {
             Some(records) if *records < RECORDS_MIN.max(leases * RECORDS_PER_LEASE) => {
                 *records += 1;
@@ -274,13 +274,10 @@ impl DhcpServer {
         ticket
     }
 
-    fn durable(&mut self, ticket: u64, out: &mut Outbox<ServerOutput>) {
-        while self.held.front().is_some_and(|held| held.ticket <= ticket) {
-            let Some(HeldReply { interface, reply, event, .. }) = self.held.pop_front() else {
-                return;
-            };
-            self.send(interface, &reply, out);
-            out.push(ServerOutput::Observe(event));
+    fn durable(&mut self, ticket: u64, out: &mut ServerOut) {
+        while let Some(held) = self.held.pop_front_if(|held| held.ticket <= ticket) {
+            self.send(held.interface, &held.reply, out);
+            out.push(ServerOutput::Observe(held.event));
         }
     }
 }
@@ -292,10 +289,10 @@ impl Machine for DhcpServer {
     type Input<'a> = ServerInput<'a>;
     type Output = ServerOutput;
 
-    fn handle(&mut self, input: ServerInput<'_>, now: Now, out: &mut Outbox<ServerOutput>) {
+    fn handle(&mut self, input: ServerInput<'_>, now: Now, out: &mut ServerOut) {
         match input {
             ServerInput::Datagram { interface, broadcast, bytes } => {
-                self.on_datagram((interface, broadcast, bytes), now, out);
+                self.on_datagram(interface, broadcast, bytes, now, out);
             }
             ServerInput::ProbeAnswered { address } => self.probe_answered(address, now, out),
             ServerInput::Durable { ticket } => self.durable(ticket, out),
@@ -313,7 +310,7 @@ impl Machine for DhcpServer {
         }
     }
 
-    fn on_deadline(&mut self, now: Now, out: &mut Outbox<ServerOutput>) {
+    fn on_deadline(&mut self, now: Now, out: &mut ServerOut) {
         self.finish_expired_probes(now, out);
         if self.cleanup_at <= now.time {
             self.clean_up(now, out);

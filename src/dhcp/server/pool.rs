@@ -110,9 +110,14 @@ impl Pool {
         })
     }
 
-    /// Returns the number of addresses in use and the total number.
-    pub(super) fn usage(&self) -> (u32, u32) {
-        (self.ends.len() as u32, self.size)
+    /// Returns the number of addresses that are leased or bad.
+    pub(super) fn used(&self) -> u32 {
+        self.ends.len() as u32
+    }
+
+    /// Returns the number of addresses that can be leased.
+    pub(super) fn size(&self) -> u32 {
+        self.size
     }
 
     /// Returns the availability of `address` to `client`.
@@ -151,12 +156,12 @@ impl Pool {
         while self.fresh <= scope.range.last.into() {
             let address = Ipv4Addr::from(self.fresh);
             let excluded = scope.exclusions.iter().find(|exclusion| exclusion.contains(address));
-            let next = match excluded {
+            // No sum overflows, because a valid range never includes 255.255.255.255.
+            self.fresh = match excluded {
                 Some(exclusion) => u32::from(exclusion.last) + 1,
                 None if self.is_bound(address) => self.fresh + 1,
                 None => return Some(address),
             };
-            self.fresh = next;
         }
         None
     }
@@ -217,17 +222,12 @@ impl Pool {
 
     /// Frees expired offers and leases. Returns the addresses whose leases were removed.
     pub(super) fn reclaim(&mut self, now: Now) -> Vec<Ipv4Addr> {
-        while let Some(&(until, address)) = self.offers.first() {
-            if until > now.time {
-                break;
-            }
+        while let Some(&(_, address)) = self.offers.first().filter(|it| it.0 <= now.time) {
             self.free(address);
         }
         let mut gone = Vec::new();
-        while let Some(&(end, address)) = self.ends.first() {
-            if end > now.wall || end == WallTime::NEVER {
-                break;
-            }
+        let has_ended = |&&(end, _): &&_| end <= now.wall && end != WallTime::NEVER;
+        while let Some(&(_, address)) = self.ends.first().filter(has_ended) {
             self.free(address);
             gone.push(address);
         }
@@ -253,9 +253,8 @@ const NAME_MAX: usize = 63;
 
 #[cfg(test)]
 mod tests {
-    use super::super::config::{AddressRange, ScopeSubnet};
-    use super::super::profile::DhcpProfile;
     use super::*;
+    use crate::{AddressRange, DhcpProfile, Reservation, ScopeSubnet};
     use proptest::prelude::*;
 
     fn address(last: u8) -> Ipv4Addr {
@@ -273,15 +272,14 @@ mod tests {
         let mut scope =
             ScopeConfig::new(ScopeSubnet::new(address(0), 24), range, &DhcpProfile::w2k());
         scope.exclusions.push(AddressRange::new(address(13), address(14)));
-        scope.reservations.push(super::super::config::Reservation {
-            address: address(16),
-            client: client(200),
-            options: Default::default(),
-        });
+        let (address, client) = (address(16), client(200));
+        scope.reservations.push(Reservation { address, client, options: Default::default() });
         scope
     }
 
     proptest! {
+        #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(256)))]
+
         /// After any sequence of operations, the pool agrees with a plain list on the lowest free
         /// address.
         #[test]

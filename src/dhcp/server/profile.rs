@@ -9,8 +9,6 @@ use winstorm_base::SimDuration;
 /// The behaviour of one version of the Windows DHCP server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DhcpProfile {
-    /// The version name, as written in scenario files.
-    pub label: &'static str,
     /// The bugs that a scenario has injected.
     pub planted: Vec<DhcpServerInjectedBug>,
     /// The default lease duration: 3 days in NT 4.0 and 8 days in Windows 2000 (Q236339, Q158016).
@@ -62,7 +60,6 @@ impl DhcpProfile {
     /// Returns the profile of Windows NT 3.51.
     pub fn nt351() -> DhcpProfile {
         DhcpProfile {
-            label: "nt351",
             offer_hold: SimDuration::from_mins(15),
             keeps_unchosen: true,
             ignores_old_decline: false,
@@ -83,7 +80,6 @@ impl DhcpProfile {
     /// Returns the profile of Windows NT 4.0 with its last service pack.
     pub fn nt40() -> DhcpProfile {
         DhcpProfile {
-            label: "nt40",
             lease: SimDuration::from_days(3),
             answers_inform: false,
             ignores_old_decline: true,
@@ -94,7 +90,6 @@ impl DhcpProfile {
     /// Returns the profile of Windows 2000.
     pub fn w2k() -> DhcpProfile {
         DhcpProfile {
-            label: "w2k",
             planted: Vec::new(),
             lease: SimDuration::from_days(8),
             offer_hold: SimDuration::from_mins(2),
@@ -117,6 +112,6 @@ impl DhcpProfile {
     /// Returns the profile of Windows Server 2003, whose modeled behavior equals that of Windows
     /// 2000.
     pub fn w2k3() -> DhcpProfile {
-        DhcpProfile { label: "w2k3", ..DhcpProfile::w2k() }
+        DhcpProfile::w2k()
     }
 }

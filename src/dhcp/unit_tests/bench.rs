@@ -15,15 +15,28 @@ pub(super) const SERVER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 pub(super) const RELAY: Ipv4Addr = Ipv4Addr::new(10, 0, 1, 1);
 const BEGIN: u64 = 1_000_000_000;
 
+/// Returns an address on the server's subnet.
 pub(super) fn near(last: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, 0, last)
 }
 
+/// Returns an address on the subnet behind the relay agent.
 pub(super) fn far(last: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, 1, last)
 }
 
-pub(super) fn mac(n: u8) -> [u8; 6] {
+pub(super) fn hardware(n: u8) -> HardwareAddress {
+    HardwareAddress::ethernet(mac(n))
+}
+
+/// Encodes `message` with the room for options that a client has.
+pub(super) fn encoded(message: &DhcpMessage) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    message.encode(308, &mut bytes);
+    bytes
+}
+
+fn mac(n: u8) -> [u8; 6] {
     [2, 0, 0, 0, 0, n]
 }
 
@@ -46,9 +59,10 @@ pub(super) fn config(profile: DhcpProfile) -> DhcpConfig {
 
 pub(super) struct Host {
     pub client: DhcpClient,
+    /// Whether the host is on the subnet behind the relay agent.
     pub is_far: bool,
     pub disk: Option<Lease>,
-    pub said: Vec<ClientOutput>,
+    pub outputs: Vec<ClientOutput>,
 }
 
 /// A datagram in flight, by recipient.
@@ -66,6 +80,7 @@ pub(super) struct Bench {
     pub disk: Vec<u8>,
     /// Whether writes are held back until the test releases them.
     pub disk_hangs: bool,
+    /// The tickets of the writes that are being held back.
     pub waiting: Vec<u64>,
     pub events: Vec<ServerEvent>,
     /// Every message sent by any host, with its time.
@@ -77,6 +92,11 @@ pub(super) struct Bench {
 }
 
 impl Bench {
+    /// Creates a bench with a Windows 2000 server and the default configuration.
+    pub(super) fn w2k() -> Bench {
+        Bench::new(config(DhcpProfile::w2k()))
+    }
+
     pub(super) fn new(config: DhcpConfig) -> Bench {
         let now = Now { time: SimTime::ZERO, wall: WallTime(BEGIN * 1_000_000_000) };
         let server = DhcpServer::new(config, LeaseFile::default(), now).expect("no mistakes");
@@ -103,7 +123,7 @@ impl Bench {
         let name = format!("DESK-{n}");
         let (adapter, streams) = (mac(n as u8), RngFactory::new(1));
         let client = DhcpClient::new(Arc::new(profile), adapter, name.as_bytes(), streams, rng);
-        self.hosts.push(Host { client, is_far, disk: None, said: Vec::new() });
+        self.hosts.push(Host { client, is_far, disk: None, outputs: Vec::new() });
         self.restart(n);
         n
     }
@@ -115,19 +135,27 @@ impl Bench {
     }
 
     pub(crate) fn client_input(&mut self, n: usize, input: ClientInput<'_>) {
-        let mut out = Outbox::default();
-        self.hosts[n].client.handle(input, self.now, &mut out);
-        self.handle_client_outputs(n, out);
+        self.deliver_to_client(n, input);
         self.settle();
     }
 
-    pub(crate) fn server_input(&mut self, input: ServerInput<'_>) {
+    fn deliver_to_client(&mut self, n: usize, input: ClientInput<'_>) {
         let mut out = Outbox::default();
-        if let Some(server) = &mut self.server {
-            server.handle(input, self.now, &mut out);
-        }
-        self.handle_server_outputs(out);
+        self.hosts[n].client.handle(input, self.now, &mut out);
+        self.handle_client_outputs(n, out);
+    }
+
+    pub(crate) fn server_input(&mut self, input: ServerInput<'_>) {
+        self.with_server(|server, now, out| server.handle(input, now, out));
         self.settle();
+    }
+
+    /// Calls the server, if it is running, and carries out its outputs.
+    fn with_server(&mut self, call: impl FnOnce(&mut DhcpServer, Now, &mut Outbox<ServerOutput>)) {
+        let Some(server) = &mut self.server else { return };
+        let mut out = Outbox::default();
+        call(server, self.now, &mut out);
+        self.handle_server_outputs(out);
     }
 
     /// Cuts the server's power and restarts it from the lease file on disk.
@@ -162,11 +190,7 @@ impl Bench {
             if next.is_none() {
                 return;
             }
-            let mut out = Outbox::default();
-            if let Some(server) = &mut self.server {
-                server.on_deadline(self.now, &mut out);
-            }
-            self.handle_server_outputs(out);
+            self.with_server(DhcpServer::on_deadline);
             for n in 0..self.hosts.len() {
                 let mut out = Outbox::default();
                 self.hosts[n].client.on_deadline(self.now, &mut out);
@@ -185,12 +209,9 @@ impl Bench {
         while let Some(frame) = self.frames.pop_front() {
             match frame {
                 Frame::Server { broadcast, bytes } => {
-                    let Some(server) = &mut self.server else { continue };
-                    let mut out = Outbox::default();
                     let input =
                         ServerInput::Datagram { interface: SERVER, broadcast, bytes: &bytes };
-                    server.handle(input, self.now, &mut out);
-                    self.handle_server_outputs(out);
+                    self.with_server(|server, now, out| server.handle(input, now, out));
                 }
                 Frame::Relay(interface, bytes) => {
                     let mut out = Outbox::default();
@@ -207,10 +228,7 @@ impl Bench {
                 Frame::Clients { are_far, bytes } => {
                     for n in 0..self.hosts.len() {
                         if self.hosts[n].is_far == are_far {
-                            let mut out = Outbox::default();
-                            let input = ClientInput::Datagram { bytes: &bytes };
-                            self.hosts[n].client.handle(input, self.now, &mut out);
-                            self.handle_client_outputs(n, out);
+                            self.deliver_to_client(n, ClientInput::Datagram { bytes: &bytes });
                         }
                     }
                 }
@@ -224,8 +242,8 @@ impl Bench {
     }
 
     fn handle_client_outputs(&mut self, n: usize, out: Outbox<ClientOutput>) {
-        for said in &out.items {
-            match said {
+        for output in &out.items {
+            match output {
                 ClientOutput::Send { to, bytes, .. } => {
                     let bytes = out.bytes(*bytes).to_vec();
                     self.note(&bytes);
@@ -250,13 +268,13 @@ impl Bench {
                 }
                 _ => {}
             }
-            self.hosts[n].said.push(said.clone());
+            self.hosts[n].outputs.push(output.clone());
         }
     }
 
     fn handle_server_outputs(&mut self, out: Outbox<ServerOutput>) {
-        for said in out.items.iter().copied() {
-            match said {
+        for output in out.items.iter().copied() {
+            match output {
                 ServerOutput::Send { to, bytes, .. } => {
                     let bytes = out.bytes(bytes).to_vec();
                     self.note(&bytes);

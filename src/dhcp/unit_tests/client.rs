@@ -1,7 +1,7 @@
 //! Tests of each client version: start-up, renewal, expiry, a missing server, and address
 //! conflicts.
 
-use super::bench::{Bench, SERVER, config, near};
+use super::bench::{Bench, SERVER, config, encoded, near};
 use crate::*;
 use winstorm_base::{Machine, SimDuration};
 use winstorm_wire::name_service::NodeType;
@@ -11,10 +11,6 @@ const fn secs(n: u64) -> SimDuration {
 }
 const HOUR: SimDuration = SimDuration::from_hours(1);
 
-fn bench() -> Bench {
-    Bench::new(config(DhcpProfile::w2k()))
-}
-
 #[test]
 fn a_resting_client_is_small() {
     let bytes = size_of::<DhcpClient>();
@@ -23,7 +19,7 @@ fn a_resting_client_is_small() {
 
 #[test]
 fn a_client_gets_its_settings_and_shares_them() {
-    let mut bench = bench();
+    let mut bench = Bench::w2k();
     let clients = [0, 1].map(|_| bench.boot(ClientProfile::w2k(), false));
     bench.run(secs(5));
     let mut shared = SharedOptions::default();
@@ -40,15 +36,15 @@ fn a_client_gets_its_settings_and_shares_them() {
 
 #[test]
 fn a_lease_is_renewed_at_half_its_time_and_lost_at_its_end() {
-    let mut bench = bench();
+    let mut bench = Bench::w2k();
     let n = bench.boot(ClientProfile::nt40(), false);
     bench.run(HOUR * 5);
     assert_eq!(bench.times(MessageType::Request), [0, 4 * 3600]);
     assert_eq!(bench.last(MessageType::Request).client, near(100));
-    let renewed = |said: &ClientOutput| {
-        matches!(said, ClientOutput::Configured { origin: LeaseOrigin::Renewed, .. })
+    let renewed = |output: &ClientOutput| {
+        matches!(output, ClientOutput::Configured { origin: LeaseOrigin::Renewed, .. })
     };
-    assert!(bench.hosts[n].said.iter().any(renewed));
+    assert!(bench.hosts[n].outputs.iter().any(renewed));
     bench.server = None;
     bench.messages.clear();
     bench.run(HOUR * 7);
@@ -61,7 +57,7 @@ fn a_lease_is_renewed_at_half_its_time_and_lost_at_its_end() {
     assert!(asked.contains(&t2) && asked.windows(2).any(|pair| pair[1] - pair[0] == 60));
     assert_eq!(bench.hosts[n].client.lease(), None);
     let lost = ClientOutput::Lost { address: near(100), reason: LossReason::Expired };
-    assert!(bench.hosts[n].said.contains(&lost));
+    assert!(bench.hosts[n].outputs.contains(&lost));
     assert_eq!(bench.times(MessageType::Discover)[0], 12 * 3600);
     assert_eq!(bench.last(MessageType::Discover).requested(), Some(near(100)));
 }
@@ -74,7 +70,7 @@ fn without_a_server_each_version_does_its_own() {
         (ClientProfile::w98(), vec![0, 4, 12, 28, 361], true),
         (ClientProfile::vista(), vec![0, 4, 12, 28, 361], true),
     ] {
-        let mut bench = bench();
+        let mut bench = Bench::w2k();
         bench.server = None;
         let (label, jitter) = (profile.label, profile.jitter.secs());
         let n = bench.boot(profile, false);
@@ -89,7 +85,7 @@ fn without_a_server_each_version_does_its_own() {
 
 #[test]
 fn a_private_address_goes_when_a_server_comes() {
-    let mut bench = bench();
+    let mut bench = Bench::w2k();
     let server = bench.server.take();
     let n = bench.boot(ClientProfile::w2k(), false);
     bench.run(secs(90));
@@ -102,7 +98,7 @@ fn a_private_address_goes_when_a_server_comes() {
 
 #[test]
 fn a_reboot_asks_for_the_old_address() {
-    let mut bench = bench();
+    let mut bench = Bench::w2k();
     bench.boot(ClientProfile::nt40(), false);
     let n = bench.boot(ClientProfile::nt40(), false);
     bench.run(HOUR);
@@ -127,7 +123,7 @@ fn a_reboot_without_server_keeps_the_lease_if_the_version_does() {
         (ClientProfile::w2k(), true, true),
         (ClientProfile::w2k(), false, false),
     ] {
-        let mut bench = bench();
+        let mut bench = Bench::w2k();
         let label = profile.label;
         let n = bench.boot(profile, false);
         bench.run(HOUR);
@@ -149,13 +145,13 @@ fn a_reboot_without_server_keeps_the_lease_if_the_version_does() {
 
 #[test]
 fn a_lease_kept_without_a_server_is_confirmed_when_it_comes_back() {
-    let mut bench = bench();
+    let mut bench = Bench::w2k();
     let n = bench.boot(ClientProfile::nt40(), false);
     bench.run(HOUR);
     let server = bench.server.take();
     bench.restart(n);
     bench.run(secs(90));
-    let how = |bench: &Bench| match bench.hosts[n].said.last() {
+    let how = |bench: &Bench| match bench.hosts[n].outputs.last() {
         Some(ClientOutput::Configured { origin: how, .. }) => Some(*how),
         _ => None,
     };
@@ -168,7 +164,7 @@ fn a_lease_kept_without_a_server_is_confirmed_when_it_comes_back() {
 #[test]
 fn an_address_in_use_is_declined_where_the_version_looks() {
     for (profile, takes) in [(ClientProfile::w95(), near(100)), (ClientProfile::w2k(), near(101))] {
-        let mut bench = bench();
+        let mut bench = Bench::w2k();
         bench.squatters.insert(near(100));
         let n = bench.boot(profile, false);
         bench.run(secs(30));
@@ -181,7 +177,7 @@ fn an_address_in_use_is_declined_where_the_version_looks() {
 #[test]
 fn two_service_packs_give_up_after_two_addresses_in_use() {
     for (service_pack, address) in [(3, None), (4, Some(near(103)))] {
-        let mut bench = bench();
+        let mut bench = Bench::w2k();
         bench.squatters.extend([near(100), near(101), near(102)]);
         let n = bench.boot(ClientProfile::nt40_sp(service_pack), false);
         bench.run(secs(600));
@@ -195,7 +191,7 @@ fn two_service_packs_give_up_after_two_addresses_in_use() {
 #[test]
 fn old_versions_rest_when_a_lease_has_ended() {
     for (service_pack, rests) in [(3, 300), (4, 0)] {
-        let mut bench = bench();
+        let mut bench = Bench::w2k();
         bench.boot(ClientProfile::nt40_sp(service_pack), false);
         bench.run(HOUR);
         bench.server = None;
@@ -208,23 +204,21 @@ fn old_versions_rest_when_a_lease_has_ended() {
 #[test]
 fn only_the_chosen_server_can_refuse() {
     for (server, lost) in [(near(3), false), (SERVER, true)] {
-        let mut bench = bench();
+        let mut bench = Bench::w2k();
         bench.disk_hangs = true;
         let n = bench.boot(ClientProfile::xp(), false);
-        let mut no = bench.last(MessageType::Request).reply(MessageType::Nak);
-        no.options.set_address(OptionCode::ServerIdentifier, server);
-        let mut bytes = Vec::new();
-        no.encode(308, &mut bytes);
-        bench.client_input(n, ClientInput::Datagram { bytes: &bytes });
+        let mut nak = bench.last(MessageType::Request).reply(MessageType::Nak);
+        nak.options.set_address(OptionCode::ServerIdentifier, server);
+        bench.client_input(n, ClientInput::Datagram { bytes: &encoded(&nak) });
         let refused = ClientOutput::Lost { address: near(100), reason: LossReason::Refused };
-        assert_eq!(bench.hosts[n].said.contains(&refused), lost, "{server}");
+        assert_eq!(bench.hosts[n].outputs.contains(&refused), lost, "{server}");
     }
 }
 
 #[test]
 fn shutting_down_releases_the_lease_only_if_configured() {
     for releases_at_shutdown in [false, true] {
-        let mut bench = bench();
+        let mut bench = Bench::w2k();
         let profile = ClientProfile { releases_at_shutdown, ..ClientProfile::w95() };
         let n = bench.boot(profile, false);
         bench.run(secs(5));
@@ -237,7 +231,7 @@ fn shutting_down_releases_the_lease_only_if_configured() {
 
 #[test]
 fn a_host_that_moves_gets_an_address_on_the_new_subnet() {
-    let mut bench = bench();
+    let mut bench = Bench::w2k();
     let n = bench.boot(ClientProfile::xp(), false);
     bench.run(secs(30));
     bench.hosts[n].is_far = true;
@@ -255,7 +249,7 @@ fn windows_95_keeps_its_node_type_until_the_next_start() {
     for (profile, after_renewal) in
         [(ClientProfile::w95(), NodeType::H), (ClientProfile::nt40(), NodeType::P)]
     {
-        let mut bench = bench();
+        let mut bench = Bench::w2k();
         let n = bench.boot(profile, false);
         bench.run(HOUR);
         let mut changed = config(DhcpProfile::w2k());

@@ -1,6 +1,6 @@
 //! Tests of the wire format: frames from real programs, our own frames, and every kind of damage.
 
-use super::bench::{Bench, config, mac, near};
+use super::bench::{Bench, hardware, near};
 use crate::*;
 use proptest::prelude::*;
 use std::net::Ipv4Addr;
@@ -32,10 +32,8 @@ fn real_frames_are_read_and_written_again() {
     let message = DhcpMessage::decode(&discover).expect("whole");
     assert_eq!((message.kind, message.xid), (MessageType::Discover, 0x1966_6075));
     assert_eq!(message.options.text(OptionCode::Hostname), Some(&b"LABPC"[..]));
-    assert_eq!(
-        message.options.get(OptionCode::ParameterRequestList),
-        Some(&[1, 3, 44, 46, 47][..])
-    );
+    let requested = message.options.get(OptionCode::ParameterRequestList);
+    assert_eq!(requested, Some(&[1, 3, 44, 46, 47][..]));
 
     let ack = frame(
         "020106001966607500000000000000000a370164000000000000000002005e10004200000000000000000000",
@@ -65,21 +63,15 @@ fn real_frames_are_read_and_written_again() {
 /// Pins our own frames byte for byte. Wireshark decodes them without errors.
 #[test]
 fn our_frames_are_pinned() {
-    let mut bench = Bench::new(config(DhcpProfile::w2k()));
+    use MessageType::{Ack, Discover, Nak, Offer, Request};
+    let mut bench = Bench::w2k();
     let n = bench.boot(ClientProfile::w2k(), false);
     bench.run(SimDuration::from_secs(5));
     // A request for an address on the other subnet is refused.
     bench.hosts[n].disk.as_mut().expect("a lease").address = super::bench::far(7);
     bench.restart(n);
-    let kinds = [
-        MessageType::Discover,
-        MessageType::Offer,
-        MessageType::Request,
-        MessageType::Ack,
-        MessageType::Nak,
-    ];
     let mut shown = String::new();
-    for kind in kinds {
+    for kind in [Discover, Offer, Request, Ack, Nak] {
         let found = bench.messages.iter().find(|(_, message)| message.kind == kind);
         let (_, message) = found.expect("it was sent");
         let mut bytes = Vec::new();
@@ -151,8 +143,7 @@ fn damage_is_reported() {
 
 #[test]
 fn what_has_no_room_is_left_out_and_counted() {
-    let mut message =
-        DhcpMessage::request(MessageType::Discover, 1, HardwareAddress::ethernet(mac(1)));
+    let mut message = DhcpMessage::request(MessageType::Discover, 1, hardware(1));
     message.options.set(OptionCode::Hostname, &[b'a'; 300]).set(OptionCode::NetBiosNodeType, &[8]);
     let mut bytes = Vec::new();
     assert_eq!(message.encode(100, &mut bytes), 1);
@@ -194,6 +185,8 @@ fn any_message() -> impl Strategy<Value = DhcpMessage> {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(256)))]
+
     #[test]
     fn what_is_written_is_read(message in any_message()) {
         let mut bytes = Vec::new();
@@ -215,7 +208,7 @@ proptest! {
             let place = place.index(bytes.len());
             bytes[place] = value;
         }
-        let mut bench = Bench::new(config(DhcpProfile::w2k()));
+        let mut bench = Bench::w2k();
         let n = bench.boot(ClientProfile::w2k(), false);
         let cut = &bytes[..cut.index(bytes.len())];
         for bytes in [&bytes[..], cut, &noise] {

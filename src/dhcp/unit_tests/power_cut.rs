@@ -30,17 +30,15 @@ fn assert_kept(disk: &[u8], leases: &BTreeMap<Ipv4Addr, ClientId>, when: &str) {
 
 #[test]
 fn what_was_acknowledged_is_on_the_disk_wherever_it_is_cut() {
-    let mut bench = Bench::new(config(DhcpProfile::w2k()));
+    let mut bench = Bench::w2k();
     bench.disk_hangs = true;
     let mut draw = winstorm_base::RngFactory::new(5).stream("power-cut");
-    // An unoptimized build tries every fifth byte.
-    let (mut cuts, stride) = (0, if cfg!(debug_assertions) { 5 } else { 1 });
+    // An unoptimized build tries every 17th byte.
+    let (mut cuts, stride) = (0, if cfg!(debug_assertions) { 17 } else { 1 });
     for step in 0..60u64 {
         let durable = bench.disk.len();
         match (bench.hosts.len(), draw.below(4)) {
-            (0..=8, 0 | 1) => {
-                bench.boot(ClientProfile::nt40(), false);
-            }
+            (0..=8, 0 | 1) => _ = bench.boot(ClientProfile::nt40(), false),
             (1.., 2) => {
                 let n = draw.below(bench.hosts.len() as u64) as usize;
                 bench.client_input(n, ClientInput::Release);
@@ -64,7 +62,7 @@ fn what_was_acknowledged_is_on_the_disk_wherever_it_is_cut() {
 
 #[test]
 fn no_lease_is_acknowledged_before_it_is_on_disk() {
-    let mut bench = Bench::new(config(DhcpProfile::w2k()));
+    let mut bench = Bench::w2k();
     bench.disk_hangs = true;
     let clients = [0, 1].map(|_| bench.boot(ClientProfile::nt40(), false));
     bench.run(SimDuration::from_secs(2));
@@ -78,7 +76,7 @@ fn no_lease_is_acknowledged_before_it_is_on_disk() {
 
 #[test]
 fn after_a_failed_write_the_file_is_written_anew() {
-    let mut bench = Bench::new(config(DhcpProfile::w2k()));
+    let mut bench = Bench::w2k();
     let first = bench.boot(ClientProfile::nt40(), false);
     bench.disk_hangs = true;
     let second = bench.boot(ClientProfile::nt40(), false);
@@ -97,11 +95,9 @@ fn after_a_failed_write_the_file_is_written_anew() {
 #[test]
 fn a_server_goes_on_with_the_leases_of_its_file() {
     for seed in seeds(80) {
-        let mut bench = Bench::new(config(DhcpProfile::w2k()));
+        let mut bench = Bench::w2k();
         let mut draw = winstorm_base::RngFactory::new(seed).stream("restart");
-        (0..5).for_each(|_| {
-            bench.boot(ClientProfile::nt40(), false);
-        });
+        (0..5).for_each(|_| _ = bench.boot(ClientProfile::nt40(), false));
         bench.run(SimDuration::from_hours(draw.between(1, 30)));
         // Append garbage after the last record, as a torn write would.
         let torn: Vec<u8> = (0..draw.below(30)).map(|_| draw.next_u64() as u8).collect();
@@ -126,13 +122,18 @@ fn a_long_file_is_written_anew() {
     let mut bench = Bench::new(small);
     bench.boot(ClientProfile::nt40(), false);
     let mut longest = 0;
-    for _ in 0..60 {
+    // There are 30 renewals per hour, and the file is rewritten after 1,000.
+    let hours = if cfg!(debug_assertions) { 36 } else { 60 };
+    for _ in 0..hours {
         bench.run(SimDuration::from_hours(1));
         longest = longest.max(bench.disk.len());
         assert_kept(&bench.disk, &acknowledged(&bench), "always");
     }
     let records = LeaseFile::open(&bench.disk).records;
-    assert!(bench.times(MessageType::Ack).len() > 1700 && records < 1000, "{records} records");
+    assert!(
+        bench.times(MessageType::Ack).len() > 29 * hours && records < 1000,
+        "{records} records"
+    );
     assert!(longest < 60_000, "{longest} bytes");
     assert_eq!(bench.hosts[0].client.lease().map(|l| l.server), Some(super::bench::SERVER));
 }

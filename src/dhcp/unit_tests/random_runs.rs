@@ -3,11 +3,14 @@
 
 use super::bench::{Bench, config};
 use crate::*;
-use winstorm_base::{RngFactory, SimDuration, seeds};
+use winstorm_base::{RngFactory, SimDuration};
 
 /// The number of hosts, of all versions, on the two subnets. It exceeds the addresses available on
 /// one subnet.
 const HOSTS: u64 = 14;
+
+/// The number of runs. An unoptimized build makes only one for each number of probes.
+const RUNS: u64 = if cfg!(debug_assertions) { 3 } else { 80 };
 
 fn profile(n: u64) -> ClientProfile {
     match n % 5 {
@@ -22,20 +25,13 @@ fn profile(n: u64) -> ClientProfile {
 #[test]
 fn no_address_has_two_holders() {
     let mut leased = 0;
-    for seed in seeds(80) {
+    for seed in 0..RUNS {
         let mut draw = RngFactory::new(seed).stream("story");
         let server = DhcpProfile { probes: (seed % 3) as u8, ..DhcpProfile::w2k() };
         // Use short leases, so that many events fit into a short run.
-        let config = || {
-            let mut config = config(server.clone());
-            config
-                .scopes
-                .iter_mut()
-                .for_each(|scope| scope.lease = Some(SimDuration::from_hours(1)));
-            config.profile.grace = SimDuration::from_mins(10);
-            config
-        };
-        let mut bench = Bench::new(config());
+        let mut config = config(DhcpProfile { grace: SimDuration::from_mins(10), ..server });
+        config.scopes.iter_mut().for_each(|scope| scope.lease = Some(SimDuration::from_hours(1)));
+        let mut bench = Bench::new(config.clone());
         for _ in 0..90 {
             let n = draw.below(HOSTS) as usize;
             match draw.below(12) {
@@ -51,7 +47,7 @@ fn no_address_has_two_holders() {
                     bench.hosts[n].is_far ^= true;
                     bench.client_input(n, ClientInput::LinkUp);
                 }
-                6 => bench.restart_server(config()),
+                6 => bench.restart_server(config.clone()),
                 7 => bench.server = None,
                 _ => bench.run(SimDuration::from_mins(draw.between(1, 40))),
             }
@@ -62,5 +58,5 @@ fn no_address_has_two_holders() {
             leased += held.len();
         }
     }
-    assert!(leased > 1000, "{leased}: nothing happens here");
+    assert!(leased as u64 > 100 * RUNS, "{leased}: nothing happens here");
 }

@@ -1,13 +1,13 @@
 //! Tests of the relay agent, and of how the server handles relayed messages.
 
-use super::bench::{Bench, RELAY, config, far, mac, near};
+use super::bench::{Bench, RELAY, encoded, far, hardware, near};
 use crate::*;
 use std::net::SocketAddrV4;
 use winstorm_base::{Machine, Outbox, SimDuration};
 
 #[test]
 fn a_client_behind_a_relay_gets_an_address_of_its_subnet() {
-    let mut bench = Bench::new(config(DhcpProfile::w2k()));
+    let mut bench = Bench::w2k();
     let n = bench.boot(ClientProfile::w2k(), true);
     bench.run(SimDuration::from_secs(2));
     assert_eq!(bench.address(n), None, "the first request is left to a server on the subnet");
@@ -23,17 +23,15 @@ fn a_client_behind_a_relay_gets_an_address_of_its_subnet() {
 /// Returns the messages that a relay agent with two servers sends for a request modified by
 /// `change`.
 fn relayed(change: impl FnOnce(&mut DhcpMessage)) -> Vec<(Destination, DhcpMessage)> {
-    let mut message =
-        DhcpMessage::request(MessageType::Discover, 7, HardwareAddress::ethernet(mac(1)));
+    let mut message = DhcpMessage::request(MessageType::Discover, 7, hardware(1));
     message.secs = 4;
     change(&mut message);
-    let mut bytes = Vec::new();
-    message.encode(308, &mut bytes);
+    let bytes = encoded(&message);
     let config = RelayConfig::new(vec![near(1), near(3)]);
     let mut relay = RelayAgent::new(config, vec![near(2), RELAY]);
     let mut out = Outbox::default();
-    let now = Bench::new(super::bench::config(DhcpProfile::w2k())).now;
-    relay.handle(RelayInput { interface: RELAY, bytes: &bytes }, now, &mut out);
+
+    relay.handle(RelayInput { interface: RELAY, bytes: &bytes }, Bench::w2k().now, &mut out);
     let sent = out.items.iter().map(|RelayOutput::Send { to, bytes, .. }| {
         (*to, DhcpMessage::decode(out.bytes(*bytes)).expect("whole"))
     });
@@ -61,8 +59,8 @@ fn answers_reach_clients_as_they_can_take_them() {
         });
         sent.first().map(|(to, _)| *to)
     };
-    let hardware = HardwareAddress::ethernet(mac(1));
-    let adapter = Destination::Adapter { hardware, address: far(100) };
+
+    let adapter = Destination::Adapter { hardware: hardware(1), address: far(100) };
     assert_eq!(answer(|_| ()), Some(adapter));
     assert_eq!(answer(|message| message.broadcast = true), Some(Destination::Subnet));
     assert_eq!(answer(|message| message.kind = MessageType::Nak), Some(Destination::Subnet));

@@ -1,13 +1,9 @@
 //! Tests of how the server replies, and when it stays silent (RFC 2131 4.3).
 
-use super::bench::{Bench, SERVER, config, far, mac, near};
+use super::bench::{Bench, SERVER, config, encoded, far, hardware, near};
 use crate::*;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
-
-fn hardware(n: u8) -> HardwareAddress {
-    HardwareAddress::ethernet(mac(n))
-}
 
 /// Sends one message from client `n` and returns the server's immediate reply.
 fn ask(
@@ -18,8 +14,7 @@ fn ask(
 ) -> Option<DhcpMessage> {
     let mut message = DhcpMessage::request(kind, 77, hardware(n));
     change(&mut message);
-    let mut bytes = Vec::new();
-    message.encode(308, &mut bytes);
+    let bytes = encoded(&message);
     let sent = bench.messages.len();
     // Only a client that already has an address sends by unicast.
     let broadcast = message.client.is_unspecified() || kind == MessageType::Decline;
@@ -27,27 +22,26 @@ fn ask(
     bench.messages.get(sent).map(|(_, message)| message.clone())
 }
 
-fn wish(address: Ipv4Addr) -> impl FnOnce(&mut DhcpMessage) {
-    move |message| {
-        message.options.set_address(OptionCode::RequestedIpAddress, address);
-    }
+fn requesting(address: Ipv4Addr) -> impl Fn(&mut DhcpMessage) {
+    move |message| _ = message.options.set_address(OptionCode::RequestedIpAddress, address)
 }
 
-fn choose(address: Ipv4Addr, server: Ipv4Addr) -> impl FnOnce(&mut DhcpMessage) {
+fn accepting(address: Ipv4Addr, server: Ipv4Addr) -> impl Fn(&mut DhcpMessage) {
     move |message| {
-        wish(address)(message);
+        requesting(address)(message);
         message.options.set_address(OptionCode::ServerIdentifier, server);
     }
 }
 
-fn have(address: Ipv4Addr) -> impl FnOnce(&mut DhcpMessage) {
+fn holding(address: Ipv4Addr) -> impl Fn(&mut DhcpMessage) {
     move |message| message.client = address
 }
 
 /// Obtains a lease for client `n` and returns its address.
 fn lease(bench: &mut Bench, n: u8) -> Ipv4Addr {
     let offer = ask(bench, MessageType::Discover, n, |_| ()).expect("an offer");
-    let ack = ask(bench, MessageType::Request, n, choose(offer.yours, SERVER)).expect("an answer");
+    let ack =
+        ask(bench, MessageType::Request, n, accepting(offer.yours, SERVER)).expect("an answer");
     assert_eq!((ack.kind, ack.yours), (MessageType::Ack, offer.yours));
     ack.yours
 }
@@ -69,26 +63,25 @@ fn requests_are_granted_refused_or_ignored() {
             (config.profile.authoritative, config.profile.adopts) = (authoritative, adopts);
         });
         assert_eq!(lease(&mut bench, 1), near(100));
-        ask(&mut bench, MessageType::Request, n, |message| change(message)).map(|m| m.kind)
+        ask(&mut bench, MessageType::Request, n, change).map(|m| m.kind)
     };
-    let reboot = |address| move |message: &mut DhcpMessage| wish(address)(message);
-    let renew = |address| move |message: &mut DhcpMessage| have(address)(message);
+
     for authoritative in [true, false] {
         let refused = authoritative.then_some(Nak);
         for adopts in [true, false] {
             let adopted = adopts.then_some(Ack);
             let kind =
                 |n, change: &dyn Fn(&mut DhcpMessage)| kind(authoritative, adopts, n, change);
-            assert_eq!(kind(1, &reboot(near(100))), Some(Ack), "its own, after a reboot");
-            assert_eq!(kind(1, &renew(near(100))), Some(Ack), "its own, renewed");
-            assert_eq!(kind(2, &reboot(near(100))), Some(Nak), "somebody else's");
-            assert_eq!(kind(2, &renew(near(100))), Some(Nak), "somebody else's");
-            assert_eq!(kind(2, &reboot(near(105))), adopted, "free");
-            assert_eq!(kind(2, &renew(near(105))), adopted, "free");
-            assert_eq!(kind(2, &reboot(near(9))), refused, "not in the range");
-            assert_eq!(kind(2, &reboot(far(100))), refused, "of another subnet");
-            assert_eq!(kind(2, &|m| choose(near(105), SERVER)(m)), Some(Ack), "an offer forgotten");
-            assert_eq!(kind(2, &|m| choose(near(105), near(3))(m)), None, "another server's offer");
+            assert_eq!(kind(1, &requesting(near(100))), Some(Ack), "its own, after a reboot");
+            assert_eq!(kind(1, &holding(near(100))), Some(Ack), "its own, renewed");
+            assert_eq!(kind(2, &requesting(near(100))), Some(Nak), "somebody else's");
+            assert_eq!(kind(2, &holding(near(100))), Some(Nak), "somebody else's");
+            assert_eq!(kind(2, &requesting(near(105))), adopted, "free");
+            assert_eq!(kind(2, &holding(near(105))), adopted, "free");
+            assert_eq!(kind(2, &requesting(near(9))), refused, "not in the range");
+            assert_eq!(kind(2, &requesting(far(100))), refused, "of another subnet");
+            assert_eq!(kind(2, &accepting(near(105), SERVER)), Some(Ack), "an offer forgotten");
+            assert_eq!(kind(2, &accepting(near(105), near(3))), None, "another server's offer");
         }
     }
 }
@@ -131,7 +124,7 @@ fn an_exhausted_scope_is_silent_until_a_lease_is_over() {
     assert_eq!([lease(&mut bench, 1), lease(&mut bench, 2)], [near(100), near(101)]);
     assert_eq!(ask(&mut bench, MessageType::Discover, 3, |_| ()), None);
     assert!(matches!(bench.events.last(), Some(ServerEvent::Exhausted { .. })));
-    ask(&mut bench, MessageType::Release, 1, have(near(100)));
+    ask(&mut bench, MessageType::Release, 1, holding(near(100)));
     assert_eq!(lease(&mut bench, 3), near(100));
     // The lease lasts eight hours, followed by one hour of grace in which the address stays
     // reserved.
@@ -147,14 +140,14 @@ fn an_exhausted_scope_is_silent_until_a_lease_is_over() {
 
 #[test]
 fn an_offer_keeps_its_address_for_a_while() {
-    let mut bench = bench_with(|_| ());
+    let mut bench = Bench::w2k();
     let offered = |bench: &mut Bench, n| {
         ask(bench, MessageType::Discover, n, |_| ()).map(|offer| offer.yours)
     };
     assert_eq!(offered(&mut bench, 1), Some(near(100)));
     assert_eq!(offered(&mut bench, 2), Some(near(101)));
     assert_eq!(offered(&mut bench, 1), Some(near(100)), "the same again");
-    ask(&mut bench, MessageType::Request, 1, choose(near(50), near(3)));
+    ask(&mut bench, MessageType::Request, 1, accepting(near(50), near(3)));
     assert_eq!(offered(&mut bench, 3), Some(near(100)), "turned down");
     bench.run(SimDuration::from_mins(3));
     assert_eq!(offered(&mut bench, 4), Some(near(100)), "forgotten");
@@ -175,7 +168,7 @@ fn an_address_that_answers_pings_is_not_offered() {
     assert_eq!((offer.yours, offer.xid), (near(101), 77));
     let in_use = ServerEvent::InUse { address: near(100), declined: false };
     assert!(bench.events.contains(&in_use));
-    ask(&mut bench, MessageType::Request, 1, choose(near(101), SERVER));
+    ask(&mut bench, MessageType::Request, 1, accepting(near(101), SERVER));
     assert!(ask(&mut bench, MessageType::Discover, 1, |_| ()).is_some(), "leased before: no ping");
     // After an hour the bad address becomes available again.
     bench.squatters.clear();
@@ -190,7 +183,7 @@ fn an_offer_that_was_not_taken_stays_kept_in_old_versions() {
     for (profile, next) in [(DhcpProfile::nt351(), near(101)), (DhcpProfile::nt40(), near(100))] {
         let mut bench = Bench::new(config(profile));
         ask(&mut bench, MessageType::Discover, 1, |_| ());
-        ask(&mut bench, MessageType::Request, 1, choose(near(50), near(3)));
+        ask(&mut bench, MessageType::Request, 1, accepting(near(50), near(3)));
         let offer = ask(&mut bench, MessageType::Discover, 2, |_| ()).expect("an offer");
         assert_eq!(offer.yours, next);
     }
@@ -203,9 +196,9 @@ fn a_scope_that_is_off_is_silent_but_for_two_service_packs() {
         config.scopes[0].is_active = false;
         let mut bench = Bench::new(config);
         assert_eq!(ask(&mut bench, MessageType::Discover, 1, |_| ()), None);
-        let chosen = ask(&mut bench, MessageType::Request, 1, choose(near(100), near(3)));
+        let chosen = ask(&mut bench, MessageType::Request, 1, accepting(near(100), near(3)));
         assert_eq!(chosen, None, "another server was chosen");
-        let answer = ask(&mut bench, MessageType::Request, 1, wish(near(100)));
+        let answer = ask(&mut bench, MessageType::Request, 1, requesting(near(100)));
         assert_eq!(answer.map(|no| no.kind), refuses.then_some(MessageType::Nak), "{service_pack}");
     }
 }
@@ -215,40 +208,40 @@ fn only_its_holder_can_decline_or_release_an_address() {
     for (profile, old_way_works) in [(DhcpProfile::nt40(), false), (DhcpProfile::w2k(), true)] {
         let mut bench = Bench::new(config(profile));
         assert_eq!(lease(&mut bench, 1), near(100));
-        ask(&mut bench, MessageType::Release, 2, have(near(100)));
-        ask(&mut bench, MessageType::Decline, 2, wish(near(100)));
+        ask(&mut bench, MessageType::Release, 2, holding(near(100)));
+        ask(&mut bench, MessageType::Decline, 2, requesting(near(100)));
         assert_eq!(lease(&mut bench, 2), near(101));
-        ask(&mut bench, MessageType::Decline, 1, have(near(100)));
+        ask(&mut bench, MessageType::Decline, 1, holding(near(100)));
         assert_eq!(lease(&mut bench, 1) == near(102), old_way_works);
-        ask(&mut bench, MessageType::Decline, 2, wish(near(101)));
+        ask(&mut bench, MessageType::Decline, 2, requesting(near(101)));
         assert_ne!(lease(&mut bench, 2), near(101));
     }
 }
 
 #[test]
 fn a_reservation_waits_until_the_address_is_left() {
-    let mut bench = bench_with(|_| ());
+    let mut bench = Bench::w2k();
     assert_eq!([lease(&mut bench, 1), lease(&mut bench, 2)], [near(100), near(101)]);
     let mut changed = config(DhcpProfile::w2k());
     changed.scopes[0].reservations.push(Reservation::new(near(100), hardware(2)));
     bench.server.as_mut().expect("it runs").configure(changed).expect("no mistakes");
     let mut renew = |n, address| {
-        ask(&mut bench, MessageType::Request, n, have(address)).map(|answer| answer.kind)
+        ask(&mut bench, MessageType::Request, n, holding(address)).map(|answer| answer.kind)
     };
     assert_eq!(renew(2, near(101)), Some(MessageType::Ack), "the other one still has it");
     assert_eq!(renew(1, near(100)), Some(MessageType::Nak));
     assert_eq!(renew(2, near(101)), Some(MessageType::Nak), "now it is free");
     assert_eq!([lease(&mut bench, 2), lease(&mut bench, 1)], [near(100), near(101)]);
     // Another host uses the reserved address, so its client gets a different one for now.
-    ask(&mut bench, MessageType::Decline, 2, wish(near(100)));
+    ask(&mut bench, MessageType::Decline, 2, requesting(near(100)));
     assert_eq!(lease(&mut bench, 2), near(102));
 }
 
 #[test]
 fn an_administrator_clears_a_bad_address() {
-    let mut bench = bench_with(|_| ());
+    let mut bench = Bench::w2k();
     assert_eq!(lease(&mut bench, 1), near(100));
-    ask(&mut bench, MessageType::Decline, 1, wish(near(100)));
+    ask(&mut bench, MessageType::Decline, 1, requesting(near(100)));
     assert_eq!(lease(&mut bench, 2), near(101));
     bench.server_input(ServerInput::DeleteLease { address: near(100) });
     assert_eq!(lease(&mut bench, 3), near(100));
@@ -265,7 +258,7 @@ fn a_superscope_has_the_addresses_of_all_its_scopes() {
         assert_eq!(lease(&mut bench, 1), near(100));
         let offer = ask(&mut bench, MessageType::Discover, 2, |_| ()).expect("an offer");
         assert_eq!(offer.yours, far(100));
-        ask(&mut bench, MessageType::Request, 2, choose(far(100), SERVER)).map(|m| m.kind)
+        ask(&mut bench, MessageType::Request, 2, accepting(far(100), SERVER)).map(|m| m.kind)
     };
     assert_eq!(wire(false), Some(MessageType::Ack));
     assert_eq!(wire(true), Some(MessageType::Nak), "Q163055");
@@ -273,21 +266,19 @@ fn a_superscope_has_the_addresses_of_all_its_scopes() {
 
 #[test]
 fn hosts_with_addresses_of_their_own_get_options() {
-    let mut bench = bench_with(|_| ());
-    let ack = ask(&mut bench, MessageType::Inform, 1, have(near(9))).expect("an answer");
-    assert_eq!(
-        (ack.kind, ack.yours, ack.client),
-        (MessageType::Ack, Ipv4Addr::UNSPECIFIED, near(9))
-    );
+    let mut bench = Bench::w2k();
+    let ack = ask(&mut bench, MessageType::Inform, 1, holding(near(9))).expect("an answer");
+    assert_eq!((ack.kind, ack.client), (MessageType::Ack, near(9)));
+    assert!(ack.yours.is_unspecified());
     assert_eq!(ack.options.number(OptionCode::AddressLeaseTime), None);
     assert_eq!(ack.options.byte(OptionCode::NetBiosNodeType), Some(8));
     let mut old = Bench::new(config(DhcpProfile::nt40()));
-    assert_eq!(ask(&mut old, MessageType::Inform, 1, have(near(9))), None);
+    assert_eq!(ask(&mut old, MessageType::Inform, 1, holding(near(9))), None);
 }
 
 #[test]
 fn a_changed_configuration_keeps_the_leases() {
-    let mut bench = bench_with(|_| ());
+    let mut bench = Bench::w2k();
     assert_eq!(lease(&mut bench, 1), near(100));
     let mut changed = config(DhcpProfile::w2k());
     changed.scopes[0].exclusions.push(AddressRange::new(near(100), near(101)));
@@ -297,8 +288,8 @@ fn a_changed_configuration_keeps_the_leases() {
     assert_eq!(server.configure(wrong).expect_err("a mistake").len(), 1);
     server.configure(changed).expect("no mistakes");
     assert_eq!(lease(&mut bench, 2), near(102));
-    let renewed = ask(&mut bench, MessageType::Request, 1, have(near(100))).expect("an answer");
+    let renewed = ask(&mut bench, MessageType::Request, 1, holding(near(100))).expect("an answer");
     assert_eq!(renewed.kind, MessageType::Ack);
-    ask(&mut bench, MessageType::Release, 1, have(near(100)));
+    ask(&mut bench, MessageType::Release, 1, holding(near(100)));
     assert_eq!(lease(&mut bench, 3), near(103), "what is excluded is not given out again");
 }

@@ -58,11 +58,8 @@ fn values_of_the_registry_count_from_a_file_and_after_an_edit() {
         let empty = format!("host.{host}.registry = \"REGEDIT4\\n\"");
         assert_eq!(finds(""), !found, "without {value}");
         assert_eq!(finds(&format!("host.{host}.registry = {file:?}")), found, "{value}");
-        assert_eq!(
-            finds(&format!("step = [{{ at = '3min', set_registry = {edit} }}]\n{reboot}\n{empty}")),
-            found,
-            "{value}"
-        );
+        let step = format!("step = [{{ at = '3min', set_registry = {edit} }}]");
+        assert_eq!(finds(&format!("{step}\n{reboot}\n{empty}")), found, "{value}");
     }
 }
 
@@ -107,11 +104,7 @@ expect = [
 ]
 "#;
     let result = run(text);
-    assert!(
-        result.expectations.iter().all(|one| holds(&result, &one.name)),
-        "{:?}",
-        result.expectations
-    );
+    result.expectations.iter().for_each(|one| assert!(holds(&result, &one.name), "{one:?}"));
 }
 
 #[test]
@@ -129,10 +122,12 @@ fn errors_are_reported() {
         ("profile = 'w11', wins = true", "Windows 11 has no WINS server"),
     ] {
         write("case.toml", &format!("{SITE}host.desk = {{ on = 'office', {keys} }}"));
-        let said = load_file(&lab::plugins(), &folder.path().join("case.toml"), &[])
-            .err()
-            .map(|all| all.to_string());
-        assert!(said.as_ref().is_some_and(|said| said.contains(description)), "{keys}: {said:?}");
+        let loaded = load_file(&lab::plugins(), &folder.path().join("case.toml"), &[]);
+        let errors = loaded.err().map(|all| all.to_string());
+        assert!(
+            errors.as_ref().is_some_and(|errors| errors.contains(description)),
+            "{keys}: {errors:?}"
+        );
     }
 }
 
@@ -172,11 +167,8 @@ step = [{ at = '1min', shut_down = 'x' }, { at = '5min', lookup = { host = 'desk
             .replace("ASKED", name);
         assert!(plan(&text).notes.is_empty(), "{keys}");
         let result = run(&text);
-        assert_eq!(
-            ["lookup.failed", "lookup.wrong"].map(|what| figure(&result, what)),
-            failed_and_wrong,
-            "{keys}"
-        );
+        let found = ["lookup.failed", "lookup.wrong"].map(|metric| figure(&result, metric));
+        assert_eq!(found, failed_and_wrong, "{keys}");
     }
 }
 
@@ -216,9 +208,7 @@ fn more_domains_than_wins_can_list_are_noted() {
         )
     };
     for (count, notes) in [(82, 0), (83, 1)] {
-        assert_eq!(
-            plan(&format!("{SITE}{}", String::from_iter((0..count).map(domain)))).notes.len(),
-            notes
-        );
+        let domains = String::from_iter((0..count).map(domain));
+        assert_eq!(plan(&format!("{SITE}{domains}")).notes.len(), notes);
     }
 }

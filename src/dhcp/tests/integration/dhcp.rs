@@ -13,6 +13,9 @@ use winstorm_scenario::metrics::RunResult;
 /// one-hour leases.
 const SITES: &str = include_str!("data/dhcp_sites.toml");
 
+/// The range of the northern scope in [`SITES`].
+const RANGE: &str = "range = \"10.1.0.50..10.1.0.149\"";
+
 /// Returns `true` if a timeline entry for the host `who` contains `what`.
 fn timeline_has(result: &RunResult, who: &str, what: &str) -> bool {
     result.notable.iter().any(|moment| moment.who == who && moment.what.contains(what))
@@ -29,19 +32,18 @@ fn known_as(name: &str, address: &str, after: &str) -> String {
 
 #[test]
 fn address_servers_and_node_type_come_by_dhcp_and_a_new_address_is_registered() {
-    let client = "[host.laptop]\non = \"north\"\nprofile = \"w2k\"\nboot = \"1min\"\ndhcp = true\n";
-    let roams = "[[step]]\nat = \"10min\"\nroam = { host = \"laptop\", to = \"south\" }\n";
+    let (client, roams) = (LAPTOP, roam_step("10min", "south"));
     let (first, second) = ("10.1.0.50", "10.2.0.50");
     let expects = known_as("LAPTOP", first, "1min") + &known_as("LAPTOP", second, "10min");
-    let said = |result: &RunResult| {
+    let outcome = |result: &RunResult| {
         [first, second].map(|address| holds(result, &format!("LAPTOP is {address}")))
     };
-    assert_eq!(said(&run(&format!("{SITES}{client}{roams}{expects}"))), [true, true]);
-    assert_eq!(said(&run(&format!("{SITES}{client}{expects}"))), [true, false], "it stays");
+    assert_eq!(outcome(&run(&format!("{SITES}{client}{roams}{expects}"))), [true, true]);
+    assert_eq!(outcome(&run(&format!("{SITES}{client}{expects}"))), [true, false], "it stays");
     // Without option 44, or as a B node, a client does not register with a server.
     for (option, other) in [("wins = [\"wins\"]\n", ""), ("\"H\"", "\"B\"")] {
         let text = format!("{SITES}{client}{roams}{expects}").replacen(option, other, 1);
-        assert_eq!(said(&run(&text)), [false, false], "{option}");
+        assert_eq!(outcome(&run(&text)), [false, false], "{option}");
     }
 }
 
@@ -49,7 +51,7 @@ fn address_servers_and_node_type_come_by_dhcp_and_a_new_address_is_registered() 
 fn a_reboot_asks_for_the_old_address() {
     // When both clients reboot, in reverse order, the first server is gone and the new one has no
     // leases.
-    let story = r#"
+    let steps = r#"
 [host.dhcp-new]
 on = "north"
 address = "10.1.0.4"
@@ -80,16 +82,16 @@ at = "42min"
 boot = "one"
 "#;
     let expects = known_as("TWO", "10.1.0.51", "40min") + &known_as("ONE", "10.1.0.50", "42min");
-    let said = |story: &str| {
-        let result = run(&format!("{SITES}{story}{expects}"));
+    let outcome = |steps: &str| {
+        let result = run(&format!("{SITES}{steps}{expects}"));
         ["TWO is 10.1.0.51", "ONE is 10.1.0.50"].map(|goal| holds(&result, goal))
     };
-    let story = story.replace("\"*o*\"", "[\"one\", \"two\"]");
-    assert_eq!(said(&story), [true, true]);
+    let steps = steps.replace("\"*o*\"", "[\"one\", \"two\"]");
+    assert_eq!(outcome(&steps), [true, true]);
     // A client whose disk was wiped has no previous address to request.
     let wiped = "[[fault]]\nat = \"15min\"\nlasts = \"1min\"\nwipe = [\"one\", \"two\"]\n";
-    let wiped = story.replace("at = \"20min\"", "at = \"10min\"") + wiped;
-    assert_eq!(said(&wiped), [false, false]);
+    let wiped = steps.replace("at = \"20min\"", "at = \"10min\"") + wiped;
+    assert_eq!(outcome(&wiped), [false, false]);
 }
 
 #[test]
@@ -130,10 +132,8 @@ fn without_a_server_some_versions_give_themselves_an_address() {
         assert!(timeline_has(&dead, "desk", "finds no DHCP server"), "{profile}");
         assert_eq!(timeline_has(&dead, "desk", "gives itself 169.254."), private, "{profile}");
         assert_eq!(figure(&dead, "dhcp.hosts_without_address"), 1.0, "{profile}");
-        assert!(
-            !timeline_has(&served, "desk", "finds no")
-                && !timeline_has(&served, "desk", "gives itself")
-        );
+        assert!(!timeline_has(&served, "desk", "finds no"));
+        assert!(!timeline_has(&served, "desk", "gives itself"));
         assert_eq!(figure(&served, "dhcp.hosts_without_address"), 0.0, "{profile}");
     }
 }
@@ -199,8 +199,7 @@ fn expect(from: &str, to: &str, message: &str, marked: &str) {
 
 #[test]
 fn errors_in_scopes_are_shown_at_their_location() {
-    let range = "range = \"10.1.0.50..10.1.0.149\"";
-    let with = |more: &str| format!("{range}, {more}");
+    let with = |more: &str| format!("{RANGE}, {more}");
     for (to, message, marked) in [
         (
             "range = \"10.2.0.50..10.2.0.99\"".to_string(),
@@ -211,6 +210,11 @@ fn errors_in_scopes_are_shown_at_their_location() {
             "range = \"10.1.0.99..10.1.0.50\"".to_string(),
             "the range 10.1.0.99 to 10.1.0.50 is empty",
             "\"10.1.0.99",
+        ),
+        (
+            "range = \"10.1.0.50..255.255.255.255\"".to_string(),
+            "is not in the subnet",
+            "\"10.1.0.50",
         ),
         ("range = \"10.1.0.50\u{2013}99\"".to_string(), "is no range of addresses", "\"10.1.0.50"),
         (
@@ -234,24 +238,20 @@ fn errors_in_scopes_are_shown_at_their_location() {
             "{ desk",
         ),
         (
-            format!("{range} }}, {{ subnet = \"north\", range = \"10.1.0.100..10.1.0.199\""),
+            format!("{RANGE} }}, {{ subnet = \"north\", range = \"10.1.0.100..10.1.0.199\""),
             "overlap",
             "\"north\"",
         ),
     ] {
-        expect(range, &to, message, marked);
+        expect(RANGE, &to, message, marked);
     }
 }
 
 #[test]
 fn what_concerns_a_host_without_the_service_is_refused() {
-    expect(
-        "dhcp_relay = [\"dhcp\"]",
-        "dhcp_relay = [\"wins\"]",
-        "`wins` is no DHCP server",
-        "[\"wins\"]",
-    );
-    expect("dhcp_relay = [\"dhcp\"]", "dhcp_relay = []", "a relay agent needs a server", "[]");
+    let relay = "dhcp_relay = [\"dhcp\"]";
+    expect(relay, "dhcp_relay = [\"wins\"]", "`wins` is no DHCP server", "[\"wins\"]");
+    expect(relay, "dhcp_relay = []", "a relay agent needs a server", "[]");
     let client = "dhcp = true\n";
     let both = "dhcp = true\naddress = \"10.1.0.7\"\n";
     expect(client, both, "an address beside `dhcp`", "\"10.1.0.7\"");
@@ -276,22 +276,14 @@ fn ineffective_or_harmful_settings_cause_warnings() {
         second.replace("dhcp = true", "").replace("range = \"10.1.0.100..10.1.0.199\"", split)
     );
     assert_eq!(diagnostics(&apart), "", "each has its own");
-    expect(
-        "{ subnet = \"north\", range = \"10.1.0.50..10.1.0.149\" },",
-        "",
-        "no DHCP server has addresses for subnet `north`",
-        "",
-    );
+    let scope = "{ subnet = \"north\", range = \"10.1.0.50..10.1.0.149\" },";
+    expect(scope, "", "no DHCP server has addresses for subnet `north`", "");
     let far = "dhcp = true\n[host.far]\non = \"south\"\ndhcp = true\n";
     let deaf = format!("{SITES}[host.desk]\non = \"north\"\n{far}")
         .replace(", dhcp_relay = [\"dhcp\"]", "");
     assert!(diagnostics(&deaf).contains("no DHCP server hears the clients of subnet `south`"));
-    expect(
-        "range = \"10.1.0.50..10.1.0.149\"",
-        "range = \"10.1.0.50..10.1.0.149\", reserve = { wins = \"10.1.0.60\" }",
-        "the host for which 10.1.0.60 is reserved never asks",
-        "",
-    );
+    let reserving = format!("{RANGE}, reserve = {{ wins = \"10.1.0.60\" }}");
+    expect(RANGE, &reserving, "the host for which 10.1.0.60 is reserved never asks", "");
 }
 
 #[test]
@@ -349,10 +341,8 @@ fn requests_that_wait_for_the_processor_outlive_the_wins_service_beside_them() {
     let stops = format!("{text}[[step]]\nat = \"2min\"\nstop_wins = \"dhcp\"\n");
     let waited = figure(&run(&text), "dhcp.address_time");
     assert!(waited > 20.0, "{waited} s");
-    assert_eq!(
-        (served(&stops), figure(&run(&stops), "dhcp.address_time")),
-        (served(&text), waited)
-    );
+    assert_eq!(served(&stops), served(&text));
+    assert_eq!(figure(&run(&stops), "dhcp.address_time"), waited);
 }
 
 #[test]
@@ -386,14 +376,14 @@ fn step(at: &str, what: &str) -> String {
     format!("[[step]]\nat = \"{at}\"\n{what}\n")
 }
 
-fn carried(at: &str, to: &str) -> String {
+fn roam_step(at: &str, to: &str) -> String {
     step(at, &format!("roam = {{ host = \"laptop\", to = \"{to}\" }}"))
 }
 
 #[test]
 fn a_host_that_is_carried_away_asleep_gets_an_address_and_its_names_when_it_wakes() {
     let sleeps = "[[fault]]\nat = \"5min\"\nlasts = \"10min\"\npause = \"laptop\"\n";
-    let more = carried("10min", "south") + &known_as("LAPTOP", "10.2.0.50", "15min");
+    let more = roam_step("10min", "south") + &known_as("LAPTOP", "10.2.0.50", "15min");
     let result = run(&format!("{SITES}{LAPTOP}{sleeps}{more}"));
     assert!(holds(&result, "LAPTOP is 10.2.0.50"));
     assert_eq!(figure(&result, "client.names_in_conflict"), 0.0);
@@ -403,9 +393,9 @@ fn a_host_that_is_carried_away_asleep_gets_an_address_and_its_names_when_it_wake
 fn a_host_that_does_not_notice_a_move_counts_as_without_until_it_is_back() {
     let text = SITES.replace("\"1h\"", "\"3d\"")
         + &LAPTOP.replace("w2k", "nt40")
-        + &carried("10min", "south");
+        + &roam_step("10min", "south");
     let without = |text: &str| figure(&run(text), "dhcp.hosts_without_address");
-    assert_eq!([without(&text), without(&(text.clone() + &carried("1h", "north")))], [1.0, 0.0]);
+    assert_eq!([without(&text), without(&(text.clone() + &roam_step("1h", "north")))], [1.0, 0.0]);
 }
 
 // cluster rule: Q174956/w2k-dhcp
@@ -463,12 +453,12 @@ fn without_a_split_scope_all_leases_run_out() {
 
 #[test]
 fn unused_or_duplicate_service_is_reported() {
-    let told = |text: &str| match load(&lab::plugins(), "told", text, &[], &|_| Err(String::new()))
-    {
-        Ok(plan) => plan.notes.iter().map(|note| &*note.rendered).collect(),
-        Err(errors) => errors.to_string(),
-    };
-    let range = "range = \"10.1.0.50..10.1.0.149\"";
+    let messages =
+        |text: &str| match load(&lab::plugins(), "told", text, &[], &|_| Err(String::new())) {
+            Ok(plan) => plan.notes.iter().map(|note| &*note.rendered).collect(),
+            Err(errors) => errors.to_string(),
+        };
+
     let pair = "[host.\"d{1..2}\"]\non = \"north\"\ndhcp_server.scopes = [{ subnet = \"north\", \
                 range = \"10.1.0.200..10.1.0.210\" }]\n[host.wins]";
     for (text, old, new, description) in [
@@ -476,15 +466,13 @@ fn unused_or_duplicate_service_is_reported() {
         (CLUSTERED, "dhcp = { type", "# ", "`node-1` is in no cluster with a DHCP resource"),
         (SITES, "lease = \"1h\"", "clustered = true", "`dhcp` is in no cluster"),
         (SITES, "[\"dhcp\"]", "[\"10.1.0.9\"]", "nobody has the address 10.1.0.9"),
-        (SITES, range, &format!("{range}, exclude = [\"10.1.0.50..10.1.0.149\"]"), "is excluded"),
-        (SITES, range, &format!("{range}, wins = []"), "an empty option"),
+        (SITES, RANGE, &format!("{RANGE}, exclude = [\"10.1.0.50..10.1.0.149\"]"), "is excluded"),
+        (SITES, RANGE, &format!("{RANGE}, wins = []"), "an empty option"),
         (SITES, "[host.wins]", pair, "`d1` and `d2` both give out 10.1.0.200"),
     ] {
-        let said = told(&text.replace(old, new));
-        assert!(
-            said.contains(description) && !told(text).contains(description),
-            "{description}: {said}"
-        );
+        let outcome = messages(&text.replace(old, new));
+        assert!(outcome.contains(description), "{description}: {outcome}");
+        assert!(!messages(text).contains(description), "{description}");
     }
 }
 
