@@ -54,12 +54,11 @@ pub fn without_each_entry(
     threads: usize,
     mut take: impl FnMut(usize, Result<AblationResult, String>),
 ) {
-    let jobs: Vec<(usize, Option<EntryRef>)> = (scenarios.iter().enumerate())
-        .flat_map(|(index, (_, plan))| {
-            let entries = plan.entries().into_iter().map(Some);
-            std::iter::once(None).chain(entries).map(move |entry| (index, entry))
-        })
-        .collect();
+    let mut jobs = Vec::new();
+    for (index, (_, plan)) in scenarios.iter().enumerate() {
+        jobs.push((index, None));
+        jobs.extend(plan.entries().into_iter().map(|entry| (index, Some(entry))));
+    }
     let work = |job: u64| {
         let (index, without) = jobs[job as usize];
         let (name, plan) = &scenarios[index];
@@ -67,22 +66,13 @@ pub fn without_each_entry(
         // Drop the results that the protocols' built-in invariants append.
         Some(result.map(|run| run.expectations.into_iter().take(plan.expects.len()).collect()))
     };
-    let mut outcomes: Vec<Vec<ExpectationResult>> = Vec::new();
-    let mut error = None;
+    let mut outcomes = Vec::new();
     in_order(threads, jobs.len() as u64, work, |job, outcome| {
-        match outcome.and_then(|outcome| outcome.map_err(|e| e.to_string())) {
-            Ok(outcome) => outcomes.push(outcome),
-            Err(why) => error = error.take().or(Some(why)),
-        }
+        outcomes.push(outcome.and_then(|outcome| outcome.map_err(|error| error.to_string())));
         let (index, _) = jobs[job as usize];
         if jobs.get(job as usize + 1).is_none_or(|(next, _)| *next != index) {
-            let outcomes = std::mem::take(&mut outcomes);
-            take(
-                index,
-                error
-                    .take()
-                    .map_or_else(|| Ok(compare_outcomes(&scenarios[index].1, outcomes)), Err),
-            );
+            let all: Result<_, _> = std::mem::take(&mut outcomes).into_iter().collect();
+            take(index, all.map(|all| compare_outcomes(&scenarios[index].1, all)));
         }
     });
 }
@@ -109,17 +99,16 @@ fn compare_outcomes(plan: &Plan, mut outcomes: Vec<Vec<ExpectationResult>>) -> A
 
 /// Returns the earliest time at which `entry` takes effect.
 fn time_of(plan: &Plan, entry: EntryRef) -> SimTime {
-    let of_fault = |index: usize| match plan.faults[index].schedule {
-        FaultSchedule::At(at) | FaultSchedule::Between(at, _) => at,
-        FaultSchedule::Every { first, .. } => first,
-    };
     match entry {
         EntryRef::Workload(_) => SimTime::ZERO,
-        EntryRef::Fault(fault) => of_fault(fault.index()),
+        EntryRef::Fault(fault) => match plan.faults[fault.index()].schedule {
+            FaultSchedule::At(at) | FaultSchedule::Between(at, _) => at,
+            FaultSchedule::Every { first, .. } => first,
+        },
         EntryRef::Step(step) => plan.steps[step.index()].at,
         EntryRef::Bundle(_) => {
-            let parts = parts(plan, entry);
-            parts.map(|part| time_of(plan, part)).min().unwrap_or_default()
+            let times = parts(plan, entry).map(|part| time_of(plan, part));
+            times.min().expect("the loader rejects an empty bundle")
         }
     }
 }
@@ -149,19 +138,16 @@ fn time_of_moment(plan: &Plan, moment: Moment) -> SimTime {
 /// For a name record, the check must also end within one minute of the step. After that,
 /// replication partners or the record's host may have changed the record.
 fn is_echo(plan: &Plan, entry: EntryRef, expect: &ExpectPlan) -> bool {
-    parts(plan, entry).any(|part| match part {
-        EntryRef::Step(step) => is_echo_of(plan, step, expect),
-        _ => false,
-    })
+    parts(plan, entry)
+        .any(|part| matches!(part, EntryRef::Step(step) if is_echo_of(plan, step, expect)))
 }
 
 fn is_echo_of(plan: &Plan, step: StepRef, expect: &ExpectPlan) -> bool {
     let step = &plan.steps[step.index()];
-    let same = (expect.condition.echoes)(&step.action);
-    if !same {
+    if !(expect.condition.echoes)(&step.action) {
         return false;
     }
-    let asked_until = match expect.kind {
+    let checked_until = match expect.kind {
         ExpectKind::Goal { after, stays: None, .. } => time_of_moment(plan, after),
         ExpectKind::Goal { after, within, stays: Some(stays) } => {
             let after = time_of_moment(plan, after);
@@ -174,9 +160,9 @@ fn is_echo_of(plan: &Plan, step: StepRef, expect: &ExpectPlan) -> bool {
     };
     let between = |other: &EntryRef| {
         let at = time_of(plan, *other);
-        at > step.at && at < asked_until
+        at > step.at && at < checked_until
     };
     let registry = step.action.facts.of::<Edits>().next().is_some();
-    let at_once = registry || asked_until <= step.at + SimDuration::from_secs(60);
-    at_once && asked_until != SimTime::MAX && !plan.entries().iter().any(between)
+    let at_once = registry || checked_until <= step.at + SimDuration::from_secs(60);
+    at_once && checked_until != SimTime::MAX && !plan.entries().iter().any(between)
 }

@@ -82,7 +82,7 @@ impl Collectors {
         Collectors { state: CollectorState::inline(set), may_use_worker }
     }
 
-    /// Passes an event to the metric collectors. `place` is the current length of the timeline.
+    /// Passes an event to the metric collectors. `index` is the current length of the timeline.
     ///
     /// `trace` is called with each note that the collectors produce, unless they are running on the
     /// worker thread.
@@ -90,13 +90,13 @@ impl Collectors {
     pub(super) fn on_event(
         &mut self,
         host_event: &HostEvent<'_>,
-        place: usize,
+        index: usize,
         trace: impl FnMut(&str),
     ) {
         match &mut self.state {
-            CollectorState::Worker(worker) => worker.push(host_event, place),
+            CollectorState::Worker(worker) => worker.push(host_event, index),
             CollectorState::Inline { set, unqueried } => {
-                set.on_event(host_event, place, trace);
+                set.on_event(host_event, index, trace);
                 *unqueried += 1;
                 if self.may_use_worker && *unqueried > BATCH {
                     self.state = CollectorState::Worker(CollectorWorker::spawn(take(set)));
@@ -125,12 +125,12 @@ impl Collectors {
 
 impl CollectorSet {
     #[inline]
-    fn on_event(&mut self, host_event: &HostEvent<'_>, place: usize, mut trace: impl FnMut(&str)) {
+    fn on_event(&mut self, host_event: &HostEvent<'_>, index: usize, mut trace: impl FnMut(&str)) {
         for text in self.all.iter_mut().filter_map(|collector| collector.on_event(host_event)) {
             trace(&text);
             let (at, host) = (host_event.at, HostRef(host_event.host.0));
             match self.notes.len() < NOTABLE_MAX {
-                true => self.notes.push(CollectorNote { index: place, at, host, text }),
+                true => self.notes.push(CollectorNote { index, at, host, text }),
                 false => self.notes_left_out += 1,
             }
         }
@@ -138,27 +138,28 @@ impl CollectorSet {
 }
 
 impl CollectorWorker {
-    fn spawn(mut worker: CollectorSet) -> CollectorWorker {
-        let ((to, batches), (back, spare)) =
-            (sync_channel::<HostEventBatch>(BATCHES_MAX), channel());
+    fn spawn(mut set: CollectorSet) -> CollectorWorker {
+        let (to, batches) = sync_channel::<HostEventBatch>(BATCHES_MAX);
+        let (back, spare) = channel();
         #[expect(clippy::disallowed_methods, reason = "nothing flows back into the run")]
         let thread = std::thread::spawn(move || {
             for mut batch in batches {
-                for (host_event, place) in batch.events.iter().zip(batch.indices.drain(..)) {
-                    worker.on_event(&host_event, place as usize, |_| ());
+                for (host_event, index) in batch.events.iter().zip(batch.indices.drain(..)) {
+                    set.on_event(&host_event, index as usize, |_| ());
                 }
                 batch.events.clear();
+                // The receiver is gone if the run was dropped without joining the worker.
                 let _ = back.send(batch);
             }
-            worker
+            set
         });
         CollectorWorker { batch: HostEventBatch::default(), to, spare, thread }
     }
 
     #[inline]
-    fn push(&mut self, host_event: &HostEvent<'_>, place: usize) {
+    fn push(&mut self, host_event: &HostEvent<'_>, index: usize) {
         self.batch.events.push_copy(host_event);
-        self.batch.indices.push(place as u32);
+        self.batch.indices.push(index as u32);
         if self.batch.indices.len() == BATCH {
             let next = self.spare.try_recv().unwrap_or_default();
             // The send fails only if the worker has panicked, and joining it propagates the panic.
@@ -199,12 +200,13 @@ mod tests {
     }
 
     /// Returns how many of 100,000 events are processed on the worker thread.
-    fn events_on_worker(may_leave: bool, asked_every: u64) -> usize {
-        let mut collectors = Collectors::new(vec![Box::<RecordingCollector>::default()], may_leave);
+    fn events_on_worker(may_use_worker: bool, query_every: u64) -> usize {
+        let mut collectors =
+            Collectors::new(vec![Box::<RecordingCollector>::default()], may_use_worker);
         for n in 1..=100_000 {
             let host_event = HostEvent { at: SimTime(n), host: HostId(0), kind: HostEventKind::Up };
             collectors.on_event(&host_event, n as usize, |_| ());
-            if n % asked_every == 0 {
+            if n % query_every == 0 {
                 assert_eq!(recorded(collectors.sync()).len() as u64, n);
             }
         }

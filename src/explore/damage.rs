@@ -54,6 +54,7 @@ impl Damages {
 
     /// Records that a client gave up on a server affected by the occurrence `index`.
     pub(super) fn detected(&mut self, index: usize, at: SimTime) {
+        // Occurrences beyond `MEASURED_MAX` are not measured.
         if let Some(damage) = self.0.get_mut(index) {
             damage.detect.record_duration(at.since(damage.from));
         }
@@ -83,10 +84,10 @@ impl Damages {
         }
     }
 
-    /// Appends the client metrics of the occurrence `index` to `out`. `lookups` is whether the run
-    /// had any lookups.
+    /// Appends the client metrics of the occurrence `index`, which must be a measured one, to
+    /// `out`. `lookups` is whether the run had any lookups.
     pub(super) fn metrics(&self, index: usize, label: &str, lookups: bool, out: &mut Vec<Metric>) {
-        let Some(damage) = self.0.get(index) else { return };
+        let damage = &self.0[index];
         let of = [label];
         out.extend(faults::DETECT_TIME.summarize(&of, &damage.detect));
         out.extend(faults::UNRESOLVED_TIME.summarize(&of, &damage.unresolved));

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime};
 use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::{
-    ActionContext, ActionState, Annotation, Boot, DrawnFault, EntryRef, HostRef, Occurrence, Plan,
-    PlanActors, ProbeSource, StepRef, WorkloadRef,
+    ActionContext, ActionState, Boot, DrawnFault, EntryRef, HostRef, Occurrence, Plan, PlanActors,
+    ProbeSource, StepRef, WorkloadPlan, WorkloadRef,
 };
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{World, kind};
@@ -20,7 +20,6 @@ use winstorm_sim::{World, kind};
 /// Schedules and executes the boots, faults, steps, workloads and probes of a plan.
 pub(super) struct Driver {
     pub(super) plan: Arc<Plan>,
-    rng_factory: RngFactory,
     pub(super) action_state: ActionState,
     /// All fault occurrences, in order of start time.
     pub(super) occurrences: Vec<Occurrence>,
@@ -29,6 +28,7 @@ pub(super) struct Driver {
     workload_rngs: Vec<RngStreamPool>,
     /// The scenario entry that is disabled in this run, if any.
     pub(super) without: Option<EntryRef>,
+    /// The indices of the fault occurrences that are disabled in this run, in ascending order.
     pub(super) skipped: Vec<usize>,
 }
 
@@ -36,25 +36,17 @@ impl Driver {
     pub(super) fn new(
         plan: Arc<Plan>,
         streams: &RngFactory,
-        places: PlanActors,
+        actors: PlanActors,
         occurrences: Vec<Occurrence>,
     ) -> Driver {
-        let chances = plan
-            .workloads
-            .iter()
-            .map(|workload| {
-                let path = |h: &HostRef| {
-                    format!("workload/{}/{}", workload.name, plan.hosts[h.index()].name)
-                };
-                streams.pool(workload.workload.hosts.iter().map(path))
-            })
-            .collect();
-        let state = ActionState::new(places, streams.clone());
+        let workload_rngs = plan.workloads.iter().map(|WorkloadPlan { name, workload, .. }| {
+            let path = |&host: &HostRef| format!("workload/{name}/{}", plan.name_of(host));
+            streams.pool(workload.hosts.iter().map(path))
+        });
         Driver {
-            rng_factory: streams.clone(),
-            action_state: state,
+            action_state: ActionState::new(actors, streams.clone()),
             occurrences,
-            workload_rngs: chances,
+            workload_rngs: workload_rngs.collect(),
             without: None,
             budgets: Budgets::new(&plan, streams),
             skipped: Vec::new(),
@@ -65,34 +57,34 @@ impl Driver {
     /// Schedules the events that are known before the run starts: boots, faults, steps and each
     /// host's first lookup. Each event is scheduled on behalf of the actor that causes it.
     pub(super) fn schedule(&mut self, sched: &mut Kernel) {
-        let (plan, places) = (self.plan.clone(), &self.action_state.actors);
+        let (plan, ActionState { actors, rng_factory, .. }) = (&self.plan, &self.action_state);
         for (index, host) in plan.hosts.iter().enumerate() {
             let actor = ActorId(index as u32);
             if let Boot::Between { low, high } = host.boot {
-                let mut stream = self.rng_factory.stream(&format!("host/{}/first-boot", host.name));
+                let mut stream = rng_factory.stream(&format!("host/{}/first-boot", host.name));
                 sched.set_lane(actor);
                 let at = stream.draw_future_time(|stream| SimTime(stream.between(low.0, high.0)));
                 sched.schedule(at, actor, kind::BOOT);
             }
         }
         for (index, occurrence) in self.occurrences.iter().enumerate() {
-            let actor = places.fault_actors[occurrence.fault.index()];
+            let actor = actors.fault_actors[occurrence.fault.index()];
             sched.set_lane(actor);
             sched.schedule(occurrence.from, actor, kind::BEGIN | index as u32);
         }
         for (index, step) in plan.steps.iter().enumerate() {
-            sched.set_lane(places.operator);
-            sched.schedule(step.at, places.operator, kind::STEP | index as u32);
+            sched.set_lane(actors.operator);
+            sched.schedule(step.at, actors.operator, kind::STEP | index as u32);
         }
         for (index, probe) in plan.probes.iter().enumerate() {
             if let ProbeSource::Lookup(..) = probe.probe.source {
-                sched.set_lane(places.operator);
+                sched.set_lane(actors.operator);
                 let at = SimTime::ZERO + probe.every;
-                sched.schedule(at, places.operator, kind::PROBE | index as u32);
+                sched.schedule(at, actors.operator, kind::PROBE | index as u32);
             }
         }
         for (index, workload) in plan.workloads.iter().enumerate() {
-            sched.set_lane(places.workload_actors[index]);
+            sched.set_lane(actors.workload_actors[index]);
             for (place, host) in workload.workload.hosts.iter().enumerate() {
                 let at = self.workload_rngs[index]
                     .draw(place, |stream| stream.draw_future_time(&workload.workload.first));
@@ -111,82 +103,60 @@ impl Driver {
         sched: &mut Kernel,
         timeline: &mut Timeline,
     ) {
+        let (now, actor, host) = (event.time, event.target, HostRef(event.target.0));
         let index = (event.payload & kind::INDEX) as usize;
-        let host = HostRef(event.target.0);
         if matches!(event.payload & !kind::INDEX, kind::BOOT | kind::BACK) {
-            timeline.trace(event.time, event.target, || {
-                Annotation::new(IncidentKind::Lifecycle, "is switched on".into(), Vec::new())
-            });
+            timeline.trace_text(now, actor, IncidentKind::Lifecycle, "is switched on");
         }
         let mut context =
             ActionContext { plan: &self.plan, world, sched, state: &mut self.action_state };
         match event.payload & !kind::INDEX {
             kind::BOOT => {
                 if let Some(drawn) = &mut context.state.drawn {
-                    drawn.boots.push((host, event.time));
+                    drawn.boots.push((host, now));
                 }
                 context.boot(host);
             }
             kind::BACK => context.boot(host),
             kind::BEGIN => {
                 let occurrence = &mut self.occurrences[index];
-                let victims =
-                    self.plan.faults[occurrence.fault.index()].victims(occurrence, &context);
+                let fault = &self.plan.faults[occurrence.fault.index()];
+                let victims = fault.victims(occurrence, &context);
                 if !self.budgets.admits(occurrence, &self.plan, victims) {
                     return;
                 }
-                self.plan.faults[occurrence.fault.index()].begin(occurrence, &mut context);
-                timeline.fault_moment(event.time, event.target, occurrence, IncidentKind::Fault);
+                fault.begin(occurrence, &mut context);
+                timeline.trace_fault(now, actor, occurrence, IncidentKind::Fault);
                 if let Some(drawn) = &mut context.state.drawn {
-                    let Occurrence { fault, from, until, .. } = *occurrence;
-                    drawn.faults.push(DrawnFault {
-                        fault,
-                        from,
-                        until,
-                        hosts: occurrence.hosts.clone(),
-                    });
+                    let Occurrence { fault, from, until, ref hosts, .. } = *occurrence;
+                    drawn.faults.push(DrawnFault { fault, from, until, hosts: hosts.clone() });
                 }
                 if let Some(until) = occurrence.until {
-                    let actor = context.state.actors.fault_actors[occurrence.fault.index()];
                     context.sched.schedule(until, actor, kind::END | index as u32);
                 }
             }
             kind::END => {
                 self.occurrences[index].end(&mut context);
-                timeline.fault_moment(
-                    event.time,
-                    event.target,
-                    &self.occurrences[index],
-                    IncidentKind::Heal,
-                );
+                timeline.trace_fault(now, actor, &self.occurrences[index], IncidentKind::Heal);
             }
             kind::STEP => {
                 let step = StepRef(index as u32);
-                timeline.record_step(
-                    event.time,
-                    step,
-                    self.plan.steps[index].execute(step, &mut context),
-                );
+                timeline.record_step(now, step, self.plan.steps[index].execute(step, &mut context));
             }
             kind::WORK => {
                 let workload = &self.plan.workloads[index].workload;
                 let Some(place) = host.index_in(&workload.hosts) else { return };
-                let work = workload
-                    .work
-                    .as_ref()
-                    .expect("work is scheduled only for workloads that have any");
+                let work = workload.work.as_ref().expect("only workloads with work are scheduled");
                 if let Some(drawn) = &mut context.state.drawn {
                     drawn.set_current_workload(WorkloadRef(index as u32));
                 }
                 let next = self.workload_rngs[index]
                     .draw(place, |stream| work(host, &mut context, stream));
-                let now = context.now();
-                let payload = index as u32;
                 if let Some(back) = next.returns_at {
-                    context.sched.schedule(back, event.target, kind::BACK | payload);
+                    context.sched.schedule(back, actor, kind::BACK | index as u32);
                 }
                 if let Some(after) = next.after {
-                    context.sched.schedule(now + after, event.target, kind::WORK | payload);
+                    context.sched.schedule(now + after, actor, event.payload);
                 }
             }
             kind::PROBE => {
@@ -194,8 +164,7 @@ impl Driver {
                 if let ProbeSource::Lookup(.., ask) = &probe.probe.source {
                     ask(&mut context);
                 }
-                let at = context.now() + probe.every;
-                context.sched.schedule(at, event.target, kind::PROBE | index as u32);
+                context.sched.schedule(now + probe.every, actor, event.payload);
             }
             kind::LATER => context.run_deferred(host),
             other => unreachable!("no handler for events of kind {other:#x}"),

@@ -1,12 +1,12 @@
 //! Evaluates expectations. Each condition is tracked during the run and gets its verdict at the
 //! end.
 
-use super::faults::{stretches_of, times_of};
+use super::faults::{intervals_of, times_of};
 use super::formatting::describe_lookup;
 use super::signal::{Mode, Signal, Truth, VerdictWithDetail};
 use super::tallies::{
-    CountedLookups, account_for_empty_windows, count, evaluate_metric, evaluate_stretches,
-    evaluate_tallies, metric_is_final, stretch_violation_time, windows_of,
+    CountedLookups, account_for_empty_windows, count, evaluate_intervals, evaluate_metric,
+    evaluate_tallies, interval_violation_time, metric_is_final, windows_of,
 };
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,7 +29,7 @@ enum Tracking {
     Metric,
     /// The condition is evaluated at the end of the run, from the observations made in these time
     /// intervals.
-    Stretches(Vec<(SimTime, SimTime)>),
+    Intervals(Vec<(SimTime, SimTime)>),
 }
 
 struct Expectation {
@@ -38,9 +38,8 @@ struct Expectation {
     tracking: Tracking,
     /// The condition's current value on each host, indexed by host, if the condition is evaluated
     /// per host. An item is `None` if the condition does not apply to that host.
-    ///
-    /// The `good` field holds the number of `Some(true)` items.
     members: Vec<Option<bool>>,
+    /// The number of `Some(true)` items in `members`.
     good: usize,
     /// The checks that tell whether each step that this goal waits for has taken full effect. The
     /// goal's time limit starts only when all of the checks pass.
@@ -73,12 +72,12 @@ impl Evaluator {
     pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Evaluator {
         let expectations: Vec<Expectation> =
             plan.expects.iter().map(|expect| track(expect, &plan, occurrences)).collect();
-        let mut looks = BTreeSet::new();
+        let mut observations = BTreeSet::new();
         for (index, expectation) in expectations.iter().enumerate() {
             let edges = expectation.tracking.edges();
-            looks.extend(edges.into_iter().take(OBSERVATIONS_MAX).map(|at| (at, index)));
+            observations.extend(edges.into_iter().take(OBSERVATIONS_MAX).map(|at| (at, index)));
         }
-        Evaluator { plan, expectations, awaiting: 0, observations: looks }
+        Evaluator { plan, expectations, awaiting: 0, observations }
     }
 
     /// Returns when [`Evaluator::observe`] is next due.
@@ -94,8 +93,8 @@ impl Evaluator {
     pub(super) fn observe(&mut self, now: SimTime, view: &View<'_>) {
         while let Some(&(at, index)) = self.observations.first().filter(|(at, _)| *at < now) {
             self.observations.pop_first();
-            let Expectation { plan, tracking: follow, .. } = &mut self.expectations[index];
-            if let Tracking::Signal(signal) = follow {
+            let Expectation { plan, tracking, .. } = &mut self.expectations[index];
+            if let Tracking::Signal(signal) = tracking {
                 signal.note(at, || observed_state(&plan.condition.evaluation, view));
             }
         }
@@ -104,25 +103,21 @@ impl Evaluator {
     /// Records a completed lookup.
     pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
         let (at, host) = (ended.lookup.ended, HostRef(ended.lookup.client));
-        for Expectation { plan, tracking: follow, suspect_lookups: telling, .. } in
-            &mut self.expectations
-        {
-            let may_break = match (follow, &plan.condition.evaluation) {
-                (Tracking::Tally(stretches, counted), ConditionEvaluation::Tally(tally)) => {
-                    count(tally, (host, at), ended.lookup.answer, stretches, counted)
+        for Expectation { plan, tracking, suspect_lookups, .. } in &mut self.expectations {
+            let may_violate = match (tracking, &plan.condition.evaluation) {
+                (Tracking::Tally(intervals, counted), ConditionEvaluation::Tally(tally)) => {
+                    count(tally, (host, at), ended.lookup.answer, intervals, counted)
                 }
-                (Tracking::Signal(signal), ConditionEvaluation::Lookup(speaks)) => {
-                    speaks(ended).into_iter().for_each(|good| signal.pulse(at, good));
+                (Tracking::Signal(signal), ConditionEvaluation::Lookup(test)) => {
+                    test(ended).into_iter().for_each(|good| signal.pulse(at, good));
                     signal.may_cite(at)
                 }
                 _ => false,
             };
-            if may_break && telling.last().is_none_or(|last| last.0 < at) {
-                telling.truncate(OBSERVATIONS_MAX);
-                telling.push((
-                    at,
-                    format!("{} {}", self.plan.name_of(host), describe_lookup(ended).description),
-                ));
+            if may_violate && suspect_lookups.last().is_none_or(|last| last.0 < at) {
+                suspect_lookups.truncate(OBSERVATIONS_MAX);
+                let what = describe_lookup(ended).description;
+                suspect_lookups.push((at, format!("{} {what}", self.plan.name_of(host))));
             }
         }
     }
@@ -130,36 +125,34 @@ impl Evaluator {
     /// Updates the conditions that a host event affects.
     pub(super) fn on_event(&mut self, host_event: &HostEvent<'_>, view: &View<'_>) {
         let (at, host) = (host_event.at, HostRef(host_event.host.0));
-        for Expectation { plan, tracking: follow, members, good, .. } in &mut self.expectations {
-            let (Tracking::Signal(signal), how) = (follow, &plan.condition.evaluation) else {
-                continue;
-            };
-            match (how, &host_event.kind) {
+        for Expectation { plan, tracking, members, good, .. } in &mut self.expectations {
+            let Tracking::Signal(signal) = tracking else { continue };
+            let how = &plan.condition.evaluation;
+            let value = match (how, &host_event.kind) {
                 (ConditionEvaluation::Event(hosts, wanted), HostEventKind::Logged(entry))
                     if u32::from(entry.id) == *wanted && hosts.binary_search(&host).is_ok() =>
                 {
                     signal.pulse(at, true);
+                    continue;
                 }
                 (ConditionEvaluation::Each(each), what) if (each.concerns)(what) => {
-                    let Some(Some(member)) = members.get_mut(host.index()) else { continue };
+                    let Some(member) = &mut members[host.index()] else { continue };
                     let holds = (each.holds)(host, view);
                     let was = std::mem::replace(member, holds);
                     *good = *good + usize::from(holds) - usize::from(was);
-                    let value = each.at_least.is_reached(*good as u64, each.hosts.len() as u64);
-                    signal.set_by(at, value, || cause(host_event, view));
-                    signal.note_change(at, || observed_state(how, view));
+                    Some(each.at_least.is_reached(*good as u64, each.hosts.len() as u64))
                 }
                 (ConditionEvaluation::Level(level), what) if (level.concerns)(what) => {
-                    match (level.now)(view) {
-                        Some(value) => {
-                            signal.set_by(at, value, || cause(host_event, view));
-                            signal.note_change(at, || observed_state(how, view));
-                        }
-                        None => signal.set_no_subject(at),
-                    }
+                    (level.now)(view)
                 }
-                _ => {}
-            }
+                _ => continue,
+            };
+            let Some(value) = value else {
+                signal.set_no_subject(at);
+                continue;
+            };
+            signal.set_by(at, value, || cause(host_event, view));
+            signal.note_change(at, || observed_state(how, view));
         }
     }
 
@@ -199,9 +192,8 @@ impl Evaluator {
                     // The deadline was within the run when the step was executed; keep it there.
                     let last = SimTime(end.0.saturating_sub(stays.map_or(0, |stays| stays.0)));
                     let until = (now + within).min(last).max(now);
-                    expectation
-                        .tracking
-                        .restart(&expectation.plan.condition.evaluation, (now, until));
+                    let how = &expectation.plan.condition.evaluation;
+                    expectation.tracking.restart(how, (now, until));
                     self.observations.insert((until, index));
                 }
             }
@@ -210,28 +202,24 @@ impl Evaluator {
 
     /// Records the initial value of every condition that is true or false at each instant.
     pub(super) fn begin(&mut self, view: &View<'_>) {
-        for expectation in &mut self.expectations {
-            if let Tracking::Signal(signal) = &mut expectation.tracking {
-                signal.set_first(match &expectation.plan.condition.evaluation {
-                    ConditionEvaluation::Level(level) => (level.now)(view),
-                    ConditionEvaluation::Each(each) => {
-                        for &host in &each.hosts {
-                            let holds = (each.holds)(host, view);
-                            expectation.members[host.index()] = Some(holds);
-                            expectation.good += usize::from(holds);
-                        }
-                        Some(
-                            each.at_least
-                                .is_reached(expectation.good as u64, each.hosts.len() as u64),
-                        )
+        for Expectation { plan, tracking, members, good, .. } in &mut self.expectations {
+            let Tracking::Signal(signal) = tracking else { continue };
+            signal.set_first(match &plan.condition.evaluation {
+                ConditionEvaluation::Level(level) => (level.now)(view),
+                ConditionEvaluation::Each(each) => {
+                    for &host in &each.hosts {
+                        let holds = (each.holds)(host, view);
+                        members[host.index()] = Some(holds);
+                        *good += usize::from(holds);
                     }
-                    _ => None,
-                });
-            }
+                    Some(each.at_least.is_reached(*good as u64, each.hosts.len() as u64))
+                }
+                _ => None,
+            });
         }
     }
 
-    /// Returns the verdict of each expectation.
+    /// Returns the verdict of each expectation. `on` holds `None` for each host that was never on.
     pub(super) fn verdicts(
         &self,
         end: SimTime,
@@ -285,7 +273,7 @@ impl Evaluator {
 /// Describes the event that made a condition true or false.
 fn cause(host_event: &HostEvent<'_>, View { plan, oracles, world, .. }: &View<'_>) -> String {
     let me = HostRef(host_event.host.0);
-    let host = plan.hosts[me.index()].name.as_str();
+    let host = plan.name_of(me);
     match host_event.kind {
         HostEventKind::Up => format!("{host} is up"),
         HostEventKind::Down(how) => format!("{host} {}", how.description()),
@@ -318,39 +306,32 @@ fn observed_state(how: &ConditionEvaluation, view: &View<'_>) -> Option<String> 
 }
 
 fn track(expect: &Arc<ExpectPlan>, plan: &Plan, occurrences: &[Occurrence]) -> Expectation {
-    let (mode, stretches) = match &expect.kind {
-        ExpectKind::Never(period) => (Mode::Never, stretches_of(period, plan, occurrences)),
-        ExpectKind::Always(period) => (Mode::Always, stretches_of(period, plan, occurrences)),
-        ExpectKind::Reach(period) => (Mode::Reach, stretches_of(period, plan, occurrences)),
+    let (mode, intervals) = match &expect.kind {
+        ExpectKind::Never(period) => (Mode::Never, intervals_of(period, plan, occurrences)),
+        ExpectKind::Always(period) => (Mode::Always, intervals_of(period, plan, occurrences)),
+        ExpectKind::Reach(period) => (Mode::Reach, intervals_of(period, plan, occurrences)),
         ExpectKind::Goal { after, within, stays } => {
             let stays = stays.unwrap_or(SimDuration::ZERO);
             let starts = times_of(*after, plan, occurrences);
-            let stretches = starts.into_iter().map(|at| (at, at + *within)).collect();
-            (Mode::Goal { stays }, stretches)
+            let intervals = starts.into_iter().map(|at| (at, at + *within)).collect();
+            (Mode::Goal { stays }, intervals)
         }
     };
     let how = &expect.condition.evaluation;
-    let follow = match how {
+    let tracking = match how {
         ConditionEvaluation::Metric(_) => Tracking::Metric,
-        ConditionEvaluation::Interval(_) => Tracking::Stretches(stretches),
-        ConditionEvaluation::Tally(tally) => Tracking::tally(tally, &stretches),
-        ConditionEvaluation::Lookup(_) => Tracking::Signal(Signal::pulses(mode, stretches)),
-        ConditionEvaluation::Event(..) => Tracking::Signal(Signal::events(mode, stretches)),
+        ConditionEvaluation::Interval(_) => Tracking::Intervals(intervals),
+        ConditionEvaluation::Tally(tally) => Tracking::tally(tally, &intervals),
+        ConditionEvaluation::Lookup(_) => Tracking::Signal(Signal::pulses(mode, intervals)),
+        ConditionEvaluation::Event(..) => Tracking::Signal(Signal::events(mode, intervals)),
         ConditionEvaluation::Level(_) | ConditionEvaluation::Each(_) => {
-            Tracking::Signal(Signal::level(mode, stretches))
+            Tracking::Signal(Signal::level(mode, intervals))
         }
     };
     let members =
         vec![None; if let ConditionEvaluation::Each(_) = how { plan.hosts.len() } else { 0 }];
-    Expectation {
-        plan: expect.clone(),
-        mode,
-        tracking: follow,
-        members,
-        good: 0,
-        awaits: Vec::new(),
-        suspect_lookups: Vec::new(),
-    }
+    let (good, awaits, suspect_lookups) = Default::default();
+    Expectation { plan: expect.clone(), mode, tracking, members, good, awaits, suspect_lookups }
 }
 
 impl Expectation {
@@ -366,24 +347,22 @@ impl Expectation {
         let (verdict, detail) = match (&self.tracking, &self.plan.condition.evaluation) {
             // A signal handles incomplete intervals itself.
             (Tracking::Signal(signal), _) => return signal.evaluate(end),
-            (Tracking::Tally(stretches, counted), ConditionEvaluation::Tally(tally)) => {
-                let all = stretches.iter().copied().zip(counted.iter().copied());
+            (Tracking::Tally(intervals, counted), ConditionEvaluation::Tally(tally)) => {
+                let all = intervals.iter().copied().zip(counted.iter().copied());
                 let seen: Vec<_> = all.filter(|(s, c)| counts(*s, c.holds(tally))).collect();
                 evaluate_tallies(tally, self.mode, &seen, end)
             }
             (Tracking::Metric, ConditionEvaluation::Metric(measured)) => {
                 let (verdict, detail) = evaluate_metric(measured, self.mode, metrics);
-                match counts((SimTime::ZERO, SimTime::MAX), verdict == Verdict::Pass) {
-                    true => (verdict, detail),
-                    false => (Verdict::Inconclusive, detail),
-                }
+                let is_counted = counts((SimTime::ZERO, SimTime::MAX), verdict == Verdict::Pass);
+                (if is_counted { verdict } else { Verdict::Inconclusive }, detail)
             }
-            (Tracking::Stretches(stretches), ConditionEvaluation::Interval(stretch)) => {
+            (Tracking::Intervals(intervals), ConditionEvaluation::Interval(condition)) => {
                 let holds = |&(from, until): &(SimTime, SimTime)| {
-                    counts((from, until), (stretch.evaluate)(view, (from, until.min(end))).0)
+                    counts((from, until), (condition.evaluate)(view, (from, until.min(end))).0)
                 };
-                let stretches: Vec<_> = stretches.iter().copied().filter(holds).collect();
-                evaluate_stretches(stretch, self.mode, &stretches, view, end)
+                let intervals: Vec<_> = intervals.iter().copied().filter(holds).collect();
+                evaluate_intervals(condition, self.mode, &intervals, view, end)
             }
             _ => return (Verdict::Inconclusive, String::new()),
         };
@@ -405,34 +384,31 @@ impl Expectation {
                 let failed = counted.iter().find(|one| one.all > 0 && one.holds(tally) != wanted);
                 (failed.and_then(|one| one.changed_at), None)
             }
-            (Tracking::Stretches(stretches), ConditionEvaluation::Interval(stretch)) => {
+            (Tracking::Intervals(intervals), ConditionEvaluation::Interval(condition)) => {
                 if let Some(look) = self.plan.condition.first_violation.as_ref().filter(|_| wanted)
-                    && let Some(violation) = stretches.iter().find_map(|&within| look(view, within))
+                    && let Some(violation) = intervals.iter().find_map(|&within| look(view, within))
                 {
                     return violation;
                 }
-                (stretch_violation_time(stretch, wanted, stretches, view, end), None)
+                (interval_violation_time(condition, wanted, intervals, view, end), None)
             }
             _ => (None, None),
         };
         let lookup =
             self.suspect_lookups.iter().find(|one| Some(one.0) == at).map(|one| one.1.clone());
-        Violation {
-            at: at.unwrap_or(end),
-            invariant: None,
-            description: found.flatten().or(lookup).unwrap_or(detail.into()),
-        }
+        let description = found.flatten().or(lookup).unwrap_or(detail.into());
+        Violation { at: at.unwrap_or(end), invariant: None, description }
     }
 
     /// Returns the last time that is relevant to the expectation.
     fn until(&self, plan: &Plan) -> SimTime {
         let end = SimTime::ZERO + plan.duration;
-        let stretches = match &self.tracking {
-            Tracking::Signal(signal) => &signal.stretches,
-            Tracking::Tally(stretches, _) | Tracking::Stretches(stretches) => stretches,
+        let intervals = match &self.tracking {
+            Tracking::Signal(signal) => &signal.intervals,
+            Tracking::Tally(intervals, _) | Tracking::Intervals(intervals) => intervals,
             Tracking::Metric => return end,
         };
-        stretches.iter().map(|stretch| stretch.1).max().unwrap_or(SimTime::ZERO)
+        intervals.iter().map(|interval| interval.1).max().unwrap_or(SimTime::ZERO)
     }
 
     /// Adjusts the expectation's verdict for a run that stopped at `end`, although the expectation
@@ -448,27 +424,24 @@ impl Expectation {
         if matches!(self.tracking, Tracking::Signal(_)) || verdict == Verdict::Inconclusive {
             return (verdict, detail);
         }
-        let settled = |stretch: (SimTime, SimTime), holds: bool| {
-            stretch.1 <= end
+        let settled = |interval: (SimTime, SimTime), holds: bool| {
+            interval.1 <= end
                 || match &self.plan.condition.evaluation {
                     ConditionEvaluation::Tally(tally) => !holds && tally.is_final,
                     ConditionEvaluation::Metric(measured) => metric_is_final(measured, holds),
-                    ConditionEvaluation::Interval(stretch) => (stretch.is_final)(holds),
+                    ConditionEvaluation::Interval(condition) => (condition.is_final)(holds),
                     _ => false,
                 }
         };
-        let for_good = match self.mode {
+        let final_verdict = match self.mode {
             Mode::Always | Mode::Never => Verdict::Fail,
             Mode::Reach | Mode::Goal { .. } => Verdict::Pass,
         };
         let evaluated = self.evaluate(end, metrics, view, settled);
-        match evaluated.0 == for_good {
-            true => evaluated,
-            false => (
-                Verdict::Inconclusive,
-                format!("{detail}, but the run ended at {end}, before {until}"),
-            ),
+        if evaluated.0 == final_verdict {
+            return evaluated;
         }
+        (Verdict::Inconclusive, format!("{detail}, but the run ended at {end}, before {until}"))
     }
 }
 
@@ -482,22 +455,22 @@ impl Tracking {
         let Tracking::Signal(signal) = self else { return Vec::new() };
         match (&signal.truth, signal.mode) {
             (Truth::Pulses(_), _) => Vec::new(),
-            (_, Mode::Always | Mode::Never) => signal.stretches.iter().map(|s| s.0).collect(),
-            (_, Mode::Reach | Mode::Goal { .. }) => signal.stretches.iter().map(|s| s.1).collect(),
+            (_, Mode::Always | Mode::Never) => signal.intervals.iter().map(|s| s.0).collect(),
+            (_, Mode::Reach | Mode::Goal { .. }) => signal.intervals.iter().map(|s| s.1).collect(),
         }
     }
 
-    /// Creates a tracker that counts lookups in each of the time intervals `stretches`. If `tally`
+    /// Creates a tracker that counts lookups in each of the time intervals `intervals`. If `tally`
     /// specifies a window length, the intervals are divided into windows, and each window is
     /// counted separately.
-    fn tally(tally: &Tally, stretches: &[(SimTime, SimTime)]) -> Tracking {
-        let mut stretches: Vec<_> = match tally.window {
-            Some(window) => stretches.iter().flat_map(|&s| windows_of(s, window)).collect(),
-            None => stretches.to_vec(),
+    fn tally(tally: &Tally, intervals: &[(SimTime, SimTime)]) -> Tracking {
+        let mut intervals: Vec<_> = match tally.window {
+            Some(window) => intervals.iter().flat_map(|&s| windows_of(s, window)).collect(),
+            None => intervals.to_vec(),
         };
-        stretches.sort();
-        let counted = vec![CountedLookups::default(); stretches.len()];
-        Tracking::Tally(stretches, counted)
+        intervals.sort();
+        let counted = vec![CountedLookups::default(); intervals.len()];
+        Tracking::Tally(intervals, counted)
     }
 
     /// Returns `true` if a goal with this condition must wait for a step to take effect. Without
@@ -509,17 +482,17 @@ impl Tracking {
         match self {
             Tracking::Signal(signal) => !signal.silence_counts,
             Tracking::Tally(..) => true,
-            Tracking::Stretches(_) | Tracking::Metric => false,
+            Tracking::Intervals(_) | Tracking::Metric => false,
         }
     }
 
-    /// Restarts the tracking of the condition so that it covers only `stretch`, a pair of start and
-    /// end times. Kinds of tracking that always count from the start of the run are unchanged.
-    fn restart(&mut self, how: &ConditionEvaluation, stretch: (SimTime, SimTime)) {
+    /// Restarts the tracking of the condition so that it covers only `interval`. Kinds of tracking
+    /// that always count from the start of the run are unchanged.
+    fn restart(&mut self, how: &ConditionEvaluation, interval: (SimTime, SimTime)) {
         match (&mut *self, how) {
-            (Tracking::Signal(signal), _) => signal.restart(stretch),
+            (Tracking::Signal(signal), _) => signal.restart(interval),
             (Tracking::Tally(..), ConditionEvaluation::Tally(tally)) => {
-                *self = Tracking::tally(tally, &[stretch])
+                *self = Tracking::tally(tally, &[interval])
             }
             // Such conditions are observed while the step takes effect, so they count from the
             // start.
@@ -535,7 +508,7 @@ impl Tracking {
                 Truth::Level(_) => 0,
             },
             Tracking::Tally(_, tallies) => tallies.iter().map(|tally| tally.all).sum(),
-            Tracking::Metric | Tracking::Stretches(_) => 0,
+            Tracking::Metric | Tracking::Intervals(_) => 0,
         }
     }
 }

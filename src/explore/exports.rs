@@ -1,10 +1,9 @@
 //! The files that a run exports for other tools, such as registries as `.reg` files.
 
-use super::observers::oracles;
 use std::sync::Arc;
 use winstorm_registry::KeyPath;
 use winstorm_scenario::{HostRef, Plan};
-use winstorm_sim::{HostId, World};
+use winstorm_sim::World;
 
 /// Returns the files that a run exports, each as a path relative to the output folder and the
 /// file's contents.
@@ -13,20 +12,19 @@ use winstorm_sim::{HostId, World};
 /// gives the host registry files, or if a protocol requests it. For a host that is off, the
 /// registry stored on its disk is exported. Protocols may add further files.
 pub fn exports(plan: &Arc<Plan>, world: &World, asked: &[HostRef]) -> Vec<(String, Vec<u8>)> {
-    let (mut files, witnesses) = (Vec::new(), oracles(plan));
-    for (index, host) in plan.hosts.iter().enumerate() {
-        let me = HostRef(index as u32);
-        let shown = witnesses.iter().any(|oracle| oracle.shows_registry(me));
+    let (mut files, oracles) = (Vec::new(), super::observers::oracles(plan));
+    for me in plan.host_refs() {
+        let shown = oracles.iter().any(|oracle| oracle.shows_registry(me));
         let wanted = shown || !plan.group_of(me).registry.is_empty();
-        let one = world.host(HostId(me.0));
+        let one = world.host(me.id());
         if let Some(system) = one.system().filter(|_| wanted || asked.contains(&me)) {
             let state = (!one.is_up()).then(|| system.stored_registry());
             let registry = state.as_ref().unwrap_or(system.registry());
-            let name = format!("registry/{}.reg", file_name(&host.name));
+            let name = format!("registry/{}.reg", file_name(plan.name_of(me)));
             files.extend(registry.reg_file(&KeyPath::root()).map(|bytes| (name, bytes)));
         }
     }
-    for (folder, name, bytes) in witnesses.iter().flat_map(|oracle| oracle.exports(world)) {
+    for (folder, name, bytes) in oracles.iter().flat_map(|oracle| oracle.exports(world)) {
         files.push((format!("{folder}/{}", file_name(&name)), bytes));
     }
     files
@@ -34,6 +32,6 @@ pub fn exports(plan: &Arc<Plan>, world: &World, asked: &[HostRef]) -> Vec<(Strin
 
 /// Replaces the characters of `name` that some file system would reject.
 fn file_name(name: &str) -> String {
-    let sound = |c: char| if c.is_alphanumeric() || "-_.".contains(c) { c } else { '-' };
-    name.chars().map(sound).collect()
+    let portable = |c: char| if c.is_alphanumeric() || "-_.".contains(c) { c } else { '-' };
+    name.chars().map(portable).collect()
 }

@@ -75,19 +75,14 @@ pub(super) fn times_of(moment: Moment, plan: &Plan, occurrences: &[Occurrence]) 
 ///
 /// A period that refers to a repeating fault has several intervals. Each interval runs from an
 /// occurrence of `period.from` to the next occurrence of `period.until`.
-pub(super) fn stretches_of(
+pub(super) fn intervals_of(
     period: &Period,
     plan: &Plan,
     occurrences: &[Occurrence],
 ) -> Vec<(SimTime, SimTime)> {
     let end = SimTime::ZERO + plan.duration;
     let ends = times_of(period.until, plan, occurrences);
-    times_of(period.from, plan, occurrences)
-        .into_iter()
-        .filter(|&from| from <= end)
-        .map(|from| {
-            let until = ends.iter().copied().filter(|&until| until > from).min();
-            (from, until.unwrap_or(end).min(end))
-        })
-        .collect()
+    let starts = times_of(period.from, plan, occurrences).into_iter().filter(|&from| from <= end);
+    let end_after = |from| ends.iter().copied().filter(|&until| until > from).fold(end, Ord::min);
+    starts.map(|from| (from, end_after(from))).collect()
 }

@@ -58,10 +58,9 @@ impl Fingerprint {
             true => FaultPhase::DuringFault,
             false => FaultPhase::AfterHeal,
         });
+        let invariant = violation.and_then(|it| it.invariant.clone());
         Fingerprint {
-            violated: violation
-                .and_then(|it| it.invariant.clone())
-                .unwrap_or_else(|| failure.title()),
+            violated: invariant.unwrap_or_else(|| failure.title()),
             roles: hosts.take(HOSTS_MAX).map(|name| role_of(name).to_string()).collect(),
             phase: phases.max().unwrap_or(FaultPhase::NoFault),
         }

@@ -21,41 +21,31 @@ pub(super) fn formatters(plan: &Arc<Plan>) -> Vec<Box<dyn EventFormatter>> {
 pub fn describe_packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> PacketDescription {
     let port = header.source.port().min(header.destination.port());
     let of_protocol = || {
-        let known = plan
-            .plugins()
-            .iter()
-            .find_map(|plugin| (plugin.reporting.packet)(plan, header, payload));
-        let mut words = known.unwrap_or_else(|| {
+        let mut plugins = plan.plugins().iter();
+        let known = plugins.find_map(|plugin| (plugin.reporting.packet)(plan, header, payload));
+        let mut described = known.unwrap_or_else(|| {
             PacketDescription::new("unknown", format!("{} bytes of port {port}", payload.len()))
         });
-        let texts = words.about.iter_mut().chain([&mut words.description, &mut words.label]);
+        let texts =
+            described.about.iter_mut().chain([&mut described.description, &mut described.label]);
         texts.for_each(|text| plan.code_page.decode_escapes(text));
-        words
+        described
     };
     let Transport::Tcp(segment) = header.transport else { return of_protocol() };
-    let words = match [TcpSegment::RST, TcpSegment::SYN, TcpSegment::ACK]
-        .map(|flag| segment.has(flag))
-    {
+    let new = |label, text| PacketDescription::new(label, format!("{text} to port {port}"));
+    let flags = [TcpSegment::RST, TcpSegment::SYN, TcpSegment::ACK, TcpSegment::FIN];
+    let described = match flags.map(|flag| segment.has(flag)) {
         _ if !payload.is_empty() => of_protocol(),
-        [true, ..] => {
-            PacketDescription::new("reset", format!("a reset of the connection to port {port}"))
-        }
-        [_, true, false] => {
-            PacketDescription::new("connect", format!("a request to connect to port {port}"))
-        }
-        [_, true, true] => PacketDescription::routine("connected", "its consent to the connection"),
-        _ if segment.has(TcpSegment::FIN) => {
-            PacketDescription::routine("close", "the end of its side of the connection")
-        }
+        [true, ..] => new("reset", "a reset of the connection"),
+        [_, true, false, _] => new("connect", "a request to connect"),
+        [_, true, ..] => PacketDescription::routine("connected", "its consent to the connection"),
+        [.., true] => PacketDescription::routine("close", "the end of its side of the connection"),
         _ => PacketDescription::routine("ack", "an acknowledgement"),
     };
     // A connection is one transaction.
-    let ends = format!(
-        "{} {}",
-        header.source.min(header.destination),
-        header.source.max(header.destination)
-    );
-    PacketDescription { transaction: Some(hash_bytes(ends.as_bytes())), ..words }
+    let (from, to) = (header.source, header.destination);
+    let ends = format!("{} {}", from.min(to), from.max(to));
+    PacketDescription { transaction: Some(hash_bytes(ends.as_bytes())), ..described }
 }
 
 struct HostFormatter(Arc<Plan>);
@@ -96,9 +86,8 @@ impl EventFormatter for HostFormatter {
 }
 
 /// Describes a completed lookup.
-pub(super) fn describe_lookup(
-    CompletedLookup { lookup, name, found, .. }: &CompletedLookup<'_>,
-) -> Annotation {
+pub(super) fn describe_lookup(ended: &CompletedLookup<'_>) -> Annotation {
+    let CompletedLookup { lookup, name, found, .. } = ended;
     let took = lookup.ended.since(lookup.started);
     let flaw = match lookup.answer {
         LookupResult::Stale => ": a stale answer, it is there no more",
@@ -108,10 +97,7 @@ pub(super) fn describe_lookup(
     };
     let description = match found {
         [] => format!("gives up its look-up of {name} after {took}"),
-        all => format!(
-            "finds {name} at {} after {took}{flaw}",
-            abbreviate_list(all.iter().map(ToString::to_string))
-        ),
+        all => format!("finds {name} at {} after {took}{flaw}", abbreviate_list(all.iter())),
     };
     let kind = if found.is_empty() || !flaw.is_empty() { Decision } else { Routine };
     Annotation::new(kind, description, vec![name.to_string()])

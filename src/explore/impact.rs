@@ -3,6 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::impact::ImpactKind::{
+    Elsewhere, FailedBefore, Interrupted, NotAsked, NotFound, Slower,
+};
 use winstorm_scenario::metrics::impact::{
     AdverseEffect, Impact, ImpactKind, LookupPeriod, NOTICED_NS, NameNeed,
 };
@@ -21,7 +24,9 @@ const NAMED_MAX: usize = 3;
 /// of an entry in a server's cache plus its lifetime in a client's cache.
 const CACHE_MASKING_TIME: SimDuration = SimDuration::from_mins(30);
 
+/// Follows the lookups of each name by each group of hosts, before and after the change.
 pub(super) struct ImpactCollector {
+    /// The time at which the change begins.
     since: SimTime,
     /// The time by which the last step has taken effect on every host.
     settled: SimTime,
@@ -50,12 +55,13 @@ struct HostBaseline {
     took_ns: Option<u64>,
 }
 
+/// The effect of the change on one host's lookups of one name.
 #[derive(Copy, Clone)]
 struct HostHarm {
     harm: ImpactKind,
     first: SimTime,
     last: SimTime,
-    way: LookupOutcome,
+    method: LookupOutcome,
 }
 
 impl ImpactCollector {
@@ -70,15 +76,13 @@ impl ImpactCollector {
                 let others = names.filter(|name| {
                     hosts.iter().any(|it| host(it).computer != name.text_in(plan.code_page))
                 });
-                needs.extend(
-                    others.map(|&name| ((host(&hosts[0]).group, name), TrackedNeed::default())),
-                );
+                let group = host(&hosts[0]).group;
+                needs.extend(others.map(|&name| ((group, name), TrackedNeed::default())));
             }
         }
-        let changes = plan
-            .steps
-            .iter()
-            .filter(|step| step.action.facts.of::<PerformsLookups>().next().is_none());
+        let steps = plan.steps.iter();
+        let changes =
+            steps.filter(|step| step.action.facts.of::<PerformsLookups>().next().is_none());
         let slow = plan.facts().map(|(at, PropagationDelay(time))| at + *time);
         let settled = changes.map(|step| step.at).chain(slow).fold(since, SimTime::max);
         Some(ImpactCollector { since, settled, needs })
@@ -105,51 +109,38 @@ impl ImpactCollector {
     pub(crate) fn end(self, plan: &Plan, end: SimTime) -> Impact {
         let entries =
             BTreeMap::from_iter(plan.by_group().map(|(_, hosts)| (hosts[0].group, hosts)));
-        let mut impact = Impact {
-            since_ns: self.since.0,
-            caveats: plan.impact_caveats.clone(),
-            ..Impact::default()
-        };
-        if end < self.settled + CACHE_MASKING_TIME {
-            impact.caveats.push(format!(
-                "the run is too short: caches or leases may hide damage until {}",
-                self.settled + CACHE_MASKING_TIME
-            ));
+        let (since_ns, caveats) = (self.since.0, plan.impact_caveats.clone());
+        let mut impact = Impact { since_ns, caveats, ..Impact::default() };
+        let visible = self.settled + CACHE_MASKING_TIME;
+        if end < visible {
+            let caveat = "the run is too short: caches or leases may hide damage until";
+            impact.caveats.push(format!("{caveat} {visible}"));
         }
         let (mut cut_off, mut touched) = (BTreeSet::new(), BTreeSet::new());
-        for ((group, name), mut followed) in self.needs {
-            let (hosts, worst) = (entries[&group], followed.worst(plan));
+        for ((group, name), mut tracked) in self.needs {
+            let (hosts, worst) = (entries[&group], tracked.worst(plan));
+            let template = &plan.groups[group.index()].template;
             let need = NameNeed {
-                who: if let [one] = hosts {
-                    &one.name
-                } else {
-                    &plan.groups[group.index()].template
-                }
-                .clone(),
+                who: if let [one] = hosts { &one.name } else { template }.clone(),
                 of: hosts.len() as u64,
                 name: name.to_string(),
                 is_of_domain: name.suffix().is_domain_suffix(),
-                before: followed.before,
-                after: followed.after,
-                is_judged: followed.is_evaluated,
+                before: tracked.before,
+                after: tracked.after,
+                is_judged: tracked.is_evaluated,
                 worst,
             };
-            for (&host, own) in
-                followed.harmed.iter().filter(|(_, own)| own.harm <= ImpactKind::Slower)
-            {
+            for (&host, own) in tracked.harmed.iter().filter(|(_, own)| own.harm <= Slower) {
                 touched.insert(host);
-                cut_off.extend((own.harm <= ImpactKind::Elsewhere).then_some(host));
+                cut_off.extend((own.harm <= Elsewhere).then_some(host));
             }
-            let says_nothing = matches!(need.harm(), Some(ImpactKind::NotAsked))
-                || need.harm() == Some(ImpactKind::FailedBefore) && need.before.always_failed();
-            impact.lookups += if says_nothing { 0 } else { need.after.asked };
+            let is_uninformative = matches!(need.harm(), Some(NotAsked))
+                || need.harm() == Some(FailedBefore) && need.before.always_failed();
+            impact.lookups += if is_uninformative { 0 } else { need.after.asked };
             impact.needs.extend(need.harm().map(|_| need));
         }
-        Impact {
-            cut_off: cut_off.len() as u64,
-            slowed: (touched.len() - cut_off.len()) as u64,
-            ..impact
-        }
+        let slowed = (touched.len() - cut_off.len()) as u64;
+        Impact { cut_off: cut_off.len() as u64, slowed, ..impact }
     }
 }
 
@@ -161,19 +152,17 @@ fn uncached_latency_ns(ended: &CompletedLookup<'_>) -> Option<u64> {
 impl TrackedNeed {
     fn record_before(&mut self, ended: &CompletedLookup<'_>, is_by_address: bool) {
         let (before, is_right) = (&mut self.before, ended.lookup.answer == LookupResult::Right);
+        let took = uncached_latency_ns(ended);
         before.asked += 1;
         before.missed += u64::from(!is_right);
         // Keep the latest lookup, because the first ones run while the network is still starting.
-        if uncached_latency_ns(ended).is_some() && (is_right || before.missed == before.asked) {
-            (before.took_ns, before.way) =
-                (uncached_latency_ns(ended), ended.method.description().into());
+        if took.is_some() && (is_right || before.missed == before.asked) {
+            (before.took_ns, before.way) = (took, ended.method.description().into());
         }
         let past = self.baselines.entry(HostRef(ended.lookup.client)).or_default();
-        *past = HostBaseline {
-            asked: past.asked + 1,
-            has_found: past.has_found || is_right,
-            took_ns: uncached_latency_ns(ended).or(past.took_ns),
-        };
+        past.asked += 1;
+        past.has_found |= is_right;
+        past.took_ns = took.or(past.took_ns);
         self.known_addresses.extend(ended.found.iter().filter(|_| is_right && is_by_address));
     }
 
@@ -192,8 +181,8 @@ impl TrackedNeed {
             || ended.found.iter().any(|it| self.known_addresses.contains(it));
         let missed = match ended.lookup.answer {
             LookupResult::Right if is_same => None,
-            LookupResult::Failed => Some(ImpactKind::NotFound),
-            _ => Some(ImpactKind::Elsewhere),
+            LookupResult::Failed => Some(NotFound),
+            _ => Some(Elsewhere),
         };
         self.after.asked += 1;
         self.after.missed += u64::from(missed.is_some());
@@ -202,30 +191,27 @@ impl TrackedNeed {
         }
         let past = self.baselines.get(&host).copied().unwrap_or_default();
         let slower = (took >= Some(past.took_ns.or(self.before.took_ns).unwrap_or(0) + NOTICED_NS))
-            .then_some(ImpactKind::Slower);
+            .then_some(Slower);
         let harm = match self.before.always_failed() || past.asked > 1 && !past.has_found {
-            true => slower.or(missed.and(Some(ImpactKind::FailedBefore))),
+            true => slower.or(missed.and(Some(FailedBefore))),
             false => missed.or(slower),
         };
         match (self.harmed.get_mut(&host), harm) {
-            (Some(own), _) if missed.is_none() && own.harm <= ImpactKind::Elsewhere => {
-                (own.harm, self.healed) = (ImpactKind::Interrupted, at)
+            (Some(own), _) if missed.is_none() && own.harm <= Elsewhere => {
+                (own.harm, self.healed) = (Interrupted, at)
             }
-            (Some(own), None) if own.harm == ImpactKind::FailedBefore => {
-                _ = self.harmed.remove(&host)
-            }
+            (Some(own), None) if own.harm == FailedBefore => _ = self.harmed.remove(&host),
             (Some(own), Some(harm))
-                if harm == own.harm
-                    || harm < ImpactKind::Interrupted && own.harm <= ImpactKind::Interrupted =>
+                if harm == own.harm || harm < Interrupted && own.harm <= Interrupted =>
             {
-                let way = if ended.method == LookupOutcome::Cache { own.way } else { ended.method };
-                *own = HostHarm { harm, last: at, way, ..*own };
+                let method =
+                    if ended.method == LookupOutcome::Cache { own.method } else { ended.method };
+                *own = HostHarm { harm, last: at, method, ..*own };
             }
             (Some(own), Some(harm)) if harm > own.harm => {}
             (_, Some(harm)) => {
-                _ = self
-                    .harmed
-                    .insert(host, HostHarm { harm, first: at, last: at, way: ended.method })
+                let new = HostHarm { harm, first: at, last: at, method: ended.method };
+                self.harmed.insert(host, new);
             }
             (_, None) => {}
         }
@@ -234,12 +220,11 @@ impl TrackedNeed {
     fn worst(&mut self, plan: &Plan) -> Option<AdverseEffect> {
         // Assume that a host that has not retried has recovered like most of its peers, if no
         // lookup has failed since they recovered.
-        let healed = self.harmed.values().filter(|own| own.harm == ImpactKind::Interrupted).count();
-        let mut missing = Vec::from_iter(
-            self.harmed.values_mut().filter(|own| own.harm <= ImpactKind::Elsewhere),
-        );
+        let healed = self.harmed.values().filter(|own| own.harm == Interrupted).count();
+        let mut missing =
+            Vec::from_iter(self.harmed.values_mut().filter(|it| it.harm <= Elsewhere));
         if missing.len() < healed && missing.iter().all(|own| own.last < self.healed) {
-            missing.iter_mut().for_each(|own| own.harm = ImpactKind::Interrupted);
+            missing.iter_mut().for_each(|own| own.harm = Interrupted);
         }
         let harm = self.harmed.values().map(|own| own.harm).min()?;
         let hosts = Vec::from_iter(self.harmed.iter().filter(|(_, own)| own.harm == harm));
@@ -251,7 +236,7 @@ impl TrackedNeed {
             named: few.map(|(host, _)| plan.name_of(**host).into()).collect(),
             first_ns: hosts.iter().map(|(_, own)| own.first.0).min()?,
             last_ns: latest.last.0,
-            way: latest.way.description().into(),
+            way: latest.method.description().into(),
         })
     }
 }

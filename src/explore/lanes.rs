@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, TimeLane};
-use winstorm_scenario::{HostRef, HostView, Occurrence, Plan};
-use winstorm_sim::{HostEvent, HostEventKind, HostState, World};
+use winstorm_scenario::{HostPlan, HostRef, HostView, Occurrence, Plan};
+use winstorm_sim::HostEventKind::{Down, Moved, Paused, Up};
+use winstorm_sim::{HostEvent, HostState, World};
 
 /// The largest number of hosts for which the timeline shows a lane for every host.
 const ALL_UP_TO: usize = 32;
@@ -18,7 +19,7 @@ const HOSTS_MAX: usize = 64;
 #[derive(Default)]
 pub(super) struct LaneRecorder {
     hosts: BTreeMap<HostRef, HostLane>,
-    things: Vec<TimeLane>,
+    resources: Vec<TimeLane>,
 }
 
 struct HostLane {
@@ -29,46 +30,33 @@ struct HostLane {
 impl LaneRecorder {
     pub(crate) fn new(plan: &Plan, occurrences: &[Occurrence]) -> LaneRecorder {
         let each = if plan.host_count() <= ALL_UP_TO { ALL_UP_TO } else { OF_EACH_ENTRY };
-        let servers = plan.host_refs().filter(|&host| {
-            plan.hosts[host.index()].has_server || plan.hosts[host.index()].needs_registry
-        });
-        let firsts = plan
-            .by_group()
-            .flat_map(|(first, all)| (first.0..).take(all.len().min(each)).map(HostRef));
+        let is_server = |host: &HostPlan| host.has_server || host.needs_registry;
+        let servers = plan.host_refs().filter(|host| is_server(&plan.hosts[host.index()]));
+        let groups = plan.by_group();
+        let firsts =
+            groups.flat_map(|(first, all)| (first.0..).take(all.len().min(each)).map(HostRef));
         let victims = occurrences.iter().flat_map(|one| one.hosts.iter().copied().take(each));
         let mut hosts = BTreeMap::new();
         for host in servers.chain(firsts).chain(victims) {
             if hosts.len() < HOSTS_MAX && !plan.hosts[host.index()].computer.is_empty() {
                 let spans = vec![(SimTime::ZERO, LaneTone::Off, "off".into())];
-                let lane = TimeLane {
-                    name: plan.name_of(host).into(),
-                    host: Some(ActorId(host.0)),
-                    spans,
-                };
+                let name = plan.name_of(host).into();
+                let lane = TimeLane { name, host: Some(ActorId(host.0)), spans };
                 hosts.insert(host, HostLane { lane, aspects: BTreeMap::new() });
             }
         }
-        LaneRecorder { hosts, things: Vec::new() }
+        LaneRecorder { hosts, resources: Vec::new() }
     }
 
     #[inline]
     pub(crate) fn on_event(&mut self, host_event: &HostEvent<'_>, plan: &Plan, world: &World) {
         let (me, at) = (HostRef(host_event.host.0), host_event.at);
         let Some(own) = self.hosts.get_mut(&me) else { return };
-        let has_changed = matches!(
-            host_event.kind,
-            HostEventKind::Up
-                | HostEventKind::Down(_)
-                | HostEventKind::Paused(_)
-                | HostEventKind::Moved
-        );
-        let mut marker = LaneUpdate { at, own, things: &mut self.things, has_changed };
+        let has_changed = matches!(host_event.kind, Up | Down(_) | Paused(_) | Moved);
+        let mut marker = LaneUpdate { at, own, resources: &mut self.resources, has_changed };
+        let view = HostView { plan, world, me, at };
         for plugin in plan.plugins().iter() {
-            (plugin.reporting.lane)(
-                &host_event.kind,
-                &HostView { plan, world, me, at },
-                &mut marker,
-            );
+            (plugin.reporting.lane)(&host_event.kind, &view, &mut marker);
         }
         if marker.has_changed {
             own.draw(at, me, world);
@@ -90,7 +78,7 @@ impl LaneRecorder {
     }
 
     pub(crate) fn finish(self) -> Vec<TimeLane> {
-        self.things.into_iter().chain(self.hosts.into_values().map(|own| own.lane)).collect()
+        self.resources.into_iter().chain(self.hosts.into_values().map(|own| own.lane)).collect()
     }
 }
 
@@ -101,18 +89,18 @@ impl HostLane {
             self.aspects.clear();
         }
         let text = Vec::from_iter(self.aspects.values().map(|state| &*state.1)).join(", ");
-        let (tone, description) =
-            match (host.state(), self.aspects.values().map(|state| state.0).max()) {
-                (HostState::Off, _) => (LaneTone::Off, "off"),
-                (HostState::Booting, _) => (LaneTone::Booting, "booting"),
-                (HostState::ShuttingDown, _) => (LaneTone::Booting, "shutting down"),
-                (HostState::Paused, _) => (LaneTone::Troubled, "stands still"),
-                (HostState::On, _) if host.address().is_unspecified() => {
-                    (LaneTone::Troubled, "has no address")
-                }
-                (HostState::On, None) => (LaneTone::On, "on"),
-                (HostState::On, Some(tone)) => (tone, &*text),
-            };
+        let tone = self.aspects.values().map(|state| state.0).max();
+        let (tone, description) = match (host.state(), tone) {
+            (HostState::Off, _) => (LaneTone::Off, "off"),
+            (HostState::Booting, _) => (LaneTone::Booting, "booting"),
+            (HostState::ShuttingDown, _) => (LaneTone::Booting, "shutting down"),
+            (HostState::Paused, _) => (LaneTone::Troubled, "stands still"),
+            (HostState::On, _) if host.address().is_unspecified() => {
+                (LaneTone::Troubled, "has no address")
+            }
+            (HostState::On, None) => (LaneTone::On, "on"),
+            (HostState::On, Some(tone)) => (tone, &*text),
+        };
         self.lane.set(at, tone, description);
     }
 }
@@ -120,29 +108,23 @@ impl HostLane {
 struct LaneUpdate<'a> {
     at: SimTime,
     own: &'a mut HostLane,
-    things: &'a mut Vec<TimeLane>,
+    resources: &'a mut Vec<TimeLane>,
     has_changed: bool,
 }
 
 impl LaneMarker for LaneUpdate<'_> {
-    fn set_host_state(&mut self, respect: &'static str, state: Option<(LaneTone, String)>) {
-        self.has_changed |= self.own.aspects.remove(respect) != state;
-        self.own.aspects.extend(state.map(|state| (respect, state)));
+    fn set_host_state(&mut self, aspect: &'static str, state: Option<(LaneTone, String)>) {
+        self.has_changed |= self.own.aspects.remove(aspect) != state;
+        self.own.aspects.extend(state.map(|state| (aspect, state)));
     }
 
     fn set_resource_state(&mut self, name: &str, tone: LaneTone, description: &str) {
-        match self.things.iter_mut().find(|thing| thing.name == name) {
-            Some(thing) => {
-                let home = thing.spans.iter().find(|span| span.1 == LaneTone::Serving);
-                let is_away =
-                    tone == LaneTone::Serving && home.is_some_and(|home| home.2 != description);
-                thing.set(self.at, if is_away { LaneTone::FailedOver } else { tone }, description);
-            }
-            None => self.things.push(TimeLane {
-                name: name.into(),
-                host: None,
-                spans: vec![(self.at, tone, description.into())],
-            }),
-        }
+        let Some(lane) = self.resources.iter_mut().find(|lane| lane.name == name) else {
+            let spans = vec![(self.at, tone, description.into())];
+            return self.resources.push(TimeLane { name: name.into(), host: None, spans });
+        };
+        let home = lane.spans.iter().find(|span| span.1 == LaneTone::Serving);
+        let is_away = tone == LaneTone::Serving && home.is_some_and(|home| home.2 != description);
+        lane.set(self.at, if is_away { LaneTone::FailedOver } else { tone }, description);
     }
 }

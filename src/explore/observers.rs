@@ -41,12 +41,16 @@ pub(super) fn oracles(plan: &Arc<Plan>) -> Vec<Box<dyn Oracle>> {
 }
 
 impl RunObservers {
-    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence], is_alone: bool) -> RunObservers {
+    pub(super) fn new(
+        plan: Arc<Plan>,
+        occurrences: &[Occurrence],
+        has_spare_core: bool,
+    ) -> RunObservers {
         RunObservers {
             oracles: oracles(&plan),
             formatters: Vec::new(),
             lanes: LaneRecorder::default(),
-            metrics: RunMetrics::new(plan.clone(), occurrences, is_alone),
+            metrics: RunMetrics::new(plan.clone(), occurrences, has_spare_core),
             timeline: Timeline::new(plan.clone()),
             probes: Probes::new(plan.clone()),
             evaluator: Evaluator::new(plan.clone(), occurrences),
@@ -78,9 +82,8 @@ impl RunObservers {
     ) {
         for host_event in world.events.iter() {
             let (at, host) = (host_event.at, HostRef(host_event.host.0));
-            for annotation in
-                self.formatters.iter_mut().filter_map(|one| one.describe(&host_event, world))
-            {
+            let formatters = self.formatters.iter_mut();
+            for annotation in formatters.filter_map(|it| it.describe(&host_event, world)) {
                 self.timeline.trace(at, ActorId(host.0), || annotation);
             }
             self.metrics.on_event(&host_event, &mut self.timeline);
@@ -101,21 +104,22 @@ impl RunObservers {
         driver: &mut Driver,
         world: &World,
     ) -> Vec<ExpectationResult> {
-        let mut broken = Vec::new();
-        self.for_each_oracle(end, driver, |oracle, out| broken.extend(oracle.end(end, world, out)));
-        broken
+        let mut violations = Vec::new();
+        self.for_each_oracle(end, driver, |oracle, out| {
+            violations.extend(oracle.end(end, world, out))
+        });
+        violations
     }
 
     fn for_each_oracle(
         &mut self,
         at: SimTime,
         driver: &mut Driver,
-        mut ask: impl FnMut(&mut dyn Oracle, &mut dyn OracleSink),
+        mut call: impl FnMut(&mut dyn Oracle, &mut dyn OracleSink),
     ) {
-        let RunObservers { oracles, metrics: measuring, timeline, probes, evaluator, .. } = self;
-        let mut hearing =
-            ObserverSink { at, driver, metrics: measuring, timeline, probes, evaluator };
-        oracles.iter_mut().for_each(|oracle| ask(&mut **oracle, &mut hearing));
+        let RunObservers { oracles, metrics, timeline, probes, evaluator, .. } = self;
+        let mut sink = ObserverSink { at, driver, metrics, timeline, probes, evaluator };
+        oracles.iter_mut().for_each(|oracle| call(&mut **oracle, &mut sink));
     }
 }
 

@@ -38,24 +38,16 @@ pub(crate) fn in_order<T: Send>(
     let (sender, outcomes) = mpsc::channel();
     std::thread::scope(|scope| {
         for _ in 0..threads.max(1) {
-            let sender = sender.clone();
-            let (next, work) = (&next, &work);
+            let (sender, next, work) = (sender.clone(), &next, &work);
             scope.spawn(move || {
-                loop {
-                    let job = next.fetch_add(1, Ordering::Relaxed);
-                    if job >= count {
-                        break;
-                    }
-                    let outcome = match catch_panic(|| work(job)) {
-                        Ok(Some(outcome)) => Ok(outcome),
-                        Ok(None) => {
-                            next.store(count, Ordering::Relaxed);
-                            break;
-                        }
-                        Err(message) => Err(message),
+                let jobs = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
+                for job in jobs.take_while(|&job| job < count) {
+                    let Some(outcome) = catch_panic(|| work(job)).transpose() else {
+                        return next.store(count, Ordering::Relaxed);
                     };
+                    // The receiver is gone only if `take` has panicked.
                     if sender.send((job, outcome)).is_err() {
-                        break;
+                        return;
                     }
                 }
             });
@@ -121,9 +113,7 @@ mod tests {
             Some(job)
         };
         in_order(2, 5, work, |job, outcome| {
-            if let Err(message) = outcome {
-                failed.push((job, message));
-            }
+            failed.extend(outcome.err().map(|message| (job, message)))
         });
         assert_eq!(failed, [(3, "job 3 is wrong".to_string())]);
     }

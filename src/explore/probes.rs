@@ -41,15 +41,15 @@ impl Probes {
 
     pub(super) fn looked_up(&mut self, CompletedLookup { lookup, name, .. }: &CompletedLookup<'_>) {
         let client = HostRef(lookup.client);
-        for (watch, probe) in self.probes.iter_mut().zip(&self.plan.probes) {
+        for (state, probe) in self.probes.iter_mut().zip(&self.plan.probes) {
             match &probe.probe.source {
                 ProbeSource::Successes(hosts) if hosts.binary_search(&client).is_ok() => {
-                    watch.right += u64::from(lookup.answer == LookupResult::Right);
-                    watch.evaluated += u64::from(EVALUATED_RESULTS.contains(&lookup.answer));
+                    state.right += u64::from(lookup.answer == LookupResult::Right);
+                    state.evaluated += u64::from(EVALUATED_RESULTS.contains(&lookup.answer));
                 }
                 ProbeSource::Lookup(host, wanted, _) if *host == client && wanted == name => {
                     let took = lookup.ended.since(lookup.started).as_secs_f64();
-                    watch.lines[0].1.push((lookup.ended.as_secs_f64(), took));
+                    state.lines[0].1.push((lookup.ended.as_secs_f64(), took));
                 }
                 ProbeSource::Successes(_) | ProbeSource::Lookup(..) | ProbeSource::World(_) => {}
             }
@@ -58,8 +58,8 @@ impl Probes {
 
     /// Appends the non-empty series of all probes to `series`.
     pub(super) fn charts(&self, series: &mut Vec<Series>) {
-        for (watch, probe) in self.probes.iter().zip(&self.plan.probes) {
-            for (line, points) in watch.lines.iter().filter(|(_, points)| !points.is_empty()) {
+        for (state, probe) in self.probes.iter().zip(&self.plan.probes) {
+            for (line, points) in state.lines.iter().filter(|(_, points)| !points.is_empty()) {
                 series.push(Series {
                     chart: format!("probe-{}", probe.name),
                     line: line.clone(),
@@ -74,20 +74,20 @@ impl Probes {
     /// Takes all samples that are due before `now`. Nothing has changed since the last event, so
     /// the current state is also the state at those times.
     pub(super) fn sample(&mut self, now: SimTime, world: &World) {
-        for (watch, probe) in self.probes.iter_mut().zip(&self.plan.probes) {
-            while watch.next < now {
-                let at = watch.next.as_secs_f64();
-                watch.next += probe.every.max(SimDuration(1));
+        for (state, probe) in self.probes.iter_mut().zip(&self.plan.probes) {
+            while state.next < now {
+                let at = state.next.as_secs_f64();
+                state.next += probe.every.max(SimDuration(1));
                 let values = match &probe.probe.source {
-                    ProbeSource::World(look) => look(&self.plan, world),
+                    ProbeSource::World(read) => read(&self.plan, world),
                     ProbeSource::Successes(_) => {
-                        let right = std::mem::take(&mut watch.right) as f64;
-                        let all = std::mem::take(&mut watch.evaluated);
+                        let right = std::mem::take(&mut state.right) as f64;
+                        let all = std::mem::take(&mut state.evaluated);
                         (all > 0).then(|| right * 100.0 / all as f64).into_iter().collect()
                     }
                     ProbeSource::Lookup(..) => Vec::new(),
                 };
-                for ((_, points), value) in watch.lines.iter_mut().zip(values) {
+                for ((_, points), value) in state.lines.iter_mut().zip(values) {
                     points.push((at, value));
                 }
             }

@@ -55,16 +55,17 @@ pub struct RunOptions<'a> {
 struct RunState {
     world: World,
     driver: Driver,
-    watch: RunObservers,
+    observers: RunObservers,
 }
 
 impl kernel::Actors for RunState {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
-        if event.time > self.watch.probes.next {
-            self.watch.probes.sample(event.time, &self.world);
+        if event.time > self.observers.probes.next {
+            self.observers.probes.sample(event.time, &self.world);
         }
-        if event.time > self.watch.evaluator.next_observation() {
-            self.watch.with_evaluator(&self.world, |judge, view| judge.observe(event.time, view));
+        if event.time > self.observers.evaluator.next_observation() {
+            self.observers
+                .with_evaluator(&self.world, |evaluator, view| evaluator.observe(event.time, view));
         }
         // A queue can shrink only when a processor finishes some work.
         let worked = (event.payload == kind::CPU).then_some(HostRef(event.target.0));
@@ -74,20 +75,19 @@ impl kernel::Actors for RunState {
                 return;
             }
             if is_step {
-                self.watch
-                    .evaluator
-                    .before_step((event.payload & kind::INDEX) as usize, &self.world);
+                let step = (event.payload & kind::INDEX) as usize;
+                self.observers.evaluator.before_step(step, &self.world);
             }
-            self.driver.on_event(event, &mut self.world, kernel, &mut self.watch.timeline);
-            self.watch.lanes.refresh(now, event.target, &self.world);
+            self.driver.on_event(event, &mut self.world, kernel, &mut self.observers.timeline);
+            self.observers.lanes.refresh(now, event.target, &self.world);
         }
         let happened = !self.world.events.is_empty();
         if happened || worked.is_some() {
-            self.watch.dispatch_events(now, worked, &mut self.driver, &self.world);
+            self.observers.dispatch_events(now, worked, &mut self.driver, &self.world);
             self.world.events.clear();
         }
         if happened || is_step {
-            self.watch.evaluator.start_goal_clocks(now, &self.world);
+            self.observers.evaluator.start_goal_clocks(now, &self.world);
         }
     }
 
@@ -145,28 +145,15 @@ pub fn first_difference(
 
 fn describe_difference(difference: &trace::Difference, names: &[&str]) -> String {
     let who = |actor: ActorId| names.get(actor.0 as usize).copied().unwrap_or("nobody");
-    let one = |host_event: &Option<trace::TracedEvent>| match host_event {
-        None => "nothing: that run was over".to_string(),
-        Some(h) => {
-            let event = h.dispatched.event;
-            let cause = h.cause.map_or("the start of the run".to_string(), |c| {
-                format!("{} at {} on {}", c.event.id, c.event.time, who(c.event.target))
-            });
-            format!(
-                "{} at {} on {} ({}), caused by {cause}",
-                event.id,
-                event.time,
-                who(event.target),
-                kind::kind_of(event.payload).0
-            )
-        }
-    };
-    format!(
-        "event {} is the first that differs\n  first run   {}\n  second run  {}",
-        difference.ordinal,
-        one(&difference.first),
-        one(&difference.second)
-    )
+    let locate = |event: Event| format!("{} at {} on {}", event.id, event.time, who(event.target));
+    let [first, second] = [&difference.first, &difference.second].map(|traced| {
+        let Some(traced) = traced else { return "nothing: that run was over".to_string() };
+        let cause = traced.cause.map_or("the start of the run".into(), |it| locate(it.event));
+        let event = traced.dispatched.event;
+        format!("{} ({}), caused by {cause}", locate(event), kind::kind_of(event.payload).0)
+    });
+    let n = difference.ordinal;
+    format!("event {n} is the first that differs\n  first run   {first}\n  second run  {second}")
 }
 
 fn run_observed<O: Observer>(
@@ -178,24 +165,24 @@ fn run_observed<O: Observer>(
     let seed = options.seed.unwrap_or(plan.seed);
     let fork = options.fork;
     let streams = &RngFactory::with_fork(seed, fork);
-    let mut fresh = streams.activate_fork(SimTime::ZERO);
-    let BuiltWorld { mut kernel, mut world, actors: places, actor_names } = build(plan, streams)?;
+    // While this guard exists, random numbers come from the fork.
+    let mut fork_guard = streams.activate_fork(SimTime::ZERO);
+    let BuiltWorld { mut kernel, mut world, actors, actor_names } = build(plan, streams)?;
     let occurrences = occurrences(plan, streams, fork);
     world.net.set_capture(options.capture.take());
-    let mut watch = RunObservers::new(plan.clone(), &occurrences, options.has_spare_core);
+    let mut observers = RunObservers::new(plan.clone(), &occurrences, options.has_spare_core);
     if options.lanes {
-        watch.lanes = LaneRecorder::new(plan, &occurrences);
+        observers.lanes = LaneRecorder::new(plan, &occurrences);
     }
-    watch.timeline.operator = places.operator;
-    let mut driver = Driver::new(plan.clone(), streams, places, occurrences);
+    observers.timeline.operator = actors.operator;
+    let mut driver = Driver::new(plan.clone(), streams, actors, occurrences);
     driver.without = options.without;
     driver.skipped = options.skipped;
     driver.action_state.drawn = options.drawn.is_some().then(DrawnActions::default);
     driver.schedule(&mut kernel);
-    watch.with_evaluator(&world, |judge, view| judge.begin(view));
-    let mut running = RunState { world, driver, watch };
-    let faults: Vec<_> =
-        running.driver.occurrences.iter().map(|one| (one.from, one.until)).collect();
+    observers.with_evaluator(&world, |evaluator, view| evaluator.begin(view));
+    let mut state = RunState { world, driver, observers };
+    let faults: Vec<_> = state.driver.occurrences.iter().map(|one| (one.from, one.until)).collect();
     options.tracers.iter_mut().for_each(|tracer| tracer.begin(&actor_names, &faults));
     let planned = SimTime::ZERO + plan.duration;
     let end = options.until.unwrap_or(planned).min(planned);
@@ -205,13 +192,13 @@ fn run_observed<O: Observer>(
     };
     let mut at = SimTime::ZERO;
     while at < end {
-        fresh = fresh.or_else(|| streams.activate_fork(at));
-        at = (at + step).min(if fresh.is_some() { end } else { end.min(fork.at) });
+        fork_guard = fork_guard.or_else(|| streams.activate_fork(at));
+        at = (at + step).min(if fork_guard.is_some() { end } else { end.min(fork.at) });
         if options.tracers.is_empty() {
-            kernel.run_observed(at, &mut running, observer);
+            kernel.run_observed(at, &mut state, observer);
         } else {
             let (tracers, names) = (&mut options.tracers[..], &actor_names[..]);
-            kernel.run_until(at, &mut TracedRun { running: &mut running, tracers, names });
+            kernel.run_until(at, &mut TracedRun { state: &mut state, tracers, names });
         }
         if let Some(progress) = &mut options.progress
             && !progress(at)
@@ -219,12 +206,12 @@ fn run_observed<O: Observer>(
             break;
         }
     }
-    if let Some(look) = &mut options.at_end {
-        look(&running.world);
+    if let Some(at_end) = &mut options.at_end {
+        at_end(&state.world);
     }
     // Dropping the capture signals that no more frames will follow.
-    drop(running.world.net.set_capture(None));
-    let RunState { world, mut driver, watch } = running;
+    drop(state.world.net.set_capture(None));
+    let RunState { world, mut driver, observers } = state;
     if let Some((wanted, drawn)) = options.drawn.take().zip(driver.action_state.drawn.take()) {
         *wanted = drawn;
     }
@@ -237,7 +224,7 @@ fn run_observed<O: Observer>(
         missing: end.since(at),
         ends_early: at < planned,
         host_digests: actor_names.into_iter().zip(digests).collect(),
-        ..evaluate(plan, at, &world, driver, watch)
+        ..evaluate(plan, at, &world, driver, observers)
     };
     result.decode_names(plan.code_page);
     Ok((result, world))
@@ -249,28 +236,29 @@ fn evaluate(
     end: SimTime,
     world: &World,
     mut driver: Driver,
-    mut watch: RunObservers,
+    mut observers: RunObservers,
 ) -> RunResult {
-    watch.probes.sample(end, world);
-    watch.with_evaluator(world, |judge, view| judge.observe(end + SimDuration(1), view));
-    let broken = watch.end(end, &mut driver, world);
+    observers.probes.sample(end, world);
+    observers
+        .with_evaluator(world, |evaluator, view| evaluator.observe(end + SimDuration(1), view));
+    let violations = observers.end(end, &mut driver, world);
     let occurrences = &driver.occurrences;
-    let mut worker = watch.metrics.collectors.finish();
-    watch.timeline.add_notes(&mut worker);
+    let mut collectors = observers.metrics.collectors.finish();
+    observers.timeline.add_notes(&mut collectors);
     let Readings { metrics, labels, mut series, histograms, warnings, impact } =
-        watch.metrics.end(end, occurrences, &world.net.totals(), &mut worker.all);
+        observers.metrics.end(end, occurrences, &world.net.totals(), &mut collectors.all);
     // Conditions on intervals still need to query the collectors.
-    watch.metrics.collectors = Collectors::new(worker.all, false);
+    observers.metrics.collectors = Collectors::new(collectors.all, false);
     let metrics: Vec<_> =
         metrics.into_values().flatten().chain(driver.budgets.metrics(plan, occurrences)).collect();
-    watch.probes.charts(&mut series);
-    let on = std::mem::take(&mut watch.metrics.on);
-    let mut expectations =
-        watch.with_evaluator(world, |judge, view| judge.verdicts(end, &metrics, view, &on));
-    expectations.extend(broken);
+    observers.probes.charts(&mut series);
+    let on = std::mem::take(&mut observers.metrics.on);
+    let mut expectations = observers
+        .with_evaluator(world, |evaluator, view| evaluator.verdicts(end, &metrics, view, &on));
+    expectations.extend(violations);
     driver.budgets.excuse(&mut expectations);
     let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, world);
-    let faults = watch.timeline.spans(end, occurrences, hit);
+    let faults = observers.timeline.spans(end, occurrences, hit);
     RunResult {
         catalogue: plan.plugins().catalogue().clone(),
         title: plan.title.clone(),
@@ -282,12 +270,12 @@ fn evaluate(
         series,
         histograms,
         faults,
-        notable_left_out: watch.timeline.notable_left_out,
-        notable: watch.timeline.notable,
+        notable_left_out: observers.timeline.notable_left_out,
+        notable: observers.timeline.notable,
         notes: plan.notes.clone(),
         warnings,
         impact,
-        lanes: watch.lanes.finish(),
+        lanes: observers.lanes.finish(),
         swarm: driver.budgets.result(plan),
         ..RunResult::default()
     }
@@ -295,7 +283,7 @@ fn evaluate(
 
 /// A run with tracers attached.
 struct TracedRun<'a, 't> {
-    running: &'a mut RunState,
+    state: &'a mut RunState,
     tracers: &'a mut [&'t mut dyn Tracer],
     names: &'a [String],
 }
@@ -303,16 +291,16 @@ struct TracedRun<'a, 't> {
 impl kernel::Actors for TracedRun<'_, '_> {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
         let wanted = self.tracers.iter_mut().any(|tracer| tracer.wants(event.time));
-        let RunState { world, watch, driver } = &mut *self.running;
-        if wanted != watch.timeline.incidents.is_some() {
+        let RunState { world, observers, driver } = &mut *self.state;
+        if wanted != observers.timeline.incidents.is_some() {
             world.net.set_packet_tracking(wanted);
-            watch.timeline.incidents = wanted.then(Vec::new);
-            watch.formatters = if wanted { formatters(&driver.plan) } else { Vec::new() };
+            observers.timeline.incidents = wanted.then(Vec::new);
+            observers.formatters = if wanted { formatters(&driver.plan) } else { Vec::new() };
         }
         let first_sequence = kernel.next_sequence(event.target);
-        self.running.dispatch(event, kernel);
-        let Some(incidents) = &mut self.running.watch.timeline.incidents else { return };
-        let packet_events = self.running.world.net.packet_events();
+        self.state.dispatch(event, kernel);
+        let Some(incidents) = &mut self.state.observers.timeline.incidents else { return };
+        let packet_events = self.state.world.net.packet_events();
         // The receipt of a packet is recorded only after the host has responded, so move it ahead
         // of the response.
         packet_events.sort_by_key(|mark| !matches!(mark, PacketEvent::Taken { .. }));

@@ -6,13 +6,13 @@ use super::impact::ImpactCollector;
 use super::timeline::Timeline;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{ActorId, SimDuration, SimTime};
 use winstorm_scenario::metrics::lookups::{LookupResult, Lookups};
 use winstorm_scenario::metrics::losses::Losses;
 use winstorm_scenario::metrics::{
-    Collector, Heading, Readings, catalogue, faults, impact, network,
+    Collector, Heading, IncidentKind, Readings, catalogue, faults, impact, network,
 };
-use winstorm_scenario::{CompletedLookup, HostRef, Occurrence, Plan};
+use winstorm_scenario::{CompletedLookup, Occurrence, Plan};
 use winstorm_sim::net::MediumCounters;
 use winstorm_sim::{HostEvent, HostEventKind, LogEntry};
 
@@ -34,14 +34,14 @@ pub(super) struct RunMetrics {
 }
 
 impl RunMetrics {
-    /// Creates the metrics of a run. If `is_alone` is `true`, the metric collectors may run on a
-    /// separate thread.
-    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence], is_alone: bool) -> RunMetrics {
-        let collectors = plan
-            .plugins()
-            .iter()
-            .filter_map(|one| (one.instrumentation.collector)(&plan))
-            .collect();
+    /// Creates the metrics of a run. With `has_spare_core`, the collectors may use another thread.
+    pub(super) fn new(
+        plan: Arc<Plan>,
+        occurrences: &[Occurrence],
+        has_spare_core: bool,
+    ) -> RunMetrics {
+        let plugins = plan.plugins().iter();
+        let collectors = plugins.filter_map(|it| (it.instrumentation.collector)(&plan)).collect();
         let sites = plan.subnets.iter().map(|subnet| subnet.name.clone()).collect();
         RunMetrics {
             lookups: Lookups::new(sites, window_of(plan.duration), SLOW_AFTER),
@@ -50,7 +50,7 @@ impl RunMetrics {
             damage: Damages::new(occurrences),
             on: vec![None; plan.hosts.len()],
             logged: BTreeMap::new(),
-            collectors: Collectors::new(collectors, is_alone),
+            collectors: Collectors::new(collectors, has_spare_core),
             plan,
         }
     }
@@ -68,10 +68,10 @@ impl RunMetrics {
                 self.losses.client_down(host, host_event.at);
             }
             HostEventKind::Logged(entry) => {
-                let (count, meanings) = self.logged.entry(entry.id).or_default();
+                let (count, samples) = self.logged.entry(entry.id).or_default();
                 *count += 1;
-                if meanings.iter().all(|known| known.message != entry.message) {
-                    meanings.push(entry);
+                if samples.iter().all(|known| known.message != entry.message) {
+                    samples.push(entry);
                 }
             }
             _ => {}
@@ -81,7 +81,7 @@ impl RunMetrics {
         }
         let place = timeline.notable.len();
         self.collectors.on_event(host_event, place, |text| {
-            timeline.trace_note(host_event.at, HostRef(host), text)
+            timeline.trace_text(host_event.at, ActorId(host), IncidentKind::Notable, text)
         });
     }
 
@@ -109,30 +109,25 @@ impl RunMetrics {
         for outage in self.lookups.end(end, |client| self.on[client as usize] == Some(true)) {
             self.damage.outage(outage);
         }
-        let mut out = Readings {
-            impact: self.impact.take().map(|it| it.end(&self.plan, end)),
-            ..Readings::default()
-        };
+        let impact = self.impact.take().map(|it| it.end(&self.plan, end));
+        let mut out = Readings { impact, ..Readings::default() };
         if let Some(it) = out.impact.as_ref().filter(|it| it.lookups > 0) {
-            let hosts = [
-                impact::CUT_OFF.count(&[], it.cut_off as f64),
-                impact::SLOWED.count(&[], it.slowed as f64),
-            ];
-            out.under(Heading::NAMES).extend(hosts);
+            let hosts = [(&impact::CUT_OFF, it.cut_off), (&impact::SLOWED, it.slowed)];
+            out.under(Heading::NAMES).extend(hosts.map(|(metric, n)| metric.count(&[], n as f64)));
         }
         if self.plan.has_lookups() {
             self.lookups.metrics(out.under(Heading::NAMES));
         }
         self.lookups.charts(&mut out.series, &mut out.histograms);
         if self.lookups.count() > 0 {
-            let astray = [LookupResult::Stale, LookupResult::Wrong, LookupResult::Ghost];
-            let stale = astray.iter().map(|&answer| self.lookups.total(answer)).sum();
+            let misleading = [LookupResult::Stale, LookupResult::Wrong, LookupResult::Ghost];
+            let stale = misleading.iter().map(|&answer| self.lookups.total(answer)).sum();
             out.under(Heading::NAMES).extend(self.losses.metrics(end, stale));
         }
         self.fault_metrics(end, occurrences, net.sent, collectors, &mut out);
-        for (&id, (count, meanings)) in &self.logged {
+        for (&id, (count, samples)) in &self.logged {
             let metric = network::EVENTS.count(&[&id.to_string()], *count as f64);
-            out.labels.insert(metric.name.clone(), catalogue::describe_event(id.into(), meanings));
+            out.labels.insert(metric.name.clone(), catalogue::describe_event(id.into(), samples));
             out.under(Heading::EVENTS).push(metric);
         }
         let all = out.under(Heading::NETWORK);
@@ -155,7 +150,7 @@ impl RunMetrics {
         let labels = labels(&self.plan, occurrences);
         for (index, occurrence) in occurrences.iter().enumerate().take(self.damage.measured()) {
             if occurrence.from > end {
-                break; // it never began
+                break; // The run ended before this occurrence.
             }
             let of = [labels[index].as_str()];
             self.damage.metrics(index, of[0], self.lookups.count() > 0, out);
@@ -164,8 +159,7 @@ impl RunMetrics {
             }
             let fault = &self.plan.faults[occurrence.fault.index()];
             let is_over_at_once = occurrence.until.is_none() && fault.what.is_instantaneous;
-            if let Some((before, after)) = occurrence.packets.filter(|_| !is_over_at_once) {
-                let spent = after.unwrap_or(sent).saturating_sub(before);
+            if let Some(spent) = occurrence.packets_sent(sent).filter(|_| !is_over_at_once) {
                 out.push(faults::MESSAGES_SPENT.count(&of, spent as f64));
             }
         }

@@ -5,7 +5,7 @@
 //! evaluated at its end.
 
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::Verdict::{self, Fail, Inconclusive, Pass};
 
 /// When a condition must hold.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -27,7 +27,7 @@ pub(super) enum Truth {
     /// a change and the new value. The initial value is `false`.
     Level(Vec<(SimTime, bool)>),
     /// The history of a condition that is tested only on individual events, such as lookups. Holds
-    /// a summary of the results for each interval of [`Signal::stretches`].
+    /// a summary of the results for each interval of [`Signal::intervals`].
     Pulses(Vec<Pulses>),
 }
 
@@ -65,7 +65,7 @@ impl Pulses {
 #[derive(Clone, Debug)]
 pub(super) struct Signal {
     pub mode: Mode,
-    pub stretches: Vec<(SimTime, SimTime)>,
+    pub intervals: Vec<(SimTime, SimTime)>,
     pub truth: Truth,
     /// The time intervals during which the condition applied to no host, such as while a cluster
     /// group had no owner. The condition keeps its previous value during these intervals.
@@ -90,32 +90,32 @@ const CAUSES_MAX: usize = 1000;
 const NO_SUBJECT: &str = "there was nobody of whom it could be so";
 /// The explanation given with a verdict when a goal's condition already held at the start of the
 /// allowed time. The start time is appended to this text.
-pub(super) const HELD_ALREADY: &str = "held already when the clock started";
+const HELD_ALREADY: &str = "held already when the clock started";
 
 /// A verdict with its reason.
 pub(super) type VerdictWithDetail = (Verdict, String);
 
 impl Signal {
-    pub(super) fn level(mode: Mode, stretches: Vec<(SimTime, SimTime)>) -> Signal {
-        Signal::new(mode, stretches, Truth::Level(Vec::new()))
+    pub(super) fn level(mode: Mode, intervals: Vec<(SimTime, SimTime)>) -> Signal {
+        Signal::new(mode, intervals, Truth::Level(Vec::new()))
     }
 
-    pub(super) fn pulses(mode: Mode, stretches: Vec<(SimTime, SimTime)>) -> Signal {
-        let truth = Truth::Pulses(vec![Pulses::default(); stretches.len()]);
-        Signal::new(mode, stretches, truth)
+    pub(super) fn pulses(mode: Mode, intervals: Vec<(SimTime, SimTime)>) -> Signal {
+        let truth = Truth::Pulses(vec![Pulses::default(); intervals.len()]);
+        Signal::new(mode, intervals, truth)
     }
 
-    fn new(mode: Mode, stretches: Vec<(SimTime, SimTime)>, truth: Truth) -> Signal {
-        let (nobody, causes, found) = (Vec::new(), Vec::new(), Vec::new());
-        Signal { mode, stretches, truth, no_subject: nobody, causes, found, silence_counts: false }
+    fn new(mode: Mode, intervals: Vec<(SimTime, SimTime)>, truth: Truth) -> Signal {
+        let (no_subject, causes, found) = Default::default();
+        Signal { mode, intervals, truth, no_subject, causes, found, silence_counts: false }
     }
 
     /// Creates a signal that tracks a condition on discrete events, such as event log entries.
     ///
     /// If no event occurs in an interval, the condition counts as false for that interval, not as
     /// inconclusive.
-    pub(super) fn events(mode: Mode, stretches: Vec<(SimTime, SimTime)>) -> Signal {
-        Signal { silence_counts: true, ..Signal::pulses(mode, stretches) }
+    pub(super) fn events(mode: Mode, intervals: Vec<(SimTime, SimTime)>) -> Signal {
+        Signal { silence_counts: true, ..Signal::pulses(mode, intervals) }
     }
 
     /// Sets the condition's value at the start of the run. `None` means that the condition does not
@@ -186,9 +186,7 @@ impl Signal {
 
     /// Sets the condition's value from `now` until the next call.
     pub(super) fn set(&mut self, now: SimTime, value: bool) {
-        if let Some((_, until)) =
-            self.no_subject.last_mut().filter(|(_, until)| *until == SimTime::MAX)
-        {
+        if let Some((_, until @ SimTime::MAX)) = self.no_subject.last_mut() {
             *until = now;
         }
         if let Truth::Level(changes) = &mut self.truth
@@ -202,13 +200,13 @@ impl Signal {
         }
     }
 
-    /// Makes `stretch` the only interval in which the condition is evaluated, and discards the
+    /// Makes `interval` the only interval in which the condition is evaluated, and discards the
     /// individual events counted so far.
-    pub(super) fn restart(&mut self, stretch: (SimTime, SimTime)) {
+    pub(super) fn restart(&mut self, interval: (SimTime, SimTime)) {
         if let Truth::Pulses(pulses) = &mut self.truth {
             *pulses = vec![Pulses::default()];
         }
-        self.stretches = vec![stretch];
+        self.intervals = vec![interval];
     }
 
     /// Returns `true` if the event recorded at time `now` is the one that would be reported if the
@@ -226,7 +224,7 @@ impl Signal {
             _ => SimDuration::ZERO,
         };
         let Truth::Pulses(pulses) = &mut self.truth else { return };
-        for (pulses, &(from, until)) in pulses.iter_mut().zip(&self.stretches) {
+        for (pulses, &(from, until)) in pulses.iter_mut().zip(&self.intervals) {
             if now < from || now > until + stays {
                 continue;
             }
@@ -256,44 +254,43 @@ impl Signal {
         }
         let (since, last) = pulses.good_since.zip(pulses.last)?;
         let shown = (since + stays).min(end);
-        (last < shown && shown.since(last) > SimDuration(stays.0 / 2)).then(|| {
+        let text = || {
             format!(
                 "reached at {since}; whether it stayed so for {stays} nobody asked after {last}"
             )
-        })
+        };
+        (last < shown && shown.since(last) > SimDuration(stays.0 / 2)).then(text)
     }
 
-    fn evaluate_stretch(&self, i: usize, end: SimTime) -> VerdictWithDetail {
-        let (from, until) = self.stretches[i];
+    fn evaluate_interval(&self, i: usize, end: SimTime) -> VerdictWithDetail {
+        let (from, until) = self.intervals[i];
         if from > end {
-            return (Verdict::Inconclusive, format!("the run ended before {from}"));
+            return (Inconclusive, format!("the run ended before {from}"));
         }
         let evaluated = match &self.truth {
             Truth::Level(changes) => self.evaluate_level(changes, from, until, end),
             Truth::Pulses(pulses) if self.silence_counts && pulses[i] == Pulses::default() => {
                 match self.mode {
-                    Mode::Never => (Verdict::Pass, "not once".into()),
-                    _ if until > end => {
-                        (Verdict::Inconclusive, format!("the run ended before {until}"))
-                    }
-                    _ => (Verdict::Fail, "not once".into()),
+                    Mode::Never => (Pass, "not once".into()),
+                    _ if until > end => (Inconclusive, format!("the run ended before {until}")),
+                    _ => (Fail, "not once".into()),
                 }
             }
             Truth::Pulses(pulses) => {
                 let evaluated = evaluate_pulses(self.mode, &pulses[i], until, end);
-                match self.silence(&pulses[i], end).filter(|_| evaluated.0 == Verdict::Pass) {
-                    Some(silent) => (Verdict::Inconclusive, silent),
+                match self.silence(&pulses[i], end).filter(|_| evaluated.0 == Pass) {
+                    Some(silent) => (Inconclusive, silent),
                     None => evaluated,
                 }
             }
         };
         let open = match self.mode {
-            Mode::Always | Mode::Never => evaluated.0 == Verdict::Pass,
-            Mode::Reach => evaluated.0 == Verdict::Fail,
+            Mode::Always | Mode::Never => evaluated.0 == Pass,
+            Mode::Reach => evaluated.0 == Fail,
             Mode::Goal { .. } => false,
         };
         match open && until > end {
-            true => (Verdict::Inconclusive, format!("the run ended at {end}, before {until}")),
+            true => (Inconclusive, format!("the run ended at {end}, before {until}")),
             false => evaluated,
         }
     }
@@ -301,9 +298,8 @@ impl Signal {
     /// Returns the time of the first violation and the state observed then, or `None` if the
     /// condition did not fail.
     pub(super) fn first_violation(&self, end: SimTime) -> Option<(SimTime, Option<String>)> {
-        let i = (0..self.stretches.len())
-            .find(|&i| self.evaluate_stretch(i, end).0 == Verdict::Fail)?;
-        let (from, until) = self.stretches[i];
+        let i = (0..self.intervals.len()).find(|&i| self.evaluate_interval(i, end).0 == Fail)?;
+        let (from, until) = self.intervals[i];
         let away = self.no_subject.iter().find(|(since, back)| (*since..*back).contains(&from));
         let from = away.map_or(from, |&(_, back)| back);
         let at = match (&self.truth, self.mode) {
@@ -322,20 +318,20 @@ impl Signal {
 
     /// Returns the verdict at the end of the run: the worst verdict among the conclusive intervals.
     pub(super) fn evaluate(&self, end: SimTime) -> VerdictWithDetail {
-        if self.stretches.is_empty() {
-            return (Verdict::Inconclusive, "the moment it refers to never came".into());
+        if self.intervals.is_empty() {
+            return (Inconclusive, "the moment it refers to never came".into());
         }
-        let each = (0..self.stretches.len()).map(|i| self.evaluate_stretch(i, end));
+        let each = (0..self.intervals.len()).map(|i| self.evaluate_interval(i, end));
         let (open, evaluated): (Vec<VerdictWithDetail>, Vec<VerdictWithDetail>) =
-            each.partition(|(verdict, _)| *verdict == Verdict::Inconclusive);
+            each.partition(|(verdict, _)| *verdict == Inconclusive);
         let worst = evaluated.into_iter().reduce(|a, b| if b.0 > a.0 { b } else { a });
         match (worst, open.len()) {
             (Some(worst), 0) => worst,
             (Some((verdict, seen)), n) => {
-                let all = self.stretches.len();
+                let all = self.intervals.len();
                 (verdict, format!("{seen}; {n} of {all} times it could not be judged"))
             }
-            (None, _) => open.into_iter().next().unwrap_or((Verdict::Inconclusive, String::new())),
+            (None, _) => open.into_iter().next().unwrap_or((Inconclusive, String::new())),
         }
     }
 }
@@ -367,15 +363,15 @@ impl Signal {
         end: SimTime,
     ) -> VerdictWithDetail {
         let mut changes = changes;
-        let mut ended;
+        let ended;
         let mut start = from;
         if let Some(&(since, back)) = self.no_subject.iter().find(|(a, b)| (*a..*b).contains(&from))
         {
             if back > until.min(end) {
                 return match self.mode {
-                    Mode::Always | Mode::Never => (Verdict::Inconclusive, NO_SUBJECT.into()),
-                    _ if until > end => (Verdict::Inconclusive, NO_SUBJECT.into()),
-                    _ => (Verdict::Fail, format!("{NO_SUBJECT}, from {since} on")),
+                    Mode::Always | Mode::Never => (Inconclusive, NO_SUBJECT.into()),
+                    _ if until > end => (Inconclusive, NO_SUBJECT.into()),
+                    _ => (Fail, format!("{NO_SUBJECT}, from {since} on")),
                 };
             }
             start = back;
@@ -384,27 +380,26 @@ impl Signal {
             (self.no_subject.last(), self.mode)
         {
             // The subject never returned, so nothing shows that the goal kept holding.
-            ended = changes.to_vec();
-            ended.push((since, false));
+            ended = [changes, &[(since, false)]].concat();
             changes = &ended;
         }
         match self.mode {
             Mode::Always | Mode::Never => {
                 let wanted = self.mode == Mode::Always;
                 match held(changes, !wanted, start, until.min(end)).next() {
-                    None => (Verdict::Pass, format!("from {from} to {until}")),
+                    None => (Pass, format!("from {from} to {until}")),
                     Some((at, back)) => {
                         let (lasted, cause) = (back.since(at), self.cause(at));
                         let found = self.found(at);
-                        (Verdict::Fail, format!("broken at {at}, for {lasted}{cause}{found}"))
+                        (Fail, format!("broken at {at}, for {lasted}{cause}{found}"))
                     }
                 }
             }
             Mode::Reach => match held(changes, true, start, until.min(end)).next() {
-                Some((at, _)) => (Verdict::Pass, format!("reached at {at}")),
+                Some((at, _)) => (Pass, format!("reached at {at}")),
                 None => {
                     let found = self.found(until);
-                    (Verdict::Fail, format!("not once from {from} to {until}{found}"))
+                    (Fail, format!("not once from {from} to {until}{found}"))
                 }
             },
             Mode::Goal { stays } => {
@@ -415,21 +410,17 @@ impl Signal {
                         let took = at.since(from);
                         let before = changes.partition_point(|&(change, _)| change < from);
                         match at == from && before > 0 && changes[before - 1].1 {
-                            true => (Verdict::Pass, format!("{HELD_ALREADY}, {from}")),
-                            false => {
-                                (Verdict::Pass, format!("reached at {at}, {took} after {from}"))
-                            }
+                            true => (Pass, format!("{HELD_ALREADY}, {from}")),
+                            false => (Pass, format!("reached at {at}, {took} after {from}")),
                         }
                     }
-                    Some((at, _)) => (
-                        Verdict::Inconclusive,
-                        format!("reached at {at}, but the run ended too soon"),
-                    ),
-                    None if until > end => (
-                        Verdict::Inconclusive,
-                        format!("the run ended before the deadline {until}"),
-                    ),
-                    None => (Verdict::Fail, self.not_reached(changes, (start, until), stays, end)),
+                    Some((at, _)) => {
+                        (Inconclusive, format!("reached at {at}, but the run ended too soon"))
+                    }
+                    None if until > end => {
+                        (Inconclusive, format!("the run ended before the deadline {until}"))
+                    }
+                    None => (Fail, self.not_reached(changes, (start, until), stays, end)),
                 }
             }
         }
@@ -467,32 +458,32 @@ impl Signal {
 fn evaluate_pulses(mode: Mode, p: &Pulses, until: SimTime, end: SimTime) -> VerdictWithDetail {
     let all = p.good + p.bad;
     if all == 0 && mode != Mode::Reach {
-        return (Verdict::Inconclusive, "no look-up happened in that time".into());
+        return (Inconclusive, "no look-up happened in that time".into());
     }
     match mode {
         Mode::Always => match p.first_bad {
-            None => (Verdict::Pass, format!("all {all} of them")),
-            Some(at) => (Verdict::Fail, format!("{} of {all} not; the first at {at}", p.bad)),
+            None => (Pass, format!("all {all} of them")),
+            Some(at) => (Fail, format!("{} of {all} not; the first at {at}", p.bad)),
         },
         Mode::Never => match p.first_good {
-            None => (Verdict::Pass, format!("none of {all}")),
-            Some(at) => (Verdict::Fail, format!("{} of {all}; the first at {at}", p.good)),
+            None => (Pass, format!("none of {all}")),
+            Some(at) => (Fail, format!("{} of {all}; the first at {at}", p.good)),
         },
         Mode::Reach => match p.first_good {
-            Some(at) => (Verdict::Pass, format!("reached at {at}")),
-            None => (Verdict::Fail, format!("not once ({} seen)", p.bad)),
+            Some(at) => (Pass, format!("reached at {at}")),
+            None => (Fail, format!("not once ({} seen)", p.bad)),
         },
         Mode::Goal { .. } => match (p.good_since, p.last_bad) {
-            (Some(at), _) if at <= until => (Verdict::Pass, format!("from {at} on")),
+            (Some(at), _) if at <= until => (Pass, format!("from {at} on")),
             _ if until > end => {
-                (Verdict::Inconclusive, format!("the run ended before the deadline {until}"))
+                (Inconclusive, format!("the run ended before the deadline {until}"))
             }
             (_, Some(at)) => match p.first_good.filter(|first| *first < at) {
-                Some(first) => (Verdict::Fail, format!("so at {first}, but not at {at}")),
-                None => (Verdict::Fail, format!("still not at {at}")),
+                Some(first) => (Fail, format!("so at {first}, but not at {at}")),
+                None => (Fail, format!("still not at {at}")),
             },
-            (Some(at), None) => (Verdict::Fail, format!("not before {at}")),
-            (None, None) => (Verdict::Inconclusive, String::new()),
+            (Some(at), None) => (Fail, format!("not before {at}")),
+            (None, None) => (Inconclusive, String::new()),
         },
     }
 }
@@ -505,15 +496,20 @@ mod tests {
         SimTime::ZERO + SimDuration::from_secs(secs)
     }
 
-    fn level(mode: Mode, from: u64, until: u64, changes: &[(u64, bool)]) -> Verdict {
+    fn goal(stays: u64) -> Mode {
+        Mode::Goal { stays: SimDuration::from_secs(stays) }
+    }
+
+    /// Evaluates a level that changes at the given seconds, in a run of 1000 seconds.
+    fn evaluate(mode: Mode, from: u64, until: u64, changes: &[(u64, bool)]) -> VerdictWithDetail {
         let mut signal = Signal::level(mode, vec![(at(from), at(until))]);
-        changes.iter().for_each(|&(t, v)| signal.set(at(t), v));
-        signal.evaluate(at(1000)).0
+        changes.iter().for_each(|&(t, value)| signal.set_by(at(t), value, || format!("event {t}")));
+        signal.evaluate(at(1000))
     }
 
     #[test]
     fn levels_count_between_their_changes() {
-        use Verdict::{Fail, Inconclusive, Pass};
+        let level = |mode, from, until, changes| evaluate(mode, from, until, changes).0;
         let up = [(10, true), (50, false), (60, true)];
         assert_eq!(level(Mode::Always, 20, 40, &up), Pass);
         assert_eq!(level(Mode::Always, 20, 55, &up), Fail);
@@ -523,7 +519,6 @@ mod tests {
         assert_eq!(level(Mode::Never, 0, 11, &up), Fail);
         assert_eq!(level(Mode::Reach, 0, 9, &up), Fail);
         assert_eq!(level(Mode::Reach, 0, 10, &up), Pass, "both ends count");
-        let goal = |stays| Mode::Goal { stays: SimDuration::from_secs(stays) };
         assert_eq!(level(goal(0), 0, 30, &up), Pass);
         assert_eq!(level(goal(100), 0, 30, &up), Fail, "it broke at 50");
         assert_eq!(level(goal(100), 0, 60, &up), Pass);
@@ -534,7 +529,6 @@ mod tests {
 
     #[test]
     fn a_condition_without_a_subject_is_neither_violated_nor_reached() {
-        use Verdict::{Fail, Inconclusive, Pass};
         // No subject from 0 to 10, from 50 to 60, and from 90 on.
         let run = |mode, from, until| {
             let mut signal = Signal::level(mode, vec![(at(from), at(until))]);
@@ -549,7 +543,6 @@ mod tests {
         };
         assert_eq!(run(Mode::Always, 0, 1000), Pass);
         assert_eq!(run(Mode::Always, 0, 9), Inconclusive);
-        let goal = |stays| Mode::Goal { stays: SimDuration::from_secs(stays) };
         assert_eq!(run(goal(0), 0, 9), Fail, "it was true of nobody");
         assert_eq!(run(goal(60), 0, 20), Pass, "a gap between two owners breaks nothing");
         assert_eq!(run(goal(0), 52, 58), Fail, "what was true of the last owner says nothing");
@@ -559,31 +552,13 @@ mod tests {
 
     #[test]
     fn a_goal_that_did_not_last_reports_the_time_and_cause() {
-        let text = |changes: &[(u64, bool)]| {
-            let mode = Mode::Goal { stays: SimDuration::from_secs(500) };
-            let mut signal = Signal::level(mode, vec![(at(100), at(160))]);
-            signal.set(at(0), false);
-            for &(time, value) in changes {
-                signal.set_by(at(time), value, || format!("event {time}"));
-            }
-            signal.evaluate(at(1000))
-        };
-        let stayed = "it has to stay so for 8min 20s";
-        assert_eq!(text(&[(110, true)]).0, Verdict::Pass);
-        assert_eq!(
-            text(&[(110, true), (200, false), (202, true)]).1,
-            format!(
-                "reached at 00:01:50.000, but broken at 00:03:20.000, 1min 30s later, for 2s \
-                 (event 200); {stayed}"
-            )
-        );
-        assert_eq!(
-            text(&[(110, true), (200, false)]).1,
-            format!(
-                "reached at 00:01:50.000, but broken at 00:03:20.000, 1min 30s later, for good \
-                 (event 200); {stayed}"
-            )
-        );
+        let text = |changes: &[(u64, bool)]| evaluate(goal(500), 100, 160, changes);
+        let broken = "reached at 00:01:50.000, but broken at 00:03:20.000, 1min 30s later";
+        let broken =
+            |lasted| format!("{broken}, {lasted} (event 200); it has to stay so for 8min 20s");
+        assert_eq!(text(&[(110, true)]).0, Pass);
+        assert_eq!(text(&[(110, true), (200, false), (202, true)]).1, broken("for 2s"));
+        assert_eq!(text(&[(110, true), (200, false)]).1, broken("for good"));
         let late = "not reached by 00:02:40.000, only at 00:05:00.000 (event 300)";
         assert_eq!(text(&[(300, true)]).1, late);
         assert_eq!(text(&[]).1, "not reached by 00:02:40.000, nor later");
@@ -591,75 +566,62 @@ mod tests {
 
     #[test]
     fn a_goal_that_held_before_its_clock_started_is_reported_as_such() {
-        let goal = Mode::Goal { stays: SimDuration::ZERO };
-        let text = |changes: &[(u64, bool)], from| {
-            let mut signal = Signal::level(goal, vec![(at(from), at(100))]);
-            changes.iter().for_each(|&(t, v)| signal.set(at(t), v));
-            signal.evaluate(at(1000)).1
-        };
-        assert!(text(&[(0, false), (10, true)], 20).starts_with(HELD_ALREADY));
-        assert!(text(&[(0, false), (20, true)], 20).starts_with("reached at"));
-        assert!(text(&[(0, false), (30, true)], 20).starts_with("reached at"));
+        let text = |since| evaluate(goal(0), 20, 100, &[(0, false), (since, true)]).1;
+        assert!(text(10).starts_with(HELD_ALREADY));
+        assert!(text(20).starts_with("reached at"));
+        assert!(text(30).starts_with("reached at"));
     }
 
     #[test]
     fn a_repeating_expectation_is_evaluated_on_its_conclusive_intervals() {
-        let goal = Mode::Goal { stays: SimDuration::ZERO };
         let evaluated = |changes: &[(u64, bool)], end| {
-            let stretches = [100, 900].map(|from| (at(from), at(from + 50))).to_vec();
-            let mut signal = Signal::level(goal, stretches);
+            let intervals = [100, 900].map(|from| (at(from), at(from + 50))).to_vec();
+            let mut signal = Signal::level(goal(0), intervals);
             changes.iter().for_each(|&(t, v)| signal.set(at(t), v));
             signal.evaluate(at(end))
         };
         let (verdict, seen) = evaluated(&[(0, false), (110, true), (200, false)], 920);
-        assert_eq!(verdict, Verdict::Pass);
+        assert_eq!(verdict, Pass);
         assert!(seen.ends_with("1 of 2 times it could not be judged"), "{seen}");
-        assert_eq!(evaluated(&[(0, false)], 920).0, Verdict::Fail);
-        assert_eq!(evaluated(&[(0, false)], 120).0, Verdict::Inconclusive);
+        assert_eq!(evaluated(&[(0, false)], 920).0, Fail);
+        assert_eq!(evaluated(&[(0, false)], 120).0, Inconclusive);
     }
 
     #[test]
     fn a_change_reverted_at_the_same_instant_is_ignored() {
-        let mut signal = Signal::level(Mode::Never, vec![(at(0), at(100))]);
-        signal.set(at(5), true);
-        signal.set(at(5), false);
-        assert_eq!(signal.evaluate(at(100)).0, Verdict::Pass);
+        assert_eq!(evaluate(Mode::Never, 0, 100, &[(5, true), (5, false)]).0, Pass);
     }
 
     #[test]
-    fn an_event_that_never_comes_did_not_happen() {
+    fn a_missing_event_is_conclusive() {
         let run = |mode, pulses: &[u64]| {
             let mut signal = Signal::events(mode, vec![(at(10), at(20))]);
             pulses.iter().for_each(|&t| signal.pulse(at(t), true));
             signal.evaluate(at(1000)).0
         };
-        let goal = Mode::Goal { stays: SimDuration::ZERO };
-        assert_eq!(run(Mode::Never, &[5, 25]), Verdict::Pass);
-        assert_eq!(run(Mode::Never, &[15]), Verdict::Fail);
-        assert_eq!(run(Mode::Reach, &[]), Verdict::Fail);
-        assert_eq!(run(goal, &[25]), Verdict::Fail);
-        assert_eq!(run(goal, &[15]), Verdict::Pass);
+        let goal = goal(0);
+        assert_eq!(run(Mode::Never, &[5, 25]), Pass);
+        assert_eq!(run(Mode::Never, &[15]), Fail);
+        assert_eq!(run(Mode::Reach, &[]), Fail);
+        assert_eq!(run(goal, &[25]), Fail);
+        assert_eq!(run(goal, &[15]), Pass);
     }
 
     #[test]
-    fn pulses_count_within_their_stretch() {
+    fn pulses_count_only_within_their_interval() {
         let run = |mode, pulses: &[(u64, bool)]| {
             let mut signal = Signal::pulses(mode, vec![(at(10), at(20))]);
             pulses.iter().for_each(|&(t, v)| signal.pulse(at(t), v));
             signal.evaluate(at(1000)).0
         };
-        let goal = Mode::Goal { stays: SimDuration::from_secs(10) };
-        assert_eq!(run(Mode::Always, &[(5, false), (15, true), (21, false)]), Verdict::Pass);
-        assert_eq!(run(Mode::Always, &[(15, true), (16, false)]), Verdict::Fail);
-        assert_eq!(run(Mode::Always, &[(5, false)]), Verdict::Inconclusive);
-        assert_eq!(run(Mode::Reach, &[(5, true)]), Verdict::Fail);
-        assert_eq!(run(goal, &[(12, false), (18, true), (25, true)]), Verdict::Pass);
-        assert_eq!(run(goal, &[(18, true), (25, false)]), Verdict::Fail);
-        assert_eq!(
-            run(goal, &[(18, true), (19, true)]),
-            Verdict::Inconclusive,
-            "nobody asked again"
-        );
-        assert_eq!(run(goal, &[(12, false), (25, true)]), Verdict::Fail);
+        let goal = goal(10);
+        assert_eq!(run(Mode::Always, &[(5, false), (15, true), (21, false)]), Pass);
+        assert_eq!(run(Mode::Always, &[(15, true), (16, false)]), Fail);
+        assert_eq!(run(Mode::Always, &[(5, false)]), Inconclusive);
+        assert_eq!(run(Mode::Reach, &[(5, true)]), Fail);
+        assert_eq!(run(goal, &[(12, false), (18, true), (25, true)]), Pass);
+        assert_eq!(run(goal, &[(18, true), (25, false)]), Fail);
+        assert_eq!(run(goal, &[(18, true), (19, true)]), Inconclusive, "nobody asked again");
+        assert_eq!(run(goal, &[(12, false), (25, true)]), Fail);
     }
 }

@@ -15,12 +15,11 @@ const QUEUES: StateTableHeader =
 pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostRef]) -> Vec<StateTable> {
     let mut out = StateTables::default();
     let of_protocols = plan.plugins().iter().map(|plugin| plugin.reporting.state);
-    for tell in
-        [common_state as fn(&HostView<'_>, &mut StateTables)].into_iter().chain(of_protocols)
-    {
+    let common: fn(&HostView<'_>, &mut StateTables) = common_state;
+    for add_rows in std::iter::once(common).chain(of_protocols) {
         for &me in hosts {
             out.host = plan.name_of(me).into();
-            tell(&HostView { plan, world, me, at }, &mut out);
+            add_rows(&HostView { plan, world, me, at }, &mut out);
         }
     }
     let cells = out.tables.iter_mut().flat_map(|table| &mut table.rows).flatten();
@@ -30,20 +29,15 @@ pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostRef]) -> Vec<
 
 fn common_state(view: &HostView<'_>, out: &mut StateTables) {
     let host = view.host();
-    let state = unavailable_reason(view.me, view.world).unwrap_or("on").trim_start_matches("is ");
+    let unavailable = unavailable_reason(view.me, view.world);
+    let state = unavailable.unwrap_or("on").trim_start_matches("is ");
     let address =
         if host.address().is_unspecified() { "none".into() } else { host.address().to_string() };
     out.row(HOSTS, &[&state, &view.plan.subnets[host.subnet().index()].name, &address]);
-    if let Some(cpu) = host
-        .hardware()
-        .filter(|_| unavailable_reason(view.me, view.world).is_none())
-        .map(|hardware| hardware.cpu())
-    {
+    if let Some(cpu) = host.hardware().filter(|_| unavailable.is_none()).map(|it| it.cpu()) {
         let [changes, queries, segments] =
             [NAME_CHANGES, QUERIES, REPLICATION].map(|queue| cpu.waiting(queue));
-        out.row(
-            QUEUES,
-            &[&if cpu.is_busy() { "busy" } else { "idle" }, &changes, &queries, &segments],
-        );
+        let processor = if cpu.is_busy() { "busy" } else { "idle" };
+        out.row(QUEUES, &[&processor, &changes, &queries, &segments]);
     }
 }

@@ -28,29 +28,28 @@ pub(super) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: &RngFact
 ///
 /// Each fault is checked just before it begins, because targets such as `owner-of GROUP` are not
 /// known earlier.
+#[derive(Default)]
 pub(super) struct Budgets {
+    /// The fault families that this seed enables.
     families: Vec<String>,
-    /// The fault occurrences that have begun, each with a start time, an end time and the affected
-    /// hosts.
-    ///
-    /// If an occurrence extends an earlier outage of the same hosts, its start time is the start of
-    /// that outage.
-    active: Vec<(SimTime, SimTime, Vec<HostRef>)>,
+    active: Vec<ActiveFault>,
     withheld: u64,
     /// The time at which a budget was first exceeded, and that budget's description.
     first_exceeded: Option<(SimTime, String)>,
 }
 
+/// A fault occurrence that has begun.
+struct ActiveFault {
+    /// The start of the occurrence, or of the earlier outage of the same hosts that it extends.
+    since: SimTime,
+    until: SimTime,
+    hosts: Vec<HostRef>,
+}
+
 impl Budgets {
     pub(crate) fn new(plan: &Plan, streams: &RngFactory) -> Budgets {
-        let families =
-            plan.swarm.iter().flat_map(|swarm| swarm.families_of(streams)).map(String::from);
-        Budgets {
-            families: families.collect(),
-            active: Vec::new(),
-            withheld: 0,
-            first_exceeded: None,
-        }
+        let families = plan.swarm.iter().flat_map(|swarm| swarm.families_of(streams));
+        Budgets { families: families.map(String::from).collect(), ..Budgets::default() }
     }
 
     /// Returns `true` if the fault budgets allow the fault occurrence `next` to begin. Otherwise,
@@ -65,12 +64,10 @@ impl Budgets {
             return true;
         };
         let until = next.until.unwrap_or(next.from);
-        let prolonged = self
-            .active
-            .iter()
-            .filter(|(_, end, hit)| *end >= next.from && hit.iter().any(|it| victims.contains(it)));
-        let since = prolonged.map(|(since, ..)| *since).min().unwrap_or(next.from);
-        self.active.retain(|(_, until, _)| *until > next.from);
+        let shares_host = |it: &ActiveFault| it.hosts.iter().any(|host| victims.contains(host));
+        let prolonged = self.active.iter().filter(|it| it.until >= next.from && shares_host(it));
+        let since = prolonged.map(|it| it.since).min().unwrap_or(next.from);
+        self.active.retain(|it| it.until > next.from);
         let is_exceeded = |budget: &&FaultBudget| {
             let count = match &budget.hosts {
                 None => self.active.len() + 1,
@@ -78,7 +75,7 @@ impl Budgets {
                     return false;
                 }
                 Some(hosts) => {
-                    let all = self.active.iter().flat_map(|(.., hit)| hit).chain(&victims);
+                    let all = self.active.iter().flat_map(|it| &it.hosts).chain(&victims);
                     all.filter(|hit| hosts.contains(hit)).collect::<BTreeSet<_>>().len()
                 }
             };
@@ -97,7 +94,7 @@ impl Budgets {
             }
             None => {}
         }
-        self.active.push((since, until, victims));
+        self.active.push(ActiveFault { since, until, hosts: victims });
         true
     }
 
@@ -106,9 +103,7 @@ impl Budgets {
     /// exceeded.
     pub(crate) fn metrics(&self, plan: &Plan, occurrences: &[Occurrence]) -> Vec<Metric> {
         let Some(swarm) = &plan.swarm else { return Vec::new() };
-        let struck = || {
-            occurrences.iter().filter(|one| one.packets.is_some() && one.no_effect_reason.is_none())
-        };
+        let struck = || occurrences.iter().filter(|one| one.took_effect());
         let families = swarm.families.iter().map(|family| {
             let count =
                 struck().filter(|one| plan.faults[one.fault.index()].family == family.name).count();
@@ -129,11 +124,7 @@ impl Budgets {
     pub(crate) fn excuse(&self, expectations: &mut [ExpectationResult]) {
         let Some((since, _)) = self.first_exceeded else { return };
         for one in expectations.iter_mut().filter(|one| one.kind != ExpectationKind::Never) {
-            if one
-                .violation
-                .take_if(|violation| violation.invariant.is_none() && violation.at >= since)
-                .is_some()
-            {
+            if one.violation.take_if(|it| it.invariant.is_none() && it.at >= since).is_some() {
                 one.verdict = Verdict::Inconclusive;
                 one.detail = format!("faults went beyond the budget at {since}; {}", one.detail);
             }
@@ -142,11 +133,8 @@ impl Budgets {
 
     pub(crate) fn result(&self, plan: &Plan) -> Option<SwarmResult> {
         let swarm = plan.swarm.as_ref()?;
-        let (on, off) = swarm
-            .families
-            .iter()
-            .map(|it| it.name.clone())
-            .partition(|it| self.families.contains(it));
+        let names = swarm.families.iter().map(|it| it.name.clone());
+        let (on, off) = names.partition(|it| self.families.contains(it));
         let beyond = self.first_exceeded.as_ref().map(|(at, budget)| format!("at {at} ({budget})"));
         Some(SwarmResult { on, off, withheld: self.withheld, beyond })
     }

@@ -86,6 +86,7 @@ pub fn sweep(
     };
     let plans = PlanCache { plan, keeps_all: options.enough.is_some(), kept: Mutex::default() };
     let failed = Mutex::new(None);
+    // `None` stops the sweep, and `Some(None)` skips a run whose result is already known.
     let work = |job: u64| {
         let (combination, seed) = job_of(job);
         if seed > last_seed.load(Ordering::Relaxed) {
@@ -144,10 +145,8 @@ pub fn sweep_block(
     let plans = PlanCache { plan, keeps_all: false, kept: Mutex::default() };
     for seed in seeds {
         let outcome = catch_panic(|| run_one(&plans, options, combination, seed));
-        let Some(finished) = outcome.unwrap_or_else(|why| Ok(Some(FinishedRun::Panicked(why))))?
-        else {
-            break;
-        };
+        let finished = outcome.unwrap_or_else(|why| Ok(Some(FinishedRun::Panicked(why))))?;
+        let Some(finished) = finished else { break };
         let faults = faults_of(&finished);
         sweep.add(combination, seed, finished);
         done(&sweep, &faults);
@@ -180,10 +179,8 @@ pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, Swee
                 expectations.push(name);
             }
         }
-        let all = combined
-            .plugins()
-            .iter()
-            .filter_map(|plugin| plugin.instrumentation.builtin_invariants);
+        let plugins = combined.plugins().iter();
+        let all = plugins.filter_map(|plugin| plugin.instrumentation.builtin_invariants);
         rules.extend(all.filter(|one| (one.apply_to)(&combined)).map(|one| one.group.title));
         let values = choice.iter().zip(&plan.plan.vary);
         let alternatives = values.clone().map(|(&i, axis)| &axis.values[i]);
@@ -201,15 +198,9 @@ pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, Swee
     }
     expectations.extend(rules.into_iter().map(String::from));
     let axes = plan.plan.vary.iter().map(|axis| axis.name.clone()).collect();
-    let title = plan.plan.title.clone();
-    let mut sweep = Sweep::new(
-        plan.plan.plugins().catalogue().clone(),
-        title,
-        options.seeds.clone(),
-        axes,
-        combinations,
-        expectations,
-    );
+    let (catalogue, title) = (plan.plan.plugins().catalogue().clone(), plan.plan.title.clone());
+    let seeds = options.seeds.clone();
+    let mut sweep = Sweep::new(catalogue, title, seeds, axes, combinations, expectations);
     sweep.shard = options.shard;
     let given = |name: &str, values: &[String]| {
         values.iter().flat_map(|value| [format!("--{name}"), value.clone()]).collect::<Vec<_>>()
@@ -238,9 +229,9 @@ fn digest_of(plan: Plan) -> u64 {
     let mut folding = Folding(Digest::default(), Vec::with_capacity(4096));
     // Exclude notes, file paths and comments. They depend on the command line or layout, and do not
     // affect a run.
-    let (notes, files, story, text) = Default::default();
-    let plan = Plan { notes, files, opening_comment: story, text, ..plan };
-    write!(folding, "{plan:?}").expect("memory takes every text");
+    let (notes, files, opening_comment, text) = Default::default();
+    let plan = Plan { notes, files, opening_comment, text, ..plan };
+    write!(folding, "{plan:?}").expect("writing to memory cannot fail");
     folding.0.fold_bytes(&folding.1);
     folding.0.value()
 }

@@ -6,7 +6,7 @@
 //! windows could be evaluated.
 
 use super::signal::{Mode, VerdictWithDetail};
-use winstorm_base::figures::value as in_words;
+use winstorm_base::figures::value as with_unit;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::lookups::LookupResult;
@@ -48,7 +48,7 @@ pub(super) fn windows_of(
     (0..count).map(|i| (edge(i), edge(i + 1))).collect()
 }
 
-/// Counts a completed lookup in every interval of the sorted list `stretches` that contains its end
+/// Counts a completed lookup in every interval of the sorted list `intervals` that contains its end
 /// time. `counted` holds the counts for those intervals.
 ///
 /// Returns `true` if the lookup changed whether any interval satisfies the condition.
@@ -56,17 +56,17 @@ pub(super) fn count(
     tally: &Tally,
     (client, at): (HostRef, SimTime),
     answer: LookupResult,
-    stretches: &[(SimTime, SimTime)],
+    intervals: &[(SimTime, SimTime)],
     counted: &mut [CountedLookups],
 ) -> bool {
-    let mut has_turned = false;
+    let mut has_changed = false;
     let (hit, counts) = (tally.counts)(answer);
     let ghost = !counts && answer == LookupResult::Ghost;
     if !(counts || ghost) || client.index_in(&tally.hosts).is_none() {
         return false;
     }
-    let end = stretches.partition_point(|&(from, _)| from <= at);
-    for (&(from, until), counted) in stretches[..end].iter().zip(&mut counted[..end]).rev() {
+    let end = intervals.partition_point(|&(from, _)| from <= at);
+    for (&(from, until), counted) in intervals[..end].iter().zip(&mut counted[..end]).rev() {
         // A window is shorter than twice the requested length, so earlier windows cannot contain
         // `at`.
         if tally.window.is_some_and(|window| from + window * 2 < at) {
@@ -78,15 +78,15 @@ pub(super) fn count(
             counted.all += u64::from(counts);
             counted.ghosts += u64::from(ghost);
             if counts && held != Some(counted.holds(tally)) {
-                (counted.changed_at, has_turned) = (Some(at), true);
+                (counted.changed_at, has_changed) = (Some(at), true);
             }
         }
     }
-    has_turned
+    has_changed
 }
 
 /// An interval and its lookup counts.
-type CountedStretch = ((SimTime, SimTime), CountedLookups);
+type CountedInterval = ((SimTime, SimTime), CountedLookups);
 
 /// Evaluates a condition that limits the number of lookups. `all` holds the lookups counted in each
 /// time interval.
@@ -96,12 +96,11 @@ type CountedStretch = ((SimTime, SimTime), CountedLookups);
 pub(super) fn evaluate_tallies(
     tally: &Tally,
     mode: Mode,
-    all: &[CountedStretch],
+    all: &[CountedInterval],
     end: SimTime,
 ) -> VerdictWithDetail {
-    let seen: Vec<&CountedStretch> = all.iter().filter(|(_, counted)| counted.all > 0).collect();
-    let ghosts: u64 = all.iter().map(|(_, counted)| counted.ghosts).sum();
-    let ghosts = match ghosts {
+    let seen: Vec<&CountedInterval> = all.iter().filter(|(_, counted)| counted.all > 0).collect();
+    let ghosts = match all.iter().map(|(_, counted)| counted.ghosts).sum::<u64>() {
         0 => String::new(),
         n => format!("; {n} more answers led to a machine that was down"),
     };
@@ -128,12 +127,9 @@ pub(super) fn evaluate_tallies(
             (Verdict::Fail, format!("{} from {from} to {until}", text(t)))
         }
         (_, None, _) => {
-            let total = seen.iter().fold(CountedLookups::default(), |a, (_, b)| CountedLookups {
-                hits: a.hits + b.hits,
-                all: a.all + b.all,
-                ..CountedLookups::default()
-            });
-            (Verdict::Pass, text(&total) + &ghosts)
+            let (hits, all) =
+                seen.iter().fold((0, 0), |sum, (_, t)| (sum.0 + t.hits, sum.1 + t.all));
+            (Verdict::Pass, text(&CountedLookups { hits, all, ..Default::default() }) + &ghosts)
         }
     }
 }
@@ -155,23 +151,22 @@ pub(super) fn account_for_empty_windows(
     (if silent * 2 >= all { Verdict::Inconclusive } else { verdict }, detail)
 }
 
-/// Evaluates a condition over a list of time intervals. `stretch` is the condition, and `stretches`
-/// holds the start and end of each interval.
+/// Evaluates `condition` over `intervals`, each given by its start and end.
 ///
 /// The verdict says whether the condition held, so for `Mode::Never` the caller must invert it.
-pub(super) fn evaluate_stretches(
-    stretch: &IntervalCondition,
+pub(super) fn evaluate_intervals(
+    condition: &IntervalCondition,
     mode: Mode,
-    stretches: &[(SimTime, SimTime)],
+    intervals: &[(SimTime, SimTime)],
     view: &View<'_>,
     end: SimTime,
 ) -> VerdictWithDetail {
-    if let Some(why) = (stretch.inconclusive_reason)(view) {
+    if let Some(why) = (condition.inconclusive_reason)(view) {
         return (Verdict::Inconclusive, why.into());
     }
-    let begun = stretches.iter().filter(|(from, _)| *from <= end);
+    let begun = intervals.iter().filter(|(from, _)| *from <= end);
     let looked: Vec<(bool, String)> =
-        begun.map(|&(from, until)| (stretch.evaluate)(view, (from, until.min(end)))).collect();
+        begun.map(|&(from, until)| (condition.evaluate)(view, (from, until.min(end)))).collect();
     let Some(first) = looked.first() else {
         return (Verdict::Inconclusive, "the run ended before that time".into());
     };
@@ -186,21 +181,22 @@ pub(super) fn evaluate_stretches(
 ///
 /// If the violation cannot be undone by later events, the result is the moment at which it
 /// occurred. Otherwise, the result is the end of the first failing interval.
-pub(super) fn stretch_violation_time(
-    stretch: &IntervalCondition,
+pub(super) fn interval_violation_time(
+    condition: &IntervalCondition,
     wanted: bool,
-    stretches: &[(SimTime, SimTime)],
+    intervals: &[(SimTime, SimTime)],
     view: &View<'_>,
     end: SimTime,
 ) -> Option<SimTime> {
-    let fails = |from, until: SimTime| (stretch.evaluate)(view, (from, until.min(end))).0 != wanted;
+    let fails =
+        |from, until: SimTime| (condition.evaluate)(view, (from, until.min(end))).0 != wanted;
     let &(from, until) =
-        stretches.iter().find(|&&(from, until)| from <= end && fails(from, until))?;
-    let (mut sound, mut broken) = (from, until.min(end));
-    if (stretch.is_final)(!wanted) && !fails(from, from) {
-        while sound.0 + 1 < broken.0 {
-            let middle = SimTime(sound.0.midpoint(broken.0));
-            *(if fails(from, middle) { &mut broken } else { &mut sound }) = middle;
+        intervals.iter().find(|&&(from, until)| from <= end && fails(from, until))?;
+    let (mut valid, mut broken) = (from, until.min(end));
+    if (condition.is_final)(!wanted) && !fails(from, from) {
+        while valid.0 + 1 < broken.0 {
+            let middle = SimTime(valid.0.midpoint(broken.0));
+            *(if fails(from, middle) { &mut broken } else { &mut valid }) = middle;
         }
     }
     Some(broken)
@@ -268,22 +264,18 @@ pub(super) fn evaluate_metric(
         _ if *figure == Figure::Count => format!("{which} "),
         _ => String::new(),
     };
-    let bound = |word: &str, value: &Option<LimitValue>| {
-        value.map(|value| format!("{word} {}", in_words(in_unit(value), unit)))
-    };
-    let bounds: Vec<String> =
-        [bound("at least", at_least), bound("at most", at_most)].into_iter().flatten().collect();
-    let text = in_words(value, unit);
+    let bounds = limit.describe(" and ", |bound| with_unit(in_unit(bound), unit));
+    let text = with_unit(value, unit);
     let wanted = if mode == Mode::Never { "must never be" } else { "wanted" };
     let open = match open > 0.0 {
-        true => format!("; {} had not recovered when the run ended", in_words(open, "pairs")),
+        true => format!("; {} had not recovered when the run ended", with_unit(open, "pairs")),
         false => String::new(),
     };
-    (verdict, format!("{name}: {which}{text}, {wanted} {}{open}", bounds.join(" and ")))
+    (verdict, format!("{name}: {which}{text}, {wanted} {bounds}{open}"))
 }
 
-/// If `name` is the recovery time of a fault, returns how many (client, name) pairs had not
-/// recovered at the end of the run. Returns 0 otherwise.
+/// If the condition is on the recovery time of a fault, returns how many (client, name) pairs had
+/// not recovered at the end of the run. Returns 0 otherwise.
 fn not_recovered(
     MetricCondition { definition, name, .. }: &MetricCondition,
     metrics: &[Metric],
@@ -309,40 +301,29 @@ fn in_unit(value: LimitValue) -> f64 {
 mod tests {
     use super::*;
 
+    fn at_most(name: &str, figure: Figure, value: LimitValue) -> MetricCondition {
+        let definition = winstorm_scenario::metrics::Catalogue::default().find(name);
+        let limit = Limit { at_least: None, at_most: Some(value) };
+        MetricCondition { definition, name: name.into(), figure, limit }
+    }
+
     #[test]
     fn a_metric_verdict_is_a_whole_sentence() {
-        let metric = |name: &str, unit: &str, n, max| Metric {
-            name: name.into(),
-            unit: unit.into(),
-            n,
-            min: 1.0,
-            p50: 1.5,
-            p90: 2.0,
-            p99: 3.0,
-            max,
-            dispersion: None,
+        let metric = |name: &str, unit: &str, n, max| {
+            let (name, unit, [min, p50, p90, p99]) = (name.into(), unit.into(), [1., 1.5, 2., 3.]);
+            Metric { name, unit, n, min, p50, p90, p99, max, dispersion: None }
         };
         let metrics = [
             metric("wins.answered_yes", "1", 1, 157.0),
             metric("net.bytes", "bytes", 1, 2244.0),
             metric("lookup.time", "s", 125, 4.5),
         ];
-        let catalogue = winstorm_scenario::metrics::Catalogue::default();
-        let evaluated = |name: &str, figure, at_most| {
-            let limit = Limit { at_least: None, at_most: Some(at_most) };
-            let measured = MetricCondition {
-                definition: catalogue.find(name),
-                name: name.into(),
-                figure,
-                limit,
-            };
-            evaluate_metric(&measured, Mode::Always, &metrics)
+        let evaluated = |name, figure, value| {
+            evaluate_metric(&at_most(name, figure, value), Mode::Always, &metrics)
         };
         let (verdict, text) = evaluated("wins.answered_yes", Figure::Max, LimitValue::Count(3));
-        assert_eq!(
-            (verdict, &text[..]),
-            (Verdict::Fail, "wins.answered_yes: 157, wanted at most 3")
-        );
+        assert_eq!(verdict, Verdict::Fail);
+        assert_eq!(text, "wins.answered_yes: 157, wanted at most 3");
         let text = evaluated("net.bytes", Figure::Max, LimitValue::Count(100_000)).1;
         assert_eq!(text, "net.bytes: 2,244 bytes, wanted at most 100,000 bytes");
         let limit = LimitValue::Duration(SimDuration::from_secs(5));
@@ -355,22 +336,15 @@ mod tests {
 
     #[test]
     fn an_exceeded_limit_is_final_only_if_the_metric_cannot_fall() {
-        let broken = |name: &str| {
-            let at_most = Some(LimitValue::Duration(SimDuration::from_secs(1)));
-            let limit = Limit { at_least: None, at_most };
-            let definition = winstorm_scenario::metrics::Catalogue::default().find(name);
-            metric_is_final(
-                &MetricCondition { definition, name: name.into(), figure: Figure::Max, limit },
-                false,
-            )
-        };
+        let second = LimitValue::Duration(SimDuration::from_secs(1));
+        let is_final = |name| metric_is_final(&at_most(name, Figure::Max, second), false);
         for grows in
             ["loss.unresolved_time", "databases.disagree_total", "lookup.time", "lookup.failed"]
         {
-            assert!(broken(grows), "{grows}");
+            assert!(is_final(grows), "{grows}");
         }
         for may_fall in ["lookup.success", "fault.outage.recover_time", "name.still_unresolved"] {
-            assert!(!broken(may_fall), "{may_fall}");
+            assert!(!is_final(may_fall), "{may_fall}");
         }
     }
 }

@@ -68,23 +68,15 @@ impl Timeline {
                     _ => self.note(at, host, format!("moves from {old} to {new}")),
                 }
             }
-            HostEventKind::Logged(LogEntry {
-                id,
-                message: words,
-                name,
-                peer,
-                is_rare,
-                is_reported: false,
-            }) => {
+            HostEventKind::Logged(entry) if !entry.is_reported => {
+                let LogEntry { id, message, name, peer, is_rare, .. } = entry;
                 let server = peer.and_then(|peer| oracles.iter().find_map(|w| w.server_at(peer)));
                 let is_new = self.logged_by.insert((host, id, server.clone())) || is_rare;
                 if is_new || self.incidents.is_some() {
                     let peer = server.or_else(|| Some(host_name_at(&self.plan, world, peer?)));
-                    let about: Vec<String> =
-                        name.iter().map(ToString::to_string).chain(peer).collect();
-                    let (colon, about) =
-                        (if about.is_empty() { "" } else { ": " }, about.join(", "));
-                    let text = format!("logs event {id} ({words}){colon}{about}");
+                    let about = Vec::from_iter(name.iter().map(ToString::to_string).chain(peer));
+                    let colon = if about.is_empty() { "" } else { ": " };
+                    let text = format!("logs event {id} ({message}){colon}{}", about.join(", "));
                     self.note_if(is_new, at, host, text);
                 }
             }
@@ -127,7 +119,7 @@ impl Timeline {
 
     /// Adds the start or end of a fault to the trace, if tracing is on. Does not affect the
     /// timeline, whose faults come from [`Timeline::spans`].
-    pub(super) fn fault_moment(
+    pub(super) fn trace_fault(
         &mut self,
         at: SimTime,
         by: ActorId,
@@ -152,17 +144,11 @@ impl Timeline {
     ) {
         let Some(incidents) = &mut self.incidents else { return };
         let Annotation { kind, mut description, mut about } = annotation();
-        about
-            .iter_mut()
-            .chain([&mut description])
-            .for_each(|it| self.plan.code_page.decode_escapes(it));
+        let texts = about.iter_mut().chain([&mut description]);
+        texts.for_each(|it| self.plan.code_page.decode_escapes(it));
         // Skip duplicates: a protocol may describe a generic host event for its own servers too.
-        if !incidents
-            .iter()
-            .rev()
-            .take(8)
-            .any(|known| known.actor == actor && known.description == description)
-        {
+        let mut recent = incidents.iter().rev().take(8);
+        if !recent.any(|known| known.actor == actor && known.description == description) {
             incidents.push(Incident { at, actor, kind, description, about });
         }
     }
@@ -173,49 +159,41 @@ impl Timeline {
 
     /// Adds an event to the trace, and also to the timeline if `is_notable`.
     fn note_if(&mut self, is_notable: bool, at: SimTime, host: HostRef, what: String) {
-        self.trace_note(at, host, &what);
+        self.trace_text(at, ActorId(host.0), IncidentKind::Notable, &what);
         if is_notable {
-            let who = self.plan.hosts[host.index()].name.clone();
+            let who = self.plan.name_of(host).into();
             self.push_notable(NotableEvent { at, who, what, by: EventOrigin::Host });
         }
     }
 
-    /// Adds a notable event to the trace only.
-    pub(super) fn trace_note(&mut self, at: SimTime, host: HostRef, what: &str) {
-        self.trace(at, ActorId(host.0), || {
-            Annotation::new(IncidentKind::Notable, what.into(), Vec::new())
-        });
+    /// Adds an incident that concerns no particular object to the trace, if tracing is on.
+    pub(super) fn trace_text(&mut self, at: SimTime, by: ActorId, kind: IncidentKind, text: &str) {
+        self.trace(at, by, || Annotation::new(kind, text.into(), Vec::new()));
     }
 
     /// Merges the collectors' notes into the timeline at the end of the run.
-    pub(super) fn add_notes(&mut self, worker: &mut CollectorSet) {
+    pub(super) fn add_notes(&mut self, collectors: &mut CollectorSet) {
         let mut own = std::mem::take(&mut self.notable).into_iter().enumerate().peekable();
         let mut all = Vec::new();
-        for CollectorNote { index: place, at, host, text } in worker.notes.drain(..) {
-            all.extend(std::iter::from_fn(|| own.next_if(|it| it.0 < place)).map(|it| it.1));
-            all.push(NotableEvent {
-                at,
-                who: self.plan.name_of(host).into(),
-                what: text,
-                by: EventOrigin::Host,
-            });
+        for CollectorNote { index, at, host, text } in collectors.notes.drain(..) {
+            all.extend(std::iter::from_fn(|| own.next_if(|it| it.0 < index)).map(|it| it.1));
+            let who = self.plan.name_of(host).into();
+            all.push(NotableEvent { at, who, what: text, by: EventOrigin::Host });
         }
         all.extend(own.map(|it| it.1));
         let mut of_hosts = 0;
-        all.retain(|moment| {
-            of_hosts += usize::from(moment.by != EventOrigin::Step);
-            moment.by == EventOrigin::Step || of_hosts <= NOTABLE_MAX
+        all.retain(|event| {
+            of_hosts += usize::from(event.by != EventOrigin::Step);
+            event.by == EventOrigin::Step || of_hosts <= NOTABLE_MAX
         });
         self.notable = all;
         self.notable_left_out +=
-            worker.notes_left_out + of_hosts.saturating_sub(NOTABLE_MAX) as u64;
+            collectors.notes_left_out + of_hosts.saturating_sub(NOTABLE_MAX) as u64;
     }
 
     /// Records that a step was executed, with the description `what`.
     pub(super) fn record_step(&mut self, at: SimTime, step: StepRef, what: String) {
-        self.trace(at, self.operator, || {
-            Annotation::new(IncidentKind::Step, what.clone(), Vec::new())
-        });
+        self.trace_text(at, self.operator, IncidentKind::Step, &what);
         self.step_indices.insert(step, self.notable.len());
         self.push_notable(NotableEvent { at, who: "operator".into(), what, by: EventOrigin::Step });
     }
@@ -225,24 +203,20 @@ impl Timeline {
     pub(super) fn record_step_outcome(&mut self, at: SimTime, step: StepRef, outcome: &str) {
         let Some(&place) = self.step_indices.get(&step) else { return };
         let description = format!("of `{}`: {outcome}", self.notable[place].what);
-        self.trace(at, self.operator, || {
-            Annotation::new(IncidentKind::Step, description, Vec::new())
-        });
+        self.trace_text(at, self.operator, IncidentKind::Step, &description);
         let reported = &mut self.notable[place].what;
         if reported.len() < STEP_TEXT_MAX {
-            reported.push_str("; ");
-            reported.push_str(outcome);
+            reported.extend(["; ", outcome]);
         }
     }
 
     /// Appends an event to the timeline, from which the summary, report page, charts and JSON are
     /// generated.
-    fn push_notable(&mut self, moment: NotableEvent) {
+    fn push_notable(&mut self, event: NotableEvent) {
         // The scenario bounds the number of steps, so they are never omitted.
-        match moment.by == EventOrigin::Step
-            || self.notable.len() < NOTABLE_MAX + self.step_indices.len()
-        {
-            true => self.notable.push(moment),
+        let has_room = self.notable.len() < NOTABLE_MAX + self.step_indices.len();
+        match has_room || event.by == EventOrigin::Step {
+            true => self.notable.push(event),
             false => self.notable_left_out += 1,
         }
     }

@@ -68,22 +68,19 @@ pub(super) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, Bui
     for host in &plan.hosts {
         world.add_host(host_spec(plan, host, streams), &mut kernel).map_err(failed(&host.name))?;
     }
-    let raw = &mut WorldBuilder {
-        plan,
-        world: &mut world,
-        sched: &mut kernel,
-        actor_names: &mut actor_names,
-    };
-    install(plan, true, raw);
-    plan.plugins().setups().try_for_each(|setup| setup.install(raw))?;
-    install(plan, false, raw);
+    let (sched, names) = (&mut kernel, &mut actor_names);
+    let builder = &mut WorldBuilder { plan, world: &mut world, sched, actor_names: names };
+    install(plan, true, builder);
+    plan.plugins().setups().try_for_each(|setup| setup.install(builder))?;
+    install(plan, false, builder);
     for host in plan.host_refs().filter(|&host| plan.has_registry(host)) {
         let name = plan.name_of(host);
-        raw.world.install(host.id(), system(plan, host), name, raw.sched).map_err(failed(name))?;
+        let system = system(plan, host);
+        builder.world.install(host.id(), system, name, builder.sched).map_err(failed(name))?;
     }
-    plan.plugins().setups().for_each(|setup| setup.join(raw));
-    let places = PlanActors { fault_actors, workload_actors, operator };
-    Ok(BuiltWorld { kernel, world, actors: places, actor_names })
+    plan.plugins().setups().for_each(|setup| setup.join(builder));
+    let actors = PlanActors { fault_actors, workload_actors, operator };
+    Ok(BuiltWorld { kernel, world, actors, actor_names })
 }
 
 fn failed(name: &str) -> impl FnOnce(TopologyError) -> BuildError {
@@ -92,9 +89,11 @@ fn failed(name: &str) -> impl FnOnce(TopologyError) -> BuildError {
 
 /// Installs the plan's services whose `is_first` flag equals `first`. Services with that flag set
 /// start before all others.
-fn install(plan: &Plan, first: bool, raw: &mut WorldBuilder<'_>) {
+fn install(plan: &Plan, first: bool, builder: &mut WorldBuilder<'_>) {
     for one in plan.installed.iter().filter(|one| one.what.is_first == first) {
-        one.hosts.iter().for_each(|&host| (one.what.install)(plan, host, raw.world, raw.sched));
+        one.hosts
+            .iter()
+            .for_each(|&host| (one.what.install)(plan, host, builder.world, builder.sched));
     }
 }
 

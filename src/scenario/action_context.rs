@@ -90,11 +90,8 @@ impl ActionContext<'_> {
         begins || count == 0
     }
 
-    /// Returns the numbers that active faults have passed to `ActionContext::hold` for `host` and
-    /// `what`.
-    ///
-    /// `what` names the affected feature of the host, such as its power. The numbers distinguish
-    /// several features of the same kind.
+    /// Returns, in ascending order, each `number` that an active fault has passed to
+    /// [`ActionContext::hold`] for `host` and the aspect `what`.
     pub fn held(&self, host: HostRef, what: &'static str) -> impl DoubleEndedIterator<Item = u32> {
         let all = self.state.held.range((host, what, 0)..=(host, what, u32::MAX));
         all.map(|((.., number), _)| *number)
@@ -147,7 +144,7 @@ impl ActionContext<'_> {
         self.state.current_step = Some(step);
         act(self);
         self.state.current_step = None;
-        self.state.notes.drain(..).map(|warning| format!("; {warning}")).collect()
+        self.state.notes.drain(..).map(|note| format!("; {note}")).collect()
     }
 
     /// Returns the index of the current step, or 0 outside a step.
@@ -187,8 +184,8 @@ impl ActionContext<'_> {
     }
 
     /// Adds a note on the outcome of the current step.
-    pub fn note(&mut self, warning: impl Into<String>) {
-        self.state.notes.push(warning.into());
+    pub fn note(&mut self, note: impl Into<String>) {
+        self.state.notes.push(note.into());
     }
 
     /// Adds a note to the current step if the step has no effect on some of `hosts`.
@@ -203,7 +200,7 @@ impl ActionContext<'_> {
         let idle: Vec<(HostRef, &str)> =
             hosts.iter().filter_map(|&host| Some((host, why(host, self.world)?))).collect();
         let Some(&(first, why)) = idle.first() else { return };
-        let name = &self.plan.hosts[first.index()].name;
+        let name = self.plan.name_of(first);
         let at = match hosts.len() {
             1 => String::new(),
             all => format!(" at {} of {all}", idle.len()),
@@ -237,32 +234,33 @@ impl ActionContext<'_> {
 
     /// Runs the deferred actions of `host` that are due now.
     pub fn run_deferred(&mut self, host: HostRef) {
+        // Each action has its own event, and the first event of an instant runs them all.
         let acts = self.state.deferred.remove(&(self.now(), host)).unwrap_or_default();
         acts.into_iter().for_each(|act| act(self));
     }
 
-    /// Takes the link or router `part` down on behalf of the fault occurrence with index `by`.
-    /// Another fault may already have taken `part` down.
-    pub(super) fn take_down(&mut self, part: Carrier, by: usize) {
-        let broken = self.state.broken.entry(part).or_default();
+    /// Takes the link or router `carrier` down on behalf of the fault occurrence with index `by`.
+    /// Another fault may already have taken `carrier` down.
+    pub(super) fn take_down(&mut self, carrier: Carrier, by: usize) {
+        let broken = self.state.broken.entry(carrier).or_default();
         broken.active.push(by);
-        broken.update_attribution(self.world.net.stopped_by(part));
-        self.set_carrier_up(part, false);
+        broken.update_attribution(self.world.net.stopped_by(carrier));
+        self.set_carrier_up(carrier, false);
     }
 
-    /// Ends the fault occurrence `by`, and brings `part` back up unless another occurrence keeps it
-    /// down.
-    pub(super) fn repair(&mut self, part: Carrier, by: usize) {
-        let broken = self.state.broken.entry(part).or_default();
+    /// Ends the fault occurrence `by`, and brings `carrier` back up unless another occurrence keeps
+    /// it down.
+    pub(super) fn repair(&mut self, carrier: Carrier, by: usize) {
+        let broken = self.state.broken.entry(carrier).or_default();
         broken.active.retain(|other| *other != by);
-        broken.update_attribution(self.world.net.stopped_by(part));
+        broken.update_attribution(self.world.net.stopped_by(carrier));
         if broken.active.is_empty() {
-            self.set_carrier_up(part, true);
+            self.set_carrier_up(carrier, true);
         }
     }
 
-    fn set_carrier_up(&mut self, part: Carrier, up: bool) {
-        match part {
+    fn set_carrier_up(&mut self, carrier: Carrier, up: bool) {
+        match carrier {
             Carrier::Link(link) => self.world.net.set_link_up(link, up, self.sched.now()),
             Carrier::Router(router) => self.world.net.set_router_up(router, up),
         }
@@ -271,10 +269,10 @@ impl ActionContext<'_> {
 
 impl ActionState {
     /// Creates the state for the start of a run.
-    pub fn new(places: PlanActors, streams: RngFactory) -> ActionState {
+    pub fn new(actors: PlanActors, rng_factory: RngFactory) -> ActionState {
         ActionState {
-            actors: places,
-            rng_factory: streams,
+            actors,
+            rng_factory,
             drawn: None,
             next_request: 1,
             current_step: None,
@@ -294,8 +292,10 @@ impl ActionState {
 
     /// Returns the number of packets that a link or router dropped while the fault occurrence `by`
     /// kept it down.
-    pub(super) fn dropped_packets(&self, part: Carrier, by: usize, world: &World) -> u64 {
-        self.broken.get(&part).map_or(0, |broken| broken.share(by, world.net.stopped_by(part)))
+    pub(super) fn dropped_packets(&self, carrier: Carrier, by: usize, world: &World) -> u64 {
+        self.broken
+            .get(&carrier)
+            .map_or(0, |broken| broken.share(by, world.net.stopped_by(carrier)))
     }
 }
 

@@ -11,7 +11,7 @@ use super::document::{Entry, Item, Span, Table, Toml};
 use super::expand::matches;
 use super::grammar::{Kind, Spec};
 use super::language::SCENARIO;
-use super::lower::{ReadFile, default_label, lower, made_step_label};
+use super::lower::{ReadFile, default_label, default_step_label, lower};
 use super::plan::Plan;
 use super::setup::{EntityKind, Setup};
 use super::vary::{Axis, axes};
@@ -20,7 +20,8 @@ use crate::metrics::values::slug;
 use crate::plugins::Plugins;
 use std::collections::{BTreeMap, BTreeSet};
 
-const SORTS: [(&str, EntityKind); 8] = [
+/// The top-level keys of the core language that define entities.
+const ENTITY_TABLES: [(&str, EntityKind); 8] = [
     ("subnet", EntityKind::Subnet),
     ("router", EntityKind::Router),
     ("link", EntityKind::Link),
@@ -31,8 +32,9 @@ const SORTS: [(&str, EntityKind); 8] = [
     ("expect", EntityKind::Expectation),
 ];
 
+/// Something that a scenario defines, such as a subnet, a host or a fault.
 struct Entity<'a> {
-    sort: EntityKind,
+    kind: EntityKind,
     /// The index of the enclosing entity, if any.
     parent: Option<usize>,
     /// The names by which other parts of the file can refer to the entity.
@@ -62,16 +64,20 @@ struct Token<'a> {
     below: Option<usize>,
 }
 
+struct OutlineTable<'a> {
+    /// The strings in the table itself, excluding nested tables.
+    strings: Vec<&'a str>,
+    /// The position of the table within its enclosing table, if it has one.
+    parent: Option<TableSlot>,
+}
+
+/// The structure of a document: its entities, and which entity each key and value belongs to.
 #[derive(Default)]
 struct Outline<'a> {
     setups: Vec<&'static dyn Setup>,
     entities: Vec<Entity<'a>>,
     tokens: Vec<Token<'a>>,
-    /// The tables of the document, each as `(strings, position)`.
-    ///
-    /// `strings` are the strings in the table itself, excluding nested tables. `position` locates
-    /// the table within its enclosing table, if it has one.
-    tables: Vec<(Vec<&'a str>, Option<TableSlot>)>,
+    tables: Vec<OutlineTable<'a>>,
     /// The keys that have an error.
     faulty: BTreeSet<TableSlot>,
     /// The scenario keys whose value is a table that defines further named entities, such as the
@@ -89,119 +95,123 @@ struct Outline<'a> {
 pub(crate) fn plan_of(
     plugins: &Plugins,
     root: &Table,
-    story: Vec<String>,
+    opening_comment: Vec<String>,
     out: &mut Diagnostics,
     read_file: &ReadFile<'_>,
 ) -> Plan {
-    let shapes = out.len();
-    let mut plan = lower(plugins, root, story, out, read_file);
+    let structural = out.len();
+    let mut plan = lower(plugins, root, opening_comment, out, read_file);
     plan.vary = axes(plugins.vocabulary(), root, out).iter().map(Axis::plan).collect();
-    drop_cascading_errors(plugins, root, shapes, out);
+    drop_cascading_errors(plugins, root, structural, out);
     plan
 }
 
 /// Removes from `out` the errors that merely follow from other errors.
 ///
-/// `shapes` is the number of errors at the start of `out` that were found by validating the
+/// `structural` is the number of errors at the start of `out` that were found by validating the
 /// document's structure. These errors are always kept.
-fn drop_cascading_errors(plugins: &Plugins, root: &Table, shapes: usize, out: &mut Diagnostics) {
-    if out.len() < 2 || out.len() == shapes {
+fn drop_cascading_errors(
+    plugins: &Plugins,
+    root: &Table,
+    structural: usize,
+    out: &mut Diagnostics,
+) {
+    if out.len() < 2 || out.len() == structural {
         return;
     }
-    let mut file = Outline::read(plugins, root);
+    let mut outline = Outline::read(plugins, root);
     // Undefined names, each with the locations where it is used.
-    let mut nobodys: BTreeMap<&str, Vec<Span>> = BTreeMap::new();
-    let mut error = BTreeSet::new();
-    let mut at = 0;
+    let mut undefined: BTreeMap<&str, Vec<Span>> = BTreeMap::new();
+    let mut malformed_values = BTreeSet::new();
+    let mut visited = 0;
     out.retain(|diagnostic| {
+        visited += 1;
+        let is_structural = visited <= structural;
         if diagnostic.basis == Basis::Value {
-            error.insert(diagnostic.span);
-        } else if error.contains(&diagnostic.span) {
-            at += 1;
-            return at <= shapes;
+            malformed_values.insert(diagnostic.span);
+        } else if malformed_values.contains(&diagnostic.span) {
+            return is_structural;
         }
-        let place = file.token_at(diagnostic.span);
-        at += 1;
-        let mut stays =
-            at <= shapes || !place.is_some_and(|place| file.is_cascading(diagnostic, place));
-        let text = place.and_then(|place| file.tokens[place].text);
-        if let (true, Basis::Name, Some(text)) = (stays && at > shapes, diagnostic.basis, text) {
-            let places = nobodys.entry(text).or_default();
-            places.push(diagnostic.span);
-            stays = places.len() == 1;
+        let Some(token) = outline.token_at(diagnostic.span) else { return true };
+        let mut keep = is_structural || !outline.is_cascading(diagnostic, token);
+        let Token { text, slot, entity, .. } = outline.tokens[token];
+        let is_unknown_name = diagnostic.basis == Basis::Name;
+        if let Some(name) = text.filter(|_| keep && !is_structural && is_unknown_name) {
+            let spans = undefined.entry(name).or_default();
+            spans.push(diagnostic.span);
+            keep = spans.len() == 1;
         }
-        if let Some(place) = place {
-            file.mark_token_broken(place);
-            if at <= shapes || diagnostic.basis == Basis::Name {
-                file.faulty.insert(file.tokens[place].slot);
-            }
+        for enclosing in Vec::from_iter(outline.self_and_ancestors(entity)) {
+            outline.mark_broken(enclosing);
         }
-        stays
+        outline.faulty.extend((is_structural || is_unknown_name).then_some(slot));
+        keep
     });
-    nobodys.values().for_each(|places| out.repeat(places));
+    undefined.values().for_each(|spans| out.repeat(spans));
 }
 
 impl<'a> Outline<'a> {
     fn read(plugins: &Plugins, root: &'a Table) -> Outline<'a> {
-        let mut file = Outline { setups: plugins.setups().collect(), ..Outline::default() };
-        for key in SCENARIO.all_keys(plugins.vocabulary()) {
+        let vocabulary = plugins.vocabulary();
+        let mut outline = Outline { setups: plugins.setups().collect(), ..Outline::default() };
+        for key in SCENARIO.all_keys(vocabulary) {
             if let Kind::Named(_, Kind::Table(spec)) = key.kind {
-                file.collect_named_keys(plugins, spec);
+                outline.collect_named_keys(vocabulary, spec);
             }
         }
         for entry in &root.entries {
             // The entries under a misspelled `host` key are still treated as hosts.
-            let key = match SCENARIO.find(plugins.vocabulary(), &entry.key) {
-                Some(key) => Some(key.name),
-                None => meant_key(plugins.vocabulary(), &entry.key, &SCENARIO),
-            };
-            let sort = SORTS.iter().find(|(name, _)| Some(*name) == key).map(|(_, sort)| *sort);
-            let sort =
-                sort.or_else(|| plugins.setups().find_map(|setup| setup.entity_kind_of(key?)));
-            let from = file.entities.len();
-            match (&entry.node.value, sort) {
-                (Toml::Table(named), Some(sort)) => {
-                    named
-                        .entries
-                        .iter()
-                        .for_each(|entry| file.add_named_entity(sort, entry, None, None));
+            let key = SCENARIO.find(vocabulary, &entry.key).map(|key| key.name);
+            let key = key.or_else(|| meant_key(vocabulary, &entry.key, &SCENARIO));
+            let core = ENTITY_TABLES.iter().find(|(name, _)| Some(*name) == key).map(|it| it.1);
+            let kind = core.or_else(|| plugins.setups().find_map(|it| it.entity_kind_of(key?)));
+            let from = outline.entities.len();
+            match (&entry.node.value, kind) {
+                (Toml::Table(named), Some(kind)) => {
+                    for entry in &named.entries {
+                        outline.add_named_entity(kind, entry, None, None);
+                    }
                 }
-                (Toml::List(items), Some(sort)) => {
+                (Toml::List(items), Some(kind)) => {
                     for node in items {
-                        let names = node.table().map_or(Vec::new(), |table| {
-                            labels(plugins.vocabulary(), &entry.key, table)
-                        });
-                        let (thing, slot) = (
-                            file.add_entity(sort, names, node, None),
-                            file.add_wrapper_table(None),
-                        );
-                        file.walk(node, Some(thing), slot);
+                        let names = node.table().map(|table| labels(vocabulary, &entry.key, table));
+                        let entity =
+                            outline.add_entity(kind, names.unwrap_or_default(), node, None);
+                        let slot = outline.add_wrapper_table(None);
+                        outline.walk(node, Some(entity), slot);
                     }
                 }
                 _ => {
-                    let (span, slot) = (entry.key_span, file.add_wrapper_table(None));
-                    file.tokens.push(Token { span, entity: None, text: None, slot, below: None });
-                    file.walk(&entry.node, None, slot);
+                    let (span, slot) = (entry.key_span, outline.add_wrapper_table(None));
+                    outline.tokens.push(Token {
+                        span,
+                        entity: None,
+                        text: None,
+                        slot,
+                        below: None,
+                    });
+                    outline.walk(&entry.node, None, slot);
                 }
             }
             if key != Some(&*entry.key) {
-                (from..file.entities.len()).for_each(|thing| file.mark_dependent_broken(thing));
+                (from..outline.entities.len())
+                    .for_each(|entity| outline.mark_dependent_broken(entity));
             }
         }
-        file.tokens.sort_by_key(|place| (place.span.source, place.span.start));
-        file
+        outline.tokens.sort_by_key(|token| (token.span.source, token.span.start));
+        outline
     }
 
     /// Finds the scenario keys in `spec` whose value is a table indexed by name.
     ///
     /// A key is added to `with_parts` if each name introduces a nested table, and to
     /// `with_references` otherwise.
-    fn collect_named_keys(&mut self, plugins: &Plugins, spec: &Spec) {
-        for key in spec.all_keys(plugins.vocabulary()) {
+    fn collect_named_keys(&mut self, vocabulary: &Vocabulary, spec: &Spec) {
+        for key in spec.all_keys(vocabulary) {
             match key.kind {
                 Kind::Named(_, Kind::Table(part)) => {
                     self.with_parts.push(key.name);
-                    self.collect_named_keys(plugins, part);
+                    self.collect_named_keys(vocabulary, part);
                 }
                 Kind::Named(..) | Kind::Either([Kind::Named(..), ..]) => {
                     self.with_references.push(key.name)
@@ -214,27 +224,21 @@ impl<'a> Outline<'a> {
     /// Adds a named entity and everything nested in it.
     fn add_named_entity(
         &mut self,
-        sort: EntityKind,
+        kind: EntityKind,
         entry: &'a Entry,
-        inside: Option<usize>,
+        parent: Option<usize>,
         slot: Option<TableSlot>,
     ) {
         let mut names = vec![entry.key.clone()];
         let others = ["computer", "name", "address"].map(|key| entry.node.keys().text(key));
         names.extend(others.into_iter().flatten().map(str::to_string));
-        let thing = self.add_entity(sort, names, &entry.node, inside);
+        let entity = self.add_entity(kind, names, &entry.node, parent);
         let slot = self.add_wrapper_table(slot);
         // Missing keys are reported at the table's name.
         let table = entry.node.table().map(|_| (self.tables.len(), None));
-        let (span, thing, text) = (entry.key_span, Some(thing), Some(&*entry.key));
-        self.tokens.push(Token {
-            span,
-            entity: thing,
-            text,
-            slot: table.unwrap_or(slot),
-            below: None,
-        });
-        self.walk(&entry.node, thing, slot);
+        let (span, entity, text) = (entry.key_span, Some(entity), Some(&*entry.key));
+        self.tokens.push(Token { span, entity, text, slot: table.unwrap_or(slot), below: None });
+        self.walk(&entry.node, entity, slot);
     }
 
     /// Wraps one entity in a synthetic table of its own, and returns the entity's position in that
@@ -242,72 +246,60 @@ impl<'a> Outline<'a> {
     ///
     /// An error can suppress other errors in the same table. The wrapper keeps an error in one
     /// entity from suppressing errors in its siblings.
-    fn add_wrapper_table(&mut self, around: Option<TableSlot>) -> TableSlot {
-        self.tables.push((Vec::new(), around));
+    fn add_wrapper_table(&mut self, parent: Option<TableSlot>) -> TableSlot {
+        self.tables.push(OutlineTable { strings: Vec::new(), parent });
         (self.tables.len() - 1, Some(0))
     }
 
     fn add_entity(
         &mut self,
-        sort: EntityKind,
+        kind: EntityKind,
         names: Vec<String>,
         node: &'a Item,
-        inside: Option<usize>,
+        parent: Option<usize>,
     ) -> usize {
-        let mut stands_on = Vec::new();
-        for entry in node.table().map_or(&[][..], |table| &table.entries) {
-            stands_on.extend(entry.node.items().iter().filter_map(Item::text));
+        let mut references = Vec::new();
+        for entry in &node.keys().entries {
+            references.extend(entry.node.items().iter().filter_map(Item::text));
             if let Some(inner) = entry.node.table()
                 && self.with_references.contains(&&*entry.key)
             {
-                stands_on.extend(inner.entries.iter().map(|entry| &*entry.key));
+                references.extend(inner.entries.iter().map(|entry| &*entry.key));
             }
         }
+        let (broken, has_broken_dependency) = (false, false);
         self.entities.push(Entity {
-            sort,
-            parent: inside,
+            kind,
+            parent,
             names,
-            references: stands_on,
-            broken: false,
-            has_broken_dependency: false,
+            references,
+            broken,
+            has_broken_dependency,
         });
         self.entities.len() - 1
     }
 
-    fn walk(&mut self, node: &'a Item, thing: Option<usize>, slot: TableSlot) {
-        self.tokens.push(Token {
-            span: node.span,
-            entity: thing,
-            text: node.text(),
-            slot,
-            below: None,
-        });
+    fn walk(&mut self, node: &'a Item, entity: Option<usize>, slot: TableSlot) {
+        self.tokens.push(Token { span: node.span, entity, text: node.text(), slot, below: None });
         match &node.value {
-            Toml::Text(text) => self.tables[slot.0].0.push(text),
-            Toml::List(items) => items.iter().for_each(|node| self.walk(node, thing, slot)),
+            Toml::Text(text) => self.tables[slot.0].strings.push(text),
+            Toml::List(items) => items.iter().for_each(|node| self.walk(node, entity, slot)),
             Toml::Table(inner) => {
                 let table = self.tables.len();
-                self.tables.push((Vec::new(), Some(slot)));
+                self.tables.push(OutlineTable { strings: Vec::new(), parent: Some(slot) });
                 for (key, entry) in inner.entries.iter().enumerate() {
                     let slot = (table, Some(key));
-                    let has_parts = thing.is_some_and(|thing| self.has_parts(thing, &entry.key));
+                    let has_parts = entity.is_some_and(|entity| self.has_parts(entity, &entry.key));
                     let parts = entry.node.table().filter(|_| has_parts);
                     let below = entry.node.table().filter(|_| parts.is_none());
                     let (text, below) = (Some(&*entry.key), below.map(|_| self.tables.len()));
-                    self.tokens.push(Token {
-                        span: entry.key_span,
-                        entity: thing,
-                        text,
-                        slot,
-                        below,
-                    });
-                    match parts {
-                        Some(parts) => {
-                            for entry in &parts.entries {
-                                self.add_named_entity(EntityKind::Part, entry, thing, Some(slot));
-                            }
-                        }
-                        None => self.walk(&entry.node, thing, slot),
+                    self.tokens.push(Token { span: entry.key_span, entity, text, slot, below });
+                    let Some(parts) = parts else {
+                        self.walk(&entry.node, entity, slot);
+                        continue;
+                    };
+                    for entry in &parts.entries {
+                        self.add_named_entity(EntityKind::Part, entry, entity, Some(slot));
                     }
                 }
             }
@@ -315,33 +307,33 @@ impl<'a> Outline<'a> {
         }
     }
 
-    /// Returns `true` if the value of `key` in the entity at index `thing` is a table that defines
+    /// Returns `true` if the value of `key` in the entity at index `entity` is a table that defines
     /// further named entities. A slightly misspelled `key` is recognised too.
-    fn has_parts(&self, thing: usize, key: &str) -> bool {
-        matches!(
-            self.entities[thing].sort,
-            EntityKind::Host | EntityKind::HostComposite | EntityKind::Part
-        ) && nearest(key, self.with_parts.iter().copied()).is_some()
+    fn has_parts(&self, entity: usize, key: &str) -> bool {
+        use EntityKind::{Host, HostComposite, Part};
+        matches!(self.entities[entity].kind, Host | HostComposite | Part)
+            && nearest(key, self.with_parts.iter().copied()).is_some()
     }
 
     /// Returns the index of the key or value that `span` points at or into.
     fn token_at(&self, span: Span) -> Option<usize> {
         let start = (span.source, span.start);
         let after =
-            self.tokens.partition_point(|place| (place.span.source, place.span.start) <= start);
+            self.tokens.partition_point(|token| (token.span.source, token.span.start) <= start);
         after.checked_sub(1).filter(|&at| self.tokens[at].span.source == span.source)
     }
 
-    fn is_cascading(&self, diagnostic: &Diagnostic, place: usize) -> bool {
-        let Token { entity: thing, text, slot: (table, _), below, .. } = &self.tokens[place];
-        let broken = |sorts: std::ops::RangeInclusive<EntityKind>| {
-            self.entities.iter().any(|other| other.broken && sorts.contains(&other.sort))
+    fn is_cascading(&self, diagnostic: &Diagnostic, token: usize) -> bool {
+        let Token { entity, text, slot: (table, _), below, .. } = &self.tokens[token];
+        let broken = |kinds: std::ops::RangeInclusive<EntityKind>| {
+            self.entities.iter().any(|other| other.broken && kinds.contains(&other.kind))
         };
-        let leans = |text: &&str| self.refers_to_broken(text, *thing);
+        let names_broken = |text: &&str| self.refers_to_broken(text, *entity);
         match diagnostic.basis {
             // An undefined name is a root error, unless it may refer to a broken entity.
             Basis::Name => {
-                return text.is_some_and(|text| names_in(&self.setups, text).iter().any(leans));
+                return text
+                    .is_some_and(|text| names_in(&self.setups, text).iter().any(names_broken));
             }
             Basis::Scenario if broken(EntityKind::Host..=EntityKind::Workload) => return true,
             Basis::Faults if broken(EntityKind::Action..=EntityKind::Action) => return true,
@@ -349,26 +341,28 @@ impl<'a> Outline<'a> {
             _ => {}
         }
         let around = || {
-            self.self_and_ancestors(*thing).any(|thing| self.entities[thing].has_broken_dependency)
-                || self.has_sibling_error(self.tokens[place].slot)
+            self.self_and_ancestors(*entity)
+                .any(|entity| self.entities[entity].has_broken_dependency)
+                || self.has_sibling_error(self.tokens[token].slot)
         };
-        let texts = |table: usize| self.tables[table].0.iter();
+        let texts = |table: usize| self.tables[table].strings.iter();
         diagnostic.basis == Basis::Around && around()
-            || texts(*table).any(leans)
-            || below.is_some_and(|table| texts(table).any(leans))
+            || texts(*table).any(names_broken)
+            || below.is_some_and(|table| texts(table).any(names_broken))
     }
 
     /// Returns `true` if any table that encloses `slot` has an error that is unrelated to `slot`.
     /// Such an error is either in another key or is a missing required key.
     fn has_sibling_error(&self, slot: TableSlot) -> bool {
-        std::iter::successors(Some(slot), |(table, _)| self.tables[*table].1).any(|(table, key)| {
+        let mut slots = std::iter::successors(Some(slot), |(table, _)| self.tables[*table].parent);
+        slots.any(|(table, key)| {
             self.faulty.range((table, None)..(table + 1, None)).any(|(_, other)| *other != key)
         })
     }
 
     /// Returns an entity and its ancestors, innermost first.
-    fn self_and_ancestors(&self, thing: Option<usize>) -> impl Iterator<Item = usize> {
-        std::iter::successors(thing, |&thing| self.entities[thing].parent)
+    fn self_and_ancestors(&self, entity: Option<usize>) -> impl Iterator<Item = usize> {
+        std::iter::successors(entity, |&entity| self.entities[entity].parent)
     }
 
     /// Returns `true` if `text` may refer to an entity that has an error or depends on an entity
@@ -377,44 +371,37 @@ impl<'a> Outline<'a> {
     /// `own` is the entity in which `text` appears. That entity and the entities that enclose it
     /// are not considered.
     fn refers_to_broken(&self, text: &str, own: Option<usize>) -> bool {
-        let is_around = |thing: usize| self.self_and_ancestors(own).any(|outer| outer == thing);
-        let is_broken = |thing: &Entity<'_>| {
-            let outer = thing.parent.filter(|&outer| !is_around(outer));
-            thing.broken || outer.is_some_and(|outer| self.entities[outer].broken)
+        let is_around = |entity: usize| self.self_and_ancestors(own).any(|outer| outer == entity);
+        let is_broken = |entity: &Entity<'_>| {
+            let outer = entity.parent.filter(|&outer| !is_around(outer));
+            entity.broken || outer.is_some_and(|outer| self.entities[outer].broken)
         };
         let mut all = self.entities.iter().enumerate();
-        all.any(|(i, thing)| {
-            is_broken(thing) && !is_around(i) && thing.may_be_named_by(&self.setups, text)
+        all.any(|(i, entity)| {
+            is_broken(entity) && !is_around(i) && entity.may_be_named_by(&self.setups, text)
         })
     }
 
-    /// Marks every entity that contains the token at index `place` as having an error. All entities
-    /// that depend on those entities are marked too.
-    fn mark_token_broken(&mut self, place: usize) {
-        Vec::from_iter(self.self_and_ancestors(self.tokens[place].entity))
-            .into_iter()
-            .for_each(|t| self.mark_broken(t));
-    }
-
-    fn mark_broken(&mut self, thing: usize) {
-        if std::mem::replace(&mut self.entities[thing].broken, true) {
+    /// Marks `entity` as having an error, and with it every entity that depends on `entity`.
+    fn mark_broken(&mut self, entity: usize) {
+        if std::mem::replace(&mut self.entities[entity].broken, true) {
             return;
         }
-        let root = &self.entities[thing];
-        let stands = |other: &Entity<'_>| {
+        let root = &self.entities[entity];
+        let depends_on_root = |other: &Entity<'_>| {
             !other.has_broken_dependency
-                && (other.sort > root.sort
-                    || other.sort == EntityKind::Part && root.sort == EntityKind::Part)
+                && (other.kind > root.kind
+                    || other.kind == EntityKind::Part && root.kind == EntityKind::Part)
                 && other.references.iter().any(|text| root.may_be_named_by(&self.setups, text))
         };
         let all = self.entities.iter().enumerate();
-        let found = all.filter(|(i, other)| *i != thing && stands(other)).map(|(i, _)| i);
+        let found = all.filter(|(i, other)| *i != entity && depends_on_root(other)).map(|(i, _)| i);
         found.collect::<Vec<_>>().into_iter().for_each(|other| self.mark_dependent_broken(other));
     }
 
-    fn mark_dependent_broken(&mut self, thing: usize) {
-        self.entities[thing].has_broken_dependency = true;
-        self.mark_broken(thing);
+    fn mark_dependent_broken(&mut self, entity: usize) {
+        self.entities[entity].has_broken_dependency = true;
+        self.mark_broken(entity);
     }
 }
 
@@ -425,12 +412,12 @@ impl Entity<'_> {
         let text = text.trim();
         match text {
             "hosts" | "clients" => {
-                return matches!(self.sort, EntityKind::Host | EntityKind::HostComposite);
+                return matches!(self.kind, EntityKind::Host | EntityKind::HostComposite);
             }
-            "heal" => return self.sort == EntityKind::Action,
+            "heal" => return self.kind == EntityKind::Action,
             _ => {}
         }
-        if setups.iter().any(|setup| setup.may_refer_to(text, self.sort)) {
+        if setups.iter().any(|setup| setup.may_refer_to(text, self.kind)) {
             return true;
         }
         let called = |word: &str| self.names.iter().any(|name| may_mean(word, name));
@@ -450,12 +437,9 @@ impl Entity<'_> {
 /// For text of the form `ROLE of A` or `ROLE of A on B`, where `ROLE` is a role that a protocol
 /// defines, the parts are `A` and `B`. Any other text is a single name.
 fn names_in<'a>(setups: &[&dyn Setup], text: &'a str) -> Vec<&'a str> {
+    let is_role = |word| setups.iter().any(|setup| setup.may_refer_to(word, EntityKind::Host));
     match text.split_once(" of ") {
-        Some((role, of))
-            if setups.iter().any(|setup| setup.may_refer_to(role, EntityKind::Host)) =>
-        {
-            of.split(" on ").collect()
-        }
+        Some((role, names)) if is_role(role) => names.split(" on ").collect(),
         _ => vec![text],
     }
 }
@@ -467,7 +451,7 @@ fn names_in<'a>(setups: &[&dyn Setup], text: &'a str) -> Vec<&'a str> {
 /// is derived from the table's contents.
 fn labels(vocabulary: &Vocabulary, kind: &str, table: &Table) -> Vec<String> {
     let made =
-        if kind == "step" { made_step_label(table) } else { default_label(vocabulary, table) };
+        if kind == "step" { default_step_label(table) } else { default_label(vocabulary, table) };
     let is_label = |key: &str| nearest(key, ["label", "name", "title"].into_iter()).is_some();
     let text = table.entries.iter().filter(|entry| is_label(&entry.key));
     text.filter_map(|entry| entry.node.text().map(str::to_string)).chain([made]).collect()

@@ -4,13 +4,11 @@
 //! without further type checks. Whether names exist and settings are consistent is checked later.
 
 use super::diagnose::{Basis, Diagnostic, Diagnostics, listed, nearest};
-use super::document::{Item, Span, Table, Toml, write_value};
-use super::language::{
-    AliasTarget, EACH_OF, Key, Kind, SCENARIO, Spec, keys_for_alias, resolve_alias, tables_of,
-};
-use super::values;
-use super::values::ParseError;
-use crate::grammar::Vocabulary;
+use super::document::{Entry, Item, Span, Table, Toml, text_node, write_value};
+use super::grammar::{Key, Kind, Spec, Vocabulary};
+use super::language::{AliasTarget, EACH_OF, SCENARIO, keys_for_alias, resolve_alias, tables_of};
+use super::values::{self, ParseError};
+use winstorm_base::parse::parse_error;
 use winstorm_wire::{CodePage, ParsedName, Suffix, UnknownCodePage};
 
 /// The maximum number of allowed keys or keywords listed in a message.
@@ -30,7 +28,7 @@ pub(crate) fn check_scenario(
         out.add(Diagnostic::new(root.span_or("code_page", start), error.to_string()));
         CodePage::DEFAULT
     });
-    check_table(vocabulary, page, root, &crate::language::SCENARIO, start, out);
+    Checker { vocabulary, page, out }.check_table(root, &SCENARIO, start);
 }
 
 /// Returns the code page in which the scenario's names are written.
@@ -38,61 +36,6 @@ pub(crate) fn code_page(root: &Table) -> Result<CodePage, UnknownCodePage> {
     // Structural validation reports a value that is not a valid number.
     let number = root.count("code_page").and_then(|number| u16::try_from(number).ok());
     number.map_or(Ok(CodePage::DEFAULT), CodePage::try_from)
-}
-
-/// Checks a table against its specification. Missing keys are reported at `span`.
-fn check_table(
-    vocabulary: &Vocabulary,
-    page: CodePage,
-    table: &Table,
-    spec: &'static Spec,
-    span: Span,
-    out: &mut Diagnostics,
-) {
-    // Keys that were probably misspelled. Also reporting them as missing would duplicate the error.
-    let mut meant = Vec::new();
-    // An unknown key that resembles no valid key could stand for any missing one.
-    let mut is_unclear = false;
-    for entry in &table.entries {
-        match spec.find(vocabulary, &entry.key) {
-            Some(key) => {
-                check(vocabulary, page, &entry.node, &key.kind, &entry.key, entry.key_span, out)
-            }
-            None => {
-                let (diagnostic, key) =
-                    unknown_key(vocabulary, &entry.key, entry.key_span, spec, table);
-                out.add(diagnostic);
-                meant.extend(key);
-                is_unclear |=
-                    key.is_none() && belongs_in(vocabulary, &entry.key, spec, table).is_none();
-            }
-        }
-    }
-    let several = table.get(EACH_OF).is_some();
-    let missing = spec.required(vocabulary, several).filter(|key| table.get(key.name).is_none());
-    for key in missing.filter(|key| !is_unclear && !meant.contains(&key.name)) {
-        out.add(
-            Diagnostic::new(span, format!("{} needs the key `{}`", spec.what, key.name))
-                .note(format!("`{}`: {}", key.name, key.doc)),
-        );
-    }
-    for choice in spec.choices {
-        let keys = choice.keys(vocabulary);
-        let mut there = table.entries.iter().filter(|e| keys.iter().any(|k| k.name == e.key));
-        let (first, second) = (there.next(), there.next());
-        if first.is_none() {
-            if is_unclear || keys.iter().any(|key| meant.contains(&key.name)) {
-                continue;
-            }
-            let names = listed(None, keys.iter().map(|key| key.name), KEYS_LISTED);
-            let message = format!("{} must say {}", spec.what, choice.decides);
-            out.add(Diagnostic::new(span, message).note(format!("one of: {names}")));
-        } else if let (Some(first), Some(second)) = (first, second) {
-            let message =
-                format!("{} takes only one of `{}` and `{}`", spec.what, first.key, second.key);
-            out.refuse(second.key_span, message, "put it in an entry of its own");
-        }
-    }
 }
 
 /// Returns `true` if the table has `key`, or an unknown key that was probably meant to be `key`.
@@ -174,160 +117,162 @@ fn belongs_in(
     there.or(if let [one] = inner.as_slice() { Some(*one) } else { None })
 }
 
-/// Checks that `node` is a valid value of `kind`, and adds any errors to `out`. Error messages
-/// refer to the value by `key` and `key_span`.
-fn check(
-    vocabulary: &Vocabulary,
+/// Checks tables and values against the grammar, and adds any errors to `out`.
+struct Checker<'a> {
+    vocabulary: &'a Vocabulary,
     page: CodePage,
-    node: &Item,
-    kind: &Kind,
-    key: &str,
-    key_span: Span,
-    out: &mut Diagnostics,
-) {
-    match (kind, &node.value) {
-        (Kind::Any | Kind::Vary, _) => {}
-        (Kind::Table(spec), Toml::Table(table)) => {
-            check_table(vocabulary, page, table, spec, key_span, out)
+    out: &'a mut Diagnostics,
+}
+
+impl Checker<'_> {
+    /// Checks a table against its specification. Missing keys are reported at `span`.
+    fn check_table(&mut self, table: &Table, spec: &'static Spec, span: Span) {
+        let vocabulary = self.vocabulary;
+        // Keys that were probably misspelled are not also reported as missing.
+        let mut meant = Vec::new();
+        // An unknown key that resembles no valid key could stand for any missing one.
+        let mut is_unclear = false;
+        for Entry { key, key_span, node } in &table.entries {
+            if let Some(known) = spec.find(vocabulary, key) {
+                self.check(node, &known.kind, key, *key_span);
+                continue;
+            }
+            let (diagnostic, near) = unknown_key(vocabulary, key, *key_span, spec, table);
+            self.out.add(diagnostic);
+            meant.extend(near);
+            is_unclear |= near.is_none() && belongs_in(vocabulary, key, spec, table).is_none();
         }
-        (Kind::List(item), Toml::List(items)) => {
-            for node in items {
-                check(vocabulary, page, node, item, key, node.span, out);
+        let may_be_meant = |key: &Key| is_unclear || meant.contains(&key.name);
+        let required = spec.required(vocabulary, table.get(EACH_OF).is_some());
+        for key in required.filter(|key| table.get(key.name).is_none() && !may_be_meant(key)) {
+            let error =
+                Diagnostic::new(span, format!("{} needs the key `{}`", spec.what, key.name));
+            self.out.add(error.note(format!("`{}`: {}", key.name, key.doc)));
+        }
+        for choice in spec.choices {
+            let keys = choice.keys(vocabulary);
+            let mut given = table.entries.iter().filter(|e| keys.iter().any(|k| k.name == e.key));
+            let (first, second) = (given.next(), given.next());
+            if let (Some(first), Some(second)) = (first, second) {
+                let message =
+                    format!("{} takes only one of `{}` and `{}`", spec.what, first.key, second.key);
+                self.out.refuse(second.key_span, message, "put it in an entry of its own");
+            } else if first.is_none() && !is_unclear && !keys.iter().any(|key| may_be_meant(key)) {
+                let names = listed(None, keys.iter().map(|key| key.name), KEYS_LISTED);
+                let message = format!("{} must say {}", spec.what, choice.decides);
+                self.out.add(Diagnostic::new(span, message).note(format!("one of: {names}")));
             }
         }
-        (Kind::Hosts | Kind::Refs(_), Toml::List(items)) => {
-            for node in items {
-                check(vocabulary, page, node, &Kind::Text, key, node.span, out);
+    }
+
+    /// Checks that `node` is a valid value of `kind`. Error messages refer to the value by `key`
+    /// and `key_span`.
+    fn check(&mut self, node: &Item, kind: &Kind, key: &str, key_span: Span) {
+        match (kind, &node.value) {
+            (Kind::Any | Kind::Vary, _) => {}
+            (Kind::Table(spec), Toml::Table(table)) => self.check_table(table, spec, key_span),
+            (Kind::List(item), Toml::List(items)) => {
+                items.iter().for_each(|node| self.check(node, item, key, node.span))
             }
-        }
-        (Kind::Named(what, item), Toml::Table(table)) => {
-            for entry in &table.entries {
-                if entry.key.trim().is_empty() {
-                    out.add(Diagnostic::new(entry.key_span, format!("a {what} needs a name")));
+            (Kind::Hosts | Kind::Refs(_), Toml::List(_)) => {
+                self.check(node, &Kind::List(&Kind::Text), key, key_span)
+            }
+            (Kind::Named(what, item), Toml::Table(table)) => {
+                for Entry { key, key_span, node } in &table.entries {
+                    if key.trim().is_empty() {
+                        self.out.add(Diagnostic::new(*key_span, format!("a {what} needs a name")));
+                    }
+                    self.check(node, item, key, *key_span);
                 }
-                check(vocabulary, page, &entry.node, item, &entry.key, entry.key_span, out);
             }
-        }
-        (Kind::Either(kinds), _) => check_either(vocabulary, page, node, kinds, key, key_span, out),
-        _ => {
-            if let Err(error) = check_scalar(vocabulary, page, node, kind) {
-                out.add(
-                    parse_error_diagnostic(vocabulary, page, node, kind, key, error)
-                        .based_on(Basis::Value),
-                );
+            (Kind::Either(kinds), _) => self.check_either(node, kinds, key, key_span),
+            _ => {
+                if let Err(error) = check_scalar(self.vocabulary, self.page, node, kind) {
+                    self.out.add(self.value_error(node, kind, key, error).based_on(Basis::Value));
+                }
             }
         }
     }
-}
 
-fn check_either(
-    vocabulary: &Vocabulary,
-    page: CodePage,
-    node: &Item,
-    kinds: &[Kind],
-    key: &str,
-    key_span: Span,
-    out: &mut Diagnostics,
-) {
-    // Structured alternatives are distinguished by type, and scalar ones by whether they parse.
-    let same_type = |kind: &&Kind| match (&node.value, kind) {
-        (Toml::Table(_), Kind::Table(_) | Kind::Named(..)) => true,
-        (Toml::List(_), Kind::List(_) | Kind::Hosts | Kind::Refs(_)) => true,
-        (Toml::Switch(_), Kind::Switch) => true,
-        (Toml::Table(_) | Toml::List(_) | Toml::Switch(_), _) => false,
-        (_, Kind::Table(_) | Kind::Named(..) | Kind::List(_) | Kind::Switch) => false,
-        _ => true,
-    };
-    let candidates: Vec<&Kind> = kinds.iter().filter(same_type).collect();
-    match candidates.as_slice() {
-        [one] => check(vocabulary, page, node, one, key, key_span, out),
-        [] => {
-            let wanted: Vec<String> = kinds.iter().map(describe).collect();
-            let message = format!("`{key}` is {}, not {}", node.type_name(), wanted.join(" or "));
-            out.add(Diagnostic::new(node.span, message));
-        }
-        several
-            if several.iter().any(|kind| check_scalar(vocabulary, page, node, kind).is_ok()) => {}
-        several => {
-            let wanted: Vec<String> = several.iter().map(|kind| describe(kind)).collect();
-            let message = format!("bad value for `{key}`");
-            out.add(
-                Diagnostic::new(node.span, message).note(format!("write {}", wanted.join(" or "))),
-            );
-        }
-    }
-}
-
-fn parse_error_diagnostic(
-    vocabulary: &Vocabulary,
-    page: CodePage,
-    node: &Item,
-    kind: &Kind,
-    key: &str,
-    error: ParseError,
-) -> Diagnostic {
-    let message = match node.text() {
-        Some(text) if text.trim().is_empty() => format!("`{key}` is empty"),
-        _ if error.why.is_empty() => {
-            format!("`{key}` is {}, not {}", node.type_name(), describe(kind))
-        }
-        Some(text) => format!("bad value `{text}` for `{key}`"),
-        None => format!("bad value for `{key}`"),
-    };
-    let mut diagnostic = Diagnostic::new(node.span, message);
-    let why = error.why;
-    let allowed = match kind {
-        Kind::Keyword(words) if words.len() > 1 => {
-            let words = listed(error.meant.as_deref(), words.iter().copied(), words.len());
-            format!("one of: {words}")
-        }
-        kind => describe(kind),
-    };
-    if why.is_empty() && error.meant.is_none() || is_self_explanatory(&diagnostic) {
-        let is_entry =
-            SCENARIO.find(vocabulary, key).is_some_and(|outer| std::ptr::eq(&outer.kind, kind));
-        return match (&node.value, wrapped(vocabulary, page, node, kind)) {
-            (Toml::Table(_), _) if is_entry => {
-                diagnostic.hint(format!("write [[{key}]] above the keys of each"))
-            }
-            (_, Some(right)) => diagnostic.hint(format!("write {right}")),
-            _ => diagnostic,
+    fn check_either(&mut self, node: &Item, kinds: &[Kind], key: &str, key_span: Span) {
+        // Structured alternatives are distinguished by type, and scalar ones by whether they parse.
+        let same_type = |kind: &Kind| match (&node.value, kind) {
+            (Toml::Table(_), Kind::Table(_) | Kind::Named(..)) => true,
+            (Toml::List(_), Kind::List(_) | Kind::Hosts | Kind::Refs(_)) => true,
+            (Toml::Switch(_), Kind::Switch) => true,
+            (Toml::Table(_) | Toml::List(_) | Toml::Switch(_), _) => false,
+            (_, Kind::Table(_) | Kind::Named(..) | Kind::List(_) | Kind::Switch) => false,
+            _ => true,
         };
-    }
-    diagnostic = match error.meant {
-        Some(meant) if why.is_empty() => diagnostic.hint(format!("did you mean `{meant}`?")),
-        Some(meant) => diagnostic.hint(format!("{why}; did you mean `{meant}`?")),
-        None if !why.is_empty() => diagnostic.hint(why),
-        None => diagnostic,
-    };
-    diagnostic.note(format!("write {allowed}"))
-}
-
-/// Suggests a correction for a plain value that was given where a list or table is expected.
-/// Returns the value wrapped accordingly, as in `["wins"]` or `{ at_least = "99%" }`.
-fn wrapped(vocabulary: &Vocabulary, page: CodePage, node: &Item, kind: &Kind) -> Option<String> {
-    match kind {
-        Kind::List(item) if check_scalar(vocabulary, page, node, item).is_ok() => {
-            Some(format!("[{}]", write_value(node)))
+        match &Vec::from_iter(kinds.iter().copied().filter(same_type))[..] {
+            [one] => self.check(node, one, key, key_span),
+            [] => {
+                let message =
+                    format!("`{key}` is {}, not {}", node.type_name(), describe_any(kinds));
+                self.out.add(Diagnostic::new(node.span, message));
+            }
+            several if several.iter().any(|kind| self.accepts(node, kind)) => {}
+            several => {
+                let error = Diagnostic::new(node.span, format!("bad value for `{key}`"));
+                self.out.add(error.note(format!("write {}", describe_any(several))));
+            }
         }
-        Kind::Table(spec) => {
-            // Skip keys that accept any text, because a match there is no evidence of what was
-            // meant.
-            let any = Item { span: node.span, value: Toml::Text("?".to_string()) };
-            let takes = |key: &&Key| {
-                check_scalar(vocabulary, page, node, &key.kind).is_ok()
-                    && check_scalar(vocabulary, page, &any, &key.kind).is_err()
+    }
+
+    fn accepts(&self, node: &Item, kind: &Kind) -> bool {
+        check_scalar(self.vocabulary, self.page, node, kind).is_ok()
+    }
+
+    /// Builds the diagnostic for a value that [`check_scalar`] rejected.
+    fn value_error(&self, node: &Item, kind: &Kind, key: &str, error: ParseError) -> Diagnostic {
+        let ParseError { why, meant } = error;
+        let is_blank = node.text().is_some_and(|text| text.trim().is_empty());
+        let message = match node.text() {
+            _ if is_blank => format!("`{key}` is empty"),
+            _ if why.is_empty() => {
+                format!("`{key}` is {}, not {}", node.type_name(), describe(kind))
+            }
+            Some(text) => format!("bad value `{text}` for `{key}`"),
+            None => format!("bad value for `{key}`"),
+        };
+        let diagnostic = Diagnostic::new(node.span, message);
+        if is_blank || why.is_empty() {
+            let top_level = SCENARIO.find(self.vocabulary, key);
+            let is_entry = top_level.is_some_and(|outer| std::ptr::eq(&outer.kind, kind));
+            let hint = match node.table() {
+                Some(_) if is_entry => Some(format!("write [[{key}]] above the keys of each")),
+                _ => self.wrapped(node, kind).map(|right| format!("write {right}")),
             };
-            let key = spec.all_keys(vocabulary).find(takes)?;
-            Some(format!("{{ {} = {} }}", key.name, write_value(node)))
+            return Diagnostic { hint, ..diagnostic };
         }
-        _ => None,
+        let allowed = match kind {
+            Kind::Keyword(words) if words.len() > 1 => {
+                format!("one of: {}", listed(meant.as_deref(), words.iter().copied(), words.len()))
+            }
+            kind => describe(kind),
+        };
+        let suggestion = meant.map_or(String::new(), |meant| format!("; did you mean `{meant}`?"));
+        diagnostic.hint(why + &suggestion).note(format!("write {allowed}"))
     }
-}
 
-/// Returns `true` if the message needs no further explanation.
-fn is_self_explanatory(diagnostic: &Diagnostic) -> bool {
-    diagnostic.message.ends_with(" is empty")
+    /// Suggests a correction for a plain value that was given where a list or table is expected.
+    /// Returns the value wrapped accordingly, as in `["wins"]` or `{ at_least = "99%" }`.
+    fn wrapped(&self, node: &Item, kind: &Kind) -> Option<String> {
+        match kind {
+            Kind::List(item) if self.accepts(node, item) => {
+                Some(format!("[{}]", write_value(node)))
+            }
+            Kind::Table(spec) => {
+                // A key that accepts any text is no evidence of what was meant.
+                let any = text_node("?", node.span);
+                let fits =
+                    |key: &&Key| self.accepts(node, &key.kind) && !self.accepts(&any, &key.kind);
+                let key = spec.all_keys(self.vocabulary).find(fits)?;
+                Some(format!("{{ {} = {} }}", key.name, write_value(node)))
+            }
+            _ => None,
+        }
+    }
 }
 
 /// Checks that a scalar is a valid value of `kind`.
@@ -342,15 +287,13 @@ pub fn check_scalar(
     node: &Item,
     kind: &Kind,
 ) -> Result<(), ParseError> {
-    let wrong_type = Err(ParseError { why: String::new(), meant: None });
+    let wrong_type = parse_error("");
     let text = match (&node.value, kind) {
         (Toml::Switch(_), Kind::Switch) => return Ok(()),
         (Toml::Integer(n), Kind::Number(low, high)) => {
-            let n = n.and_then(|n| u64::try_from(n).ok());
-            return match n {
-                Some(n) if (*low..=*high).contains(&n) => Ok(()),
-                _ => Err(ParseError { why: "out of range".to_string(), meant: None }),
-            };
+            let fits =
+                n.is_some_and(|n| u64::try_from(n).is_ok_and(|n| (*low..=*high).contains(&n)));
+            return if fits { Ok(()) } else { parse_error("out of range") };
         }
         (Toml::Integer(Some(0..)), Kind::Amount | Kind::Limit) => return Ok(()),
         (Toml::Integer(Some(n)), Kind::Duration | Kind::Interval | Kind::Range | Kind::Time) => {
@@ -361,8 +304,9 @@ pub fn check_scalar(
         _ => return wrong_type,
     };
     match kind {
-        Kind::Switch | Kind::Number(..) => wrong_type,
-        Kind::Table(_) | Kind::List(_) | Kind::Named(..) => wrong_type,
+        Kind::Switch | Kind::Number(..) | Kind::Table(_) | Kind::List(_) | Kind::Named(..) => {
+            wrong_type
+        }
         Kind::Duration => values::duration(text).map(drop),
         Kind::Interval => values::interval(text).map(drop),
         Kind::Range => values::range(text).map(drop),
@@ -388,7 +332,13 @@ pub fn check_scalar(
                 .or_else(|| nearest(text, words.iter().copied()))
                 .map(str::to_string),
         }),
-        Kind::Name | Kind::BareName => check_name(text, page, matches!(kind, Kind::BareName)),
+        Kind::Name | Kind::BareName => match ParsedName::parse_in(text, page) {
+            Ok(name) if matches!(kind, Kind::BareName) && name.suffix().is_some() => {
+                let meant = Some(name.with_default_suffix(Suffix::SERVER).text_in(page));
+                Err(ParseError { why: "no suffix here".to_string(), meant })
+            }
+            parsed => parsed.map(drop).or_else(|error| parse_error(error.to_string())),
+        },
         Kind::Text
         | Kind::Ref(_)
         | Kind::HostOrAddress
@@ -397,31 +347,22 @@ pub fn check_scalar(
         | Kind::Moment
         | Kind::Any
         | Kind::Vary
-        | Kind::Either(_) => match text.trim().is_empty() {
-            true => Err(ParseError { why: "it is empty".to_string(), meant: None }),
-            false => Ok(()),
-        },
+        | Kind::Either(_) => {
+            if text.trim().is_empty() {
+                parse_error("it is empty")
+            } else {
+                Ok(())
+            }
+        }
     }
 }
 
-/// Checks that `text` is a NetBIOS name, without a suffix if `bare` is set.
-///
-/// # Errors
-///
-/// Fails if the name is malformed or has a suffix that is not allowed.
-pub fn check_name(text: &str, page: CodePage, bare: bool) -> Result<(), ParseError> {
-    match ParsedName::parse_in(text, page) {
-        Ok(name) if bare && name.suffix().is_some() => {
-            let meant = Some(name.with_default_suffix(Suffix::SERVER).text_in(page));
-            Err(ParseError { why: "no suffix here".to_string(), meant })
-        }
-        Ok(_) => Ok(()),
-        Err(error) => Err(ParseError { why: error.to_string(), meant: None }),
-    }
+fn describe_any(kinds: &[Kind]) -> String {
+    kinds.iter().map(describe).collect::<Vec<_>>().join(" or ")
 }
 
 /// Describes the values that `kind` accepts, for use in messages.
-pub fn describe(kind: &Kind) -> String {
+pub(crate) fn describe(kind: &Kind) -> String {
     match kind {
         Kind::Text => "a text".into(),
         Kind::Switch => "true or false".into(),
@@ -460,7 +401,7 @@ pub fn describe(kind: &Kind) -> String {
         Kind::List(item) => format!("a list (each item {})", describe(item)),
         Kind::Table(spec) => format!("a table ({})", spec.what),
         Kind::Named(what, _) => format!("a table of {what}s"),
-        Kind::Either(kinds) => kinds.iter().map(describe).collect::<Vec<_>>().join(" or "),
+        Kind::Either(kinds) => describe_any(kinds),
         Kind::Any => "anything".into(),
         Kind::Vary => "a table of paths with lists of values, and of named alternatives".into(),
     }

@@ -29,7 +29,7 @@ pub struct Condition {
     pub echoes: Box<dyn Fn(&Step) -> bool + Send + Sync>,
     /// Describes why the condition still does not hold at the end of the run. The text supplements
     /// the description recorded at the time of the violation.
-    pub final_state: Option<Box<dyn Fn(&View<'_>) -> String + Send + Sync>>,
+    pub final_state: Option<ViewFn<String>>,
     /// For a condition on named invariants, finds the first violation within an interval.
     pub first_violation:
         Option<Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> Option<Violation> + Send + Sync>>,
@@ -157,13 +157,12 @@ impl<'a> View<'a> {
 
 impl Condition {
     /// Creates a condition from its description, the hosts it concerns and its way of evaluation.
-    pub fn new(description: String, about: Vec<HostRef>, how: ConditionEvaluation) -> Condition {
-        let facts = Facts::default();
+    pub fn new(description: String, about: Vec<HostRef>, evaluation: ConditionEvaluation) -> Self {
         Condition {
             description,
-            evaluation: how,
+            evaluation,
             about,
-            facts,
+            facts: Facts::default(),
             echoes: Box::new(|_| false),
             final_state: None,
             first_violation: None,
@@ -178,12 +177,9 @@ impl Condition {
         now: impl Fn(&View<'_>) -> Option<bool> + Send + Sync + 'static,
         found: impl Fn(&View<'_>) -> Option<String> + Send + Sync + 'static,
     ) -> Condition {
-        let (now, found) = (Box::new(now), Box::new(found));
-        Condition::new(
-            description,
-            about,
-            ConditionEvaluation::Level(Level { concerns: Box::new(concerns), now, found }),
-        )
+        let level =
+            Level { concerns: Box::new(concerns), now: Box::new(now), found: Box::new(found) };
+        Condition::new(description, about, ConditionEvaluation::Level(level))
     }
 
     /// Attaches a typed fact to the condition.

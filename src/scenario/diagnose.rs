@@ -9,8 +9,7 @@
 use super::types::Span;
 use crate::metrics::Note;
 use std::collections::BTreeMap;
-use std::fmt;
-use std::fmt::Write;
+use std::fmt::{self, Write};
 use winstorm_base::figures::pluralize;
 use winstorm_wire::CodePage;
 
@@ -94,7 +93,7 @@ struct ResolvedLocation<'a> {
 }
 
 /// The maximum number of errors shown per file. A file that is not a scenario at all produces many.
-pub const SHOWN_MAX: usize = 50;
+const SHOWN_MAX: usize = 50;
 /// The maximum number of characters shown from a source line.
 const LINE_MAX: usize = 160;
 
@@ -145,11 +144,8 @@ impl Diagnostic {
     /// `suggest_among` adds a note that lists the known names. If that list is empty, this method
     /// replaces the note. Otherwise, it does nothing.
     pub fn if_none(mut self, note: &str) -> Diagnostic {
-        if self.notes.pop_if(|last| last.ends_with(": ")).is_some() {
-            self.note(note)
-        } else {
-            self
-        }
+        let was_empty = self.notes.pop_if(|last| last.ends_with(": ")).is_some();
+        if was_empty { self.note(note) } else { self }
     }
 
     /// Adds a line below the source.
@@ -186,27 +182,23 @@ impl Diagnostics {
         self.add(Diagnostic::new(span, message).hint(hint));
     }
 
-    /// Keeps only the errors for which `stays` returns `true`, visiting them in the order they were
+    /// Keeps only the errors for which `keep` returns `true`, visiting them in the order they were
     /// added.
-    pub fn retain(&mut self, stays: impl FnMut(&Diagnostic) -> bool) {
-        self.list.retain(stays);
+    pub fn retain(&mut self, keep: impl FnMut(&Diagnostic) -> bool) {
+        self.list.retain(keep);
     }
 
     /// Adds a note to the error located at `places[0]`. The note lists the remaining `places` as
     /// further locations of the same error.
     pub fn repeat(&mut self, places: &[Span]) {
-        let Some((first, others)) = places.split_first().filter(|(_, others)| !others.is_empty())
-        else {
-            return;
-        };
+        let [first, others @ ..] = places else { return };
         let in_text = |span: &Span| {
             let ResolvedLocation { name, line, .. } = self.span_location(*span);
             (name, line)
         };
         let note = other_locations_note(in_text(first), others.iter().map(in_text).collect());
-        if let Some(diagnostic) = self.list.iter_mut().find(|diagnostic| diagnostic.span == *first)
-        {
-            diagnostic.notes.extend(note);
+        if let Some(error) = self.list.iter_mut().find(|error| error.span == *first) {
+            error.notes.extend(note);
         }
     }
 
@@ -255,11 +247,8 @@ impl Diagnostics {
     /// commas and whitespace.
     pub fn are_neighbours(&self, one: Span, next: Span) -> bool {
         let between = self.text.get(one.end as usize..next.start as usize);
-        one.source == 0
-            && next.source == 0
-            && between.is_some_and(|text| {
-                text.trim_matches(|c: char| c.is_whitespace() || c == ',').is_empty()
-            })
+        let is_separator = |text: &str| text.chars().all(|c| c.is_whitespace() || c == ',');
+        one.source == 0 && next.source == 0 && between.is_some_and(is_separator)
     }
 
     /// Returns an empty collection for the same sources.
@@ -389,8 +378,7 @@ fn other_locations_note(own: (&str, usize), mut places: Vec<(&str, usize)>) -> O
 
 impl fmt::Display for Diagnostics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.body())?;
-        f.write_str(&closing_line(self.len(), 1))
+        write!(f, "{}{}", self.body(), closing_line(self.len(), 1))
     }
 }
 

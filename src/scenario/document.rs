@@ -65,9 +65,17 @@ impl Item {
     pub fn or_key(&self, key: &str) -> Option<&Item> {
         self.table().map_or(Some(self), |table| table.get(key))
     }
+    /// Parses the value with `read`. Returns `None` if the value is not a string or is invalid.
+    pub(crate) fn parse<T>(&self, read: impl Fn(&str) -> Result<T, ParseError>) -> Option<T> {
+        read(self.text()?).ok()
+    }
     /// Returns the value as a string, if it is one.
     pub fn text(&self) -> Option<&str> {
         if let Toml::Text(text) = &self.value { Some(text) } else { None }
+    }
+    /// Returns the location that diagnostics about the whole item point to: its first key, if any.
+    pub(crate) fn start(&self) -> Span {
+        self.keys().entries.first().map_or(self.span, |entry| entry.key_span)
     }
     /// Returns the value as a table, if it is one.
     pub fn table(&self) -> Option<&Table> {
@@ -90,8 +98,8 @@ impl Item {
     }
 }
 
-/// Parses a file's text. Syntax errors are added to `diagnostics`, and whatever could be recovered is
-/// returned.
+/// Parses a file's text. Syntax errors are added to `diagnostics`, and whatever could be recovered
+/// is returned.
 pub fn parse(text: &str, diagnostics: &mut Diagnostics) -> Table {
     let (table, errors) = DeTable::parse_recoverable(text);
     for error in errors {
@@ -132,22 +140,17 @@ pub(crate) fn bare_value(node: &Item) -> String {
 /// Formats a value as single-line TOML.
 pub fn write_value(node: &Item) -> String {
     match &node.value {
-        Toml::Text(text) => format!("{:?}", text),
+        Toml::Text(text) => format!("{text:?}"),
         Toml::Integer(Some(n)) => n.to_string(),
         Toml::Integer(None) => "?".to_string(),
         Toml::Other(name) => (*name).to_string(),
         Toml::Switch(on) => on.to_string(),
         Toml::List(items) => {
-            let items: Vec<String> = items.iter().map(write_value).collect();
-            format!("[{}]", items.join(", "))
+            format!("[{}]", Vec::from_iter(items.iter().map(write_value)).join(", "))
         }
         Toml::Table(table) => {
-            let entries: Vec<String> = table
-                .entries
-                .iter()
-                .map(|e| format!("{:?} = {}", e.key, write_value(&e.node)))
-                .collect();
-            format!("{{ {} }}", entries.join(", "))
+            let pair = |e: &Entry| format!("{:?} = {}", e.key, write_value(&e.node));
+            format!("{{ {} }}", Vec::from_iter(table.entries.iter().map(pair)).join(", "))
         }
     }
 }
@@ -205,14 +208,11 @@ fn convert(place: &dyn Fn(Range<usize>) -> Span, read: &Spanned<DeValue<'_>>) ->
 }
 
 fn convert_table(place: &dyn Fn(Range<usize>) -> Span, table: &DeTable<'_>) -> Table {
-    let mut entries: Vec<Entry> = table
-        .iter()
-        .map(|(key, value)| Entry {
-            key: key.get_ref().to_string(),
-            key_span: place(key.span()),
-            node: convert(place, value),
-        })
-        .collect();
+    let mut entries = Vec::from_iter(table.iter().map(|(key, value)| Entry {
+        key: key.get_ref().to_string(),
+        key_span: place(key.span()),
+        node: convert(place, value),
+    }));
     entries.sort_by_key(|e| e.key_span.start);
     Table { entries }
 }
@@ -257,7 +257,7 @@ impl Table {
     }
     /// Parses the string at `key` with `read`. Returns `None` if it is absent or invalid.
     pub fn parse<T>(&self, key: &str, read: impl Fn(&str) -> Result<T, ParseError>) -> Option<T> {
-        read(self.get(key)?.text()?).ok()
+        self.get(key)?.parse(read)
     }
     /// Reads an optional key. Returns `Some(None)` if the key is absent, and `None` if its value is
     /// invalid.
@@ -270,17 +270,12 @@ impl Table {
     }
     /// Returns the value of `key` if it is a non-negative integer.
     pub fn count(&self, key: &str) -> Option<u64> {
-        match self.get(key)?.value {
-            Toml::Integer(Some(n)) => u64::try_from(n).ok(),
-            _ => None,
-        }
+        let Toml::Integer(Some(n)) = self.get(key)?.value else { return None };
+        u64::try_from(n).ok()
     }
     /// Returns the value of `key` if it is a boolean.
     pub fn switch(&self, key: &str) -> Option<bool> {
-        match self.get(key)?.value {
-            Toml::Switch(on) => Some(on),
-            _ => None,
-        }
+        if let Toml::Switch(on) = self.get(key)?.value { Some(on) } else { None }
     }
     /// Returns the value of `key` if it is a string.
     pub fn text(&self, key: &str) -> Option<&str> {

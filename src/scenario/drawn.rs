@@ -61,9 +61,8 @@ impl DrawnActions {
     }
 
     pub(super) fn add(&mut self, action: impl FnOnce() -> WorkloadAction) {
-        if let Some(actions) =
-            self.actions.get_mut(self.current_workload).filter(|it| it.len() < ACTIONS_MAX)
-        {
+        let actions = self.actions.get_mut(self.current_workload);
+        if let Some(actions) = actions.filter(|it| it.len() < ACTIONS_MAX) {
             actions.push(action());
         }
     }

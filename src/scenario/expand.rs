@@ -42,15 +42,11 @@ pub fn expand(template: &str) -> Result<Vec<ExpandedName>, ParseError> {
         if names.len().saturating_mul(words.len()) > NAMES_MAX {
             return Err(bad(format!("more than {NAMES_MAX} names")));
         }
-        names = names
-            .iter()
-            .flat_map(|made| {
-                words.iter().map(move |word| ExpandedName {
-                    name: format!("{}{before}{word}", made.name),
-                    number: if made.number.is_empty() { word } else { &made.number }.to_string(),
-                })
-            })
-            .collect();
+        let longer = |made: &ExpandedName, word: &String| ExpandedName {
+            name: format!("{}{before}{word}", made.name),
+            number: if made.number.is_empty() { word } else { &made.number }.to_string(),
+        };
+        names = names.iter().flat_map(|made| words.iter().map(|word| longer(made, word))).collect();
         rest = &inner[close + 1..];
     }
     for made in &mut names {
@@ -59,19 +55,10 @@ pub fn expand(template: &str) -> Result<Vec<ExpandedName>, ParseError> {
     Ok(names)
 }
 
-/// Returns a template without its brace groups, such as `desk`, for use in legends. If nothing
-/// remains, returns the first word in the braces.
+/// Returns a valid template without its brace groups, such as `desk`, for use in legends. If
+/// nothing remains, returns the first word in the braces.
 pub fn label(template: &str) -> String {
-    let mut label = String::new();
-    let mut depth = 0u32;
-    for c in template.chars() {
-        match c {
-            '{' => depth += 1,
-            '}' => depth = depth.saturating_sub(1),
-            _ if depth == 0 => label.push(c),
-            _ => {}
-        }
-    }
+    let label: String = template.split(['{', '}']).step_by(2).collect();
     match label.trim_matches(['-', '_', ' ', '.']) {
         "" => template.split(['{', '}', ',', '.']).nth(1).unwrap_or_default().to_string(),
         label => label.to_string(),
@@ -81,16 +68,10 @@ pub fn label(template: &str) -> String {
 /// Returns `true` if `name` matches `pattern`, in which `*` matches any text.
 pub fn matches(pattern: &str, name: &str) -> bool {
     let Some((first, rest)) = pattern.split_once('*') else { return pattern == name };
-    let Some(mut left) = name.strip_prefix(first) else { return false };
-    let mut parts: Vec<&str> = rest.split('*').collect();
-    let last = parts.pop().unwrap_or_default();
-    for part in parts {
-        match left.find(part) {
-            Some(at) => left = &left[at + part.len()..],
-            None => return false,
-        }
-    }
-    left.len() >= last.len() && left.ends_with(last)
+    let Some(left) = name.strip_prefix(first) else { return false };
+    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let skip_past = |left, part| Some(str::split_once(left, part)?.1);
+    middle.split('*').try_fold(left, skip_past).is_some_and(|left| left.ends_with(last))
 }
 
 fn expand_group(inner: &str) -> Result<Vec<String>, String> {

@@ -1,7 +1,7 @@
 //! Clusters and their virtual servers, as far as other plugins need to know them.
 //!
-//! A cluster plugin records these in the plan, so that name and address services can take part in a cluster
-//! without depending on that plugin.
+//! A cluster plugin records these in the plan, so that name and address services can take part in a
+//! cluster without depending on that plugin.
 
 use crate::types::HostRef;
 use crate::world_plan::WorldPlan;

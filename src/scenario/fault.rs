@@ -2,7 +2,7 @@
 //! the built-in actions and by the protocol plugins.
 
 use super::action_context::ActionContext;
-use super::occurrence::{Occurrence, Undo};
+use super::occurrence::{CounterSpan, Occurrence, Undo};
 use super::target::HostTarget;
 use super::types::{BundleRef, DurationRange, HostRef};
 use winstorm_base::{SimDuration, SimTime};
@@ -33,10 +33,8 @@ pub struct FaultPlan {
 impl FaultPlan {
     /// Returns the hosts that the occurrence `hit` would affect if it began now.
     pub fn victims(&self, hit: &Occurrence, context: &ActionContext<'_>) -> Vec<HostRef> {
-        self.what
-            .hosts
-            .as_ref()
-            .map_or(Vec::new(), |target| target.resolve(&hit.hosts, context.world))
+        let target = self.what.hosts.as_ref();
+        target.map_or(Vec::new(), |target| target.resolve(&hit.hosts, context.world))
     }
 
     /// Begins an occurrence of the fault, and records in `hit` how to undo it.
@@ -45,7 +43,7 @@ impl FaultPlan {
         // Resolve dynamic targets once: the hosts selected now stay affected until the end.
         hit.hosts = self.victims(hit, context);
         hit.no_effect_reason = (self.what.no_effect_check)(&hit.hosts, context.world);
-        hit.packets = Some((context.world.net.totals().sent, None));
+        hit.sent = Some(CounterSpan::starting_at(context.world.net.totals().sent));
         hit.undo = (self.what.begin)(hit, context);
     }
 
@@ -86,6 +84,7 @@ pub struct Fault {
     pub default_duration: Option<SimDuration>,
     /// Begins an occurrence and returns the action that undoes it.
     pub begin: Box<dyn Fn(&mut Occurrence, &mut ActionContext<'_>) -> Undo + Send + Sync>,
+    /// Detects an occurrence that would have no effect; see [`Fault::with_no_effect_check`].
     pub no_effect_check: NoEffectCheck,
 }
 

@@ -44,10 +44,10 @@ impl<'a> HostView<'a> {
     /// Formats a simulation time relative to the host's own clock. `SimTime::MAX` is shown as
     /// `never`.
     pub fn describe_time(&self, at: SimTime) -> String {
-        self.describe_wall_time(if at == SimTime::MAX {
-            WallTime::NEVER
+        if at == SimTime::MAX {
+            "never".into()
         } else {
-            self.host().wall(at)
-        })
+            self.describe_wall_time(self.host().wall(at))
+        }
     }
 }

@@ -21,7 +21,6 @@ use crate::metrics::definition::MetricDefinition;
 use crate::metrics::{
     Caption, Collector, Heading, LaneMarker, PacketDescription, Rank, StateTables,
 };
-
 use std::sync::Arc;
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{HostEventKind, LogEntry};
@@ -203,17 +202,17 @@ type ReadFrom<V, T> = fn(&mut PlanBuilder<'_>, &V) -> Option<T>;
 pub type KeywordSelector<T> = fn(&'static Plugin) -> &'static [Keyword<T>];
 
 /// Creates a keyword whose reader accepts a value of any type.
-pub const fn keyword<T>(key: Key, story: &'static str, read: ReadFrom<Entry, T>) -> Keyword<T> {
-    Keyword { key, help: story, read: KeywordReader::Entry(read) }
+pub const fn keyword<T>(key: Key, help: &'static str, read: ReadFrom<Entry, T>) -> Keyword<T> {
+    Keyword { key, help, read: KeywordReader::Entry(read) }
 }
 
 /// Creates a keyword whose value is a table.
 pub const fn table_keyword<T>(
     key: Key,
-    story: &'static str,
+    help: &'static str,
     read: ReadFrom<Table, T>,
 ) -> Keyword<T> {
-    Keyword { key, help: story, read: KeywordReader::Table(read) }
+    Keyword { key, help, read: KeywordReader::Table(read) }
 }
 
 /// Implements `Debug` by printing the description, for types that contain closures.

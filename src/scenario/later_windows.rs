@@ -15,12 +15,12 @@ pub struct LaterWindows {
 }
 
 const fn release(
-    word: &'static str,
+    keyword: &'static str,
     title: &'static str,
     year: u16,
     version: [u8; 2],
 ) -> LaterWindows {
-    LaterWindows { year, keyword: word, title, version }
+    LaterWindows { year, keyword, title, version }
 }
 
 impl LaterWindows {

@@ -3,13 +3,12 @@
 use super::cascading_errors::plan_of;
 use super::check::check_scenario;
 use super::diagnose::{Diagnostic, Diagnostics};
-use super::document;
-use super::document::{Span, Table};
+use super::document::{self, Span, Table};
 use super::lower::ReadFile;
 use super::overrides::{apply_override, vary_override};
 use super::plan::Plan;
 use super::required_plugins::check_required_plugins;
-use super::variants::{check_kb, check_small, check_vary};
+use super::variants::VariantChecker;
 use super::vary::{Axis, axes, base, check_options, combinations, combined, pin};
 use crate::plugins::Plugins;
 use std::cell::RefCell;
@@ -18,7 +17,8 @@ use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
 
 /// The maximum size of a scenario file in bytes. Scenarios are written by hand, so a real one is
 /// far smaller.
-pub(crate) const FILE_BYTES_MAX: u64 = 16 << 20;
+const FILE_BYTES_MAX: u64 = 16 << 20;
+
 /// Loads a scenario from its text.
 ///
 /// `path` is the name used in messages, and `overrides` are `path=value` strings. `read_file` reads
@@ -69,9 +69,10 @@ fn load_checked(
     check_scenario(plugins.vocabulary(), &root, start, &mut diagnostics);
     let mut plan = plan_of(plugins, &root, opening_comment(text), &mut diagnostics, read_file);
     (plan.notes, plan.text) = (diagnostics.notes(), text.into());
-    check_vary(plugins, &root, plan.hosts.len(), start, &mut diagnostics, read_file);
-    check_small(plugins, &root, start, &mut diagnostics, read_file);
-    check_kb(plugins, &root, start, &mut diagnostics, read_file);
+    let variants = VariantChecker { plugins, start, read_file, no_errors: diagnostics.emptied() };
+    variants.check_vary(&root, plan.hosts.len(), &mut diagnostics);
+    variants.check_small(&root, &mut diagnostics);
+    variants.check_kb(&root, &mut diagnostics);
     if diagnostics.is_empty() { Ok((plan, root)) } else { Err(diagnostics) }
 }
 
@@ -124,6 +125,10 @@ pub fn load_sweep(
 }
 
 /// Loads `text` as if it were the content of the file at `path`.
+///
+/// # Errors
+///
+/// Fails under the same conditions as [`load_sweep`].
 pub fn load_text(
     plugins: &Plugins,
     path: &Path,
@@ -165,25 +170,12 @@ impl SweepPlan {
     pub fn combination(&self, index: usize) -> Result<Plan, Diagnostics> {
         let mut diagnostics = Diagnostics::new(&self.name, &self.text, &[], &[]);
         let read_file = |file: &str| read_named(&self.folder.join(file));
-        let plan = match combined(
-            self.plan.plugins().vocabulary(),
-            &self.base,
-            &self.axes,
-            &self.combinations[index],
-        ) {
-            Ok(root) => plan_of(
-                self.plan.plugins(),
-                &root,
-                opening_comment(&self.text),
-                &mut diagnostics,
-                &read_file,
-            ),
-            Err(diagnostic) => {
-                diagnostics.add(diagnostic);
-                Plan::default()
-            }
-        };
-        if diagnostics.is_empty() { Ok(plan) } else { Err(diagnostics) }
+        let (plugins, comment) = (self.plan.plugins(), opening_comment(&self.text));
+        let plan =
+            combined(plugins.vocabulary(), &self.base, &self.axes, &self.combinations[index])
+                .map_err(|error| diagnostics.add(error))
+                .map(|root| plan_of(plugins, &root, comment, &mut diagnostics, &read_file));
+        plan.ok().filter(|_| diagnostics.is_empty()).ok_or(diagnostics)
     }
 
     /// Returns the `path=value` overrides that select the combination at `index`.

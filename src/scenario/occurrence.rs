@@ -11,9 +11,23 @@ use winstorm_base::{ActorId, SimTime};
 use winstorm_sim::World;
 use winstorm_sim::net::{Carrier, Rule, RuleEffect, RuleId};
 
-/// The values of a packet counter at the start and at the end of a fault occurrence. The end value
-/// is `None` until the occurrence is over. The whole span is `None` if counting never started.
-pub(crate) type CountSpan = Option<(u64, Option<u64>)>;
+/// The values of a packet counter at the start of a fault occurrence and, once it is over, its end.
+#[derive(Copy, Clone)]
+pub(super) struct CounterSpan {
+    start: u64,
+    end: Option<u64>,
+}
+
+impl CounterSpan {
+    pub(super) fn starting_at(start: u64) -> CounterSpan {
+        CounterSpan { start, end: None }
+    }
+
+    /// Returns the increase during the occurrence. `current` is the counter's value now.
+    fn increase(self, current: u64) -> u64 {
+        self.end.unwrap_or(current).saturating_sub(self.start)
+    }
+}
 
 /// The run-time state of one occurrence of a fault.
 pub struct Occurrence {
@@ -30,14 +44,13 @@ pub struct Occurrence {
     /// The reason why the occurrence had no effect on its hosts, if it had none. The text is a
     /// phrase to print after the host names, such as "off already".
     pub no_effect_reason: Option<&'static str>,
-    /// The total number of packets sent on the network, sampled at the start and at the end of the
-    /// occurrence. `None` if the occurrence never began.
-    pub packets: CountSpan,
+    /// The count of all packets sent on the network; `None` until the occurrence begins.
+    pub(super) sent: Option<CounterSpan>,
     rules: Vec<RuleId>,
     broken: Vec<Carrier>,
-    /// Two readings of the affected hosts' count of missed packets, taken when the occurrence
-    /// starts and when it ends. Set only for faults that stop hosts from receiving packets.
-    missed: CountSpan,
+    /// The count of packets that the affected hosts missed. Set only for faults that stop hosts
+    /// from receiving packets.
+    missed: Option<CounterSpan>,
     pub(super) undo: Undo,
     /// The fault's label, set when the occurrence begins.
     pub(super) label: String,
@@ -73,7 +86,7 @@ impl Occurrence {
             until,
             hosts,
             no_effect_reason: None,
-            packets: None,
+            sent: None,
             rules: Vec::new(),
             broken: Vec::new(),
             missed: None,
@@ -82,21 +95,28 @@ impl Occurrence {
         }
     }
 
+    /// Returns the number of packets sent on the network while the occurrence lasted, or `None` if
+    /// it has not begun. `total` is the number of packets sent in the run so far.
+    pub fn packets_sent(&self, total: u64) -> Option<u64> {
+        self.sent.map(|sent| sent.increase(total))
+    }
+
+    /// Returns `true` if the occurrence has begun and had an effect.
+    pub fn took_effect(&self) -> bool {
+        self.sent.is_some() && self.no_effect_reason.is_none()
+    }
+
     /// Ends the occurrence and reverts its effects.
     pub fn end(&mut self, context: &mut ActionContext<'_>) {
-        if let Some((_, after)) = &mut self.packets {
-            *after = Some(context.world.net.totals().sent);
-        }
-        let missed = self.missed_so_far(context.world);
-        if let Some((_, after)) = &mut self.missed {
-            *after = Some(missed);
-        }
+        let (sent, missed) = (context.world.net.totals().sent, self.missed_so_far(context.world));
+        self.sent = self.sent.map(|span| CounterSpan { end: Some(sent), ..span });
+        self.missed = self.missed.map(|span| CounterSpan { end: Some(missed), ..span });
         let now = context.now();
         self.rules.iter().for_each(|&rule| context.world.net.end_rule(rule, now));
         if let Some(undo) = std::mem::take(&mut self.undo).0 {
             undo(self, context);
         }
-        self.broken.iter().for_each(|&part| context.repair(part, self.index));
+        self.broken.iter().for_each(|&carrier| context.repair(carrier, self.index));
     }
 
     /// Adds a network rule that lasts until the occurrence ends.
@@ -121,17 +141,17 @@ impl Occurrence {
     }
 
     /// Takes a link or router down until the occurrence ends.
-    pub fn take_down(&mut self, part: Carrier, context: &mut ActionContext<'_>) {
-        if !self.broken.contains(&part) {
-            self.broken.push(part);
-            context.take_down(part, self.index);
+    pub fn take_down(&mut self, carrier: Carrier, context: &mut ActionContext<'_>) {
+        if !self.broken.contains(&carrier) {
+            self.broken.push(carrier);
+            context.take_down(carrier, self.index);
         }
     }
 
     /// Starts counting the packets that this fault's target hosts miss. Packets missed until the
     /// fault ends are reported as stopped by this occurrence.
     pub fn silences_hosts(&mut self, world: &World) {
-        self.missed = Some((self.missed_so_far(world), None));
+        self.missed = Some(CounterSpan::starting_at(self.missed_so_far(world)));
     }
 
     fn missed_so_far(&self, world: &World) -> u64 {
@@ -145,14 +165,12 @@ impl Occurrence {
             let (rule, counters) = world.net.rule(*rule);
             PacketsHit { how: describe_effect(&rule.effect), count: counters.acted }
         });
-        let parts =
-            self.broken.iter().map(|&part| stopped(state.dropped_packets(part, self.index, world)));
+        let parts = self
+            .broken
+            .iter()
+            .map(|&carrier| stopped(state.dropped_packets(carrier, self.index, world)));
         let both = rules.chain(parts).reduce(|a, b| PacketsHit { count: a.count + b.count, ..a });
-        both.or_else(|| {
-            let (from, until) = self.missed?;
-            let until = until.unwrap_or_else(|| self.missed_so_far(world));
-            Some(stopped(until.saturating_sub(from)))
-        })
+        both.or_else(|| Some(stopped(self.missed?.increase(self.missed_so_far(world)))))
     }
 }
 
@@ -160,7 +178,7 @@ fn describe_effect(effect: &RuleEffect) -> &'static str {
     use winstorm_sim::net::Impairment::{Corrupt, Delay, Duplicate, Loss, Reorder};
     match effect {
         RuleEffect::Partition { .. } | RuleEffect::Block(_) => "stopped",
-        RuleEffect::Impair { impairment: how, .. } => match how {
+        RuleEffect::Impair { impairment, .. } => match impairment {
             Loss(_) | Corrupt(_) => "stopped",
             Delay(..) | Reorder(..) => "delayed",
             Duplicate(_) => "duplicated",

@@ -1,9 +1,9 @@
 //! The interfaces for observing a protocol.
 //!
 //! No state machine knows whether its answer was correct, or whether another node runs the same
-//! group. A [`Oracle`] compares the events that state machines emit with the true state of the
-//! world, and emits its findings. A [`Collector`](crate::metrics::Collector) computes metrics from both
-//! kinds of event, and never sees the world.
+//! group. An [`Oracle`] compares the events that state machines emit with the true state of the
+//! world, and emits its findings. A [`Collector`](crate::metrics::Collector) computes metrics from
+//! both kinds of event, and never sees the world.
 
 use super::types::HostRef;
 use super::world_plan::WorldPlan;

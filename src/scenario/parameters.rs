@@ -23,10 +23,8 @@ pub struct Parameters<P: 'static> {
 }
 
 impl<P> Parameters<P> {
-    /// Starts from the default profile `usual`, applies the parameters set in `table`, and returns
-    /// the result.
-    pub fn read(&self, table: Option<&Table>, usual: P) -> P {
-        let mut profile = usual;
+    /// Returns `profile` with the parameters in `table` applied.
+    pub fn read(&self, table: Option<&Table>, mut profile: P) -> P {
         for entry in table.iter().flat_map(|table| &table.entries) {
             self.set(&mut profile, &entry.key, &entry.node);
         }
@@ -66,9 +64,7 @@ pub enum ValueSyntax {
 /// Reads `node` into the part of `profile` selected by `place`. Returns `None` if the value is
 /// invalid.
 pub fn put<P, T: Setting>(profile: &mut P, node: &Item, place: fn(&mut P) -> &mut T) -> Option<()> {
-    let value = T::read(node)?;
-    *place(profile) = value;
-    Some(())
+    T::read(node).map(|value| *place(profile) = value)
 }
 
 /// Creates the scenario key for a parameter of type `T`.
@@ -107,7 +103,7 @@ impl Setting for bool {
 impl Setting for SimDuration {
     const WRITTEN: ValueSyntax = ValueSyntax::Time;
     fn read(node: &Item) -> Option<SimDuration> {
-        values::duration(node.text()?).ok()
+        node.parse(values::duration)
     }
 }
 
@@ -122,7 +118,7 @@ impl<T: Setting> Setting for Option<T> {
 impl Setting for DurationRange {
     const WRITTEN: ValueSyntax = ValueSyntax::Only(Kind::Range);
     fn read(node: &Item) -> Option<DurationRange> {
-        values::range(node.text()?).ok()
+        node.parse(values::range)
     }
 }
 
@@ -158,7 +154,7 @@ macro_rules! numbers {
 }
 numbers!(u8 u16 u32 u64 usize);
 
-/// An enum whose variants a scenario file writes by name. The [`keyword_enum!`] macro implements this trait.
+/// An enum whose variants a scenario file writes by name. Implement it with [`keyword_enum!`].
 pub trait EnumKind: EnumNames {
     /// The kind of value that accepts exactly the names of the variants.
     const KIND: Kind = Kind::Keyword(Self::NAMES);
@@ -167,7 +163,8 @@ pub trait EnumKind: EnumNames {
 impl EnumKind for CallerKind {}
 impl EnumKind for NodeType {}
 
-/// Gives the variants of an enum their names in scenario files: `keyword_enum! { Mode { "lazy" => Lazy } }`.
+/// Gives the variants of an enum their names in scenario files:
+/// `keyword_enum! { Mode { "lazy" => Lazy } }`.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __keyword_enum {

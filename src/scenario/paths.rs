@@ -41,8 +41,7 @@ pub(crate) fn put(
 ///
 /// Fails if there is no value at `path`.
 pub(crate) fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagnostic> {
-    let segments = path_at(path, span);
-    take_from(root, &segments)
+    take_from(root, &path_at(path, span))
 }
 
 /// Removes the placeholders that [`take`] left in lists.
@@ -66,11 +65,8 @@ const GAP: &str = "a gap";
 fn take_from(table: &mut Table, path: &[PathSegment]) -> Result<(), Diagnostic> {
     let Some(((key, span), rest)) = path.split_first() else { return Ok(()) };
     let Some(i) = table.entries.iter().position(|e| &e.key == key) else {
-        return Err(with_known_keys(
-            table,
-            key,
-            Diagnostic::new(*span, format!("there is no `{key}` to remove")),
-        ));
+        let error = Diagnostic::new(*span, format!("there is no `{key}` to remove"));
+        return Err(with_known_keys(table, key, error));
     };
     if rest.is_empty() {
         table.entries.remove(i);

@@ -97,10 +97,8 @@ impl Plan {
         let workloads = self.workloads.iter().map(|w| (SimTime::ZERO, &w.workload.facts));
         let steps = self.steps.iter().map(|step| (step.at, &step.action.facts));
         let probes = self.probes.iter().map(|probe| (SimTime::ZERO, &probe.probe.facts));
-        workloads
-            .chain(steps)
-            .chain(probes)
-            .flat_map(|(at, facts)| facts.of().map(move |f| (at, f)))
+        let all = workloads.chain(steps).chain(probes);
+        all.flat_map(|(at, facts)| facts.of().map(move |f| (at, f)))
     }
 }
 

@@ -21,23 +21,18 @@ const HEAD: &str = "# Reference\n\nWhat scenarios are made of: [faults](#faults)
 pub fn reference(plugins: &Plugins) -> String {
     let mut page = ReferencePage { plugins, text: HEAD.to_string(), inner: Vec::new() };
     page.write_section("Faults: what breaks, each in a `[[fault]]`", &FAULT, |p| p.keywords.faults);
-    page.write_section("Steps: what operators and users do, each in a `[[step]]`", &STEP, |p| {
-        p.keywords.steps
-    });
-    let workloads = "Workloads: what clients do, each in a `[workload.NAME.WORD]`";
-    page.write_section(workloads, &WORKLOAD, |p| p.keywords.workloads);
-    page.write_section("Conditions: what must hold, each in an `[[expect]]`", &EXPECT, |p| {
-        p.keywords.conditions
-    });
-    page.write_section("Probes: more lines in charts, each in a `[[probe]]`", &PROBE, |p| {
-        p.keywords.probes
-    });
-    page.write_section("Hosts: what runs on a machine, in its `[host.NAME]`", &HOST, |p| {
-        p.keywords.hosts
-    });
-    page.write_section("Routers: what runs on a router, in its `[router.NAME]`", &ROUTER, |p| {
-        p.keywords.routers
-    });
+    let title = "Steps: what operators and users do, each in a `[[step]]`";
+    page.write_section(title, &STEP, |p| p.keywords.steps);
+    let title = "Workloads: what clients do, each in a `[workload.NAME.WORD]`";
+    page.write_section(title, &WORKLOAD, |p| p.keywords.workloads);
+    let title = "Conditions: what must hold, each in an `[[expect]]`";
+    page.write_section(title, &EXPECT, |p| p.keywords.conditions);
+    let title = "Probes: more lines in charts, each in a `[[probe]]`";
+    page.write_section(title, &PROBE, |p| p.keywords.probes);
+    let title = "Hosts: what runs on a machine, in its `[host.NAME]`";
+    page.write_section(title, &HOST, |p| p.keywords.hosts);
+    let title = "Routers: what runs on a router, in its `[router.NAME]`";
+    page.write_section(title, &ROUTER, |p| p.keywords.routers);
     let mut text = page.with_inner_tables();
     text += "\n## Measures\n\nEvery run has them; `measure` makes conditions of them.\n\n| \
              measure | unit | what it says |\n|---|---|---|\n";
@@ -65,14 +60,13 @@ impl ReferencePage<'_> {
         self.text +=
             &format!("\n## {name}\n\n{}{}. Beside it:\n\n", what[..1].to_uppercase(), &what[1..]);
         let plugins = self.plugins;
-        let is_word = |key: &&Key| plugins.keywords(of).any(|word| word.key.name == key.name);
-        entry
-            .all_keys(self.plugins.vocabulary())
-            .filter(|key| !is_word(key))
-            .for_each(|key| self.write_key(key));
-        for word in plugins.keywords(of) {
-            let Key { name, kind, doc, .. } = &word.key;
-            self.text += &format!("\n### {name}\n\n{doc}\n\nIn real life: {}\n", word.help);
+        let is_keyword =
+            |key: &&Key| plugins.keywords(of).any(|keyword| keyword.key.name == key.name);
+        let common = entry.all_keys(plugins.vocabulary()).filter(|key| !is_keyword(key));
+        common.for_each(|key| self.write_key(key));
+        for keyword in plugins.keywords(of) {
+            let Key { name, kind, doc, .. } = &keyword.key;
+            self.text += &format!("\n### {name}\n\n{doc}\n\nIn real life: {}\n", keyword.help);
             if !matches!(kind, Kind::Table(_)) {
                 self.text += &format!("\nIt takes {}.\n", describe(kind));
             }

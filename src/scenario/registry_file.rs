@@ -21,8 +21,8 @@ impl RegistryFile {
     /// Returns line `number` of the text, counted from 1, or an empty string if there is no such
     /// line.
     pub fn line(&self, number: u32) -> &str {
-        let lines = self.text.split(if self.text.contains('\n') { '\n' } else { '\r' });
-        lines.into_iter().nth(number.saturating_sub(1) as usize).unwrap_or_default()
+        let mut lines = self.text.split(if self.text.contains('\n') { '\n' } else { '\r' });
+        lines.nth(number.saturating_sub(1) as usize).unwrap_or_default()
     }
 }
 

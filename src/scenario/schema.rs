@@ -5,8 +5,8 @@
 //! of units. Name resolution and consistency checks are left to `winstorm check`.
 
 use super::check::describe;
-use super::language::{EACH_OF, Kind, SCENARIO, Spec};
-use crate::grammar::Vocabulary;
+use super::grammar::{Choice, Kind, Spec, Vocabulary};
+use super::language::{EACH_OF, SCENARIO};
 use crate::plugins::Plugins;
 use serde_json::{Map, Value, json};
 
@@ -17,19 +17,14 @@ const DURATION: &str = r"\d+(\.\d+)? ?(d|h|min|s|ms|us|ns)( \d+(\.\d+)? ?(d|h|mi
 /// Pattern for a time of day.
 const CLOCK: &str = r"\d{1,2}:\d{2}(:\d{2}(\.\d+)?)?";
 
-/// The schema (draft 2020-12) of scenario files, as JSON text that ends with a newline.
+/// Returns the schema (draft 2020-12) of scenario files, as JSON text that ends with a newline.
 pub fn schema(plugins: &Plugins) -> String {
     let mut tables = SchemaTables { vocabulary: plugins.vocabulary(), done: Map::new() };
-    let Value::Object(mut root) = tables.table(&SCENARIO) else {
-        unreachable!("tables are objects")
-    };
-    root.insert("$schema".into(), json!("https://json-schema.org/draft/2020-12/schema"));
-    root.insert("title".into(), json!("A winstorm scenario"));
-    root.insert("$defs".into(), Value::Object(tables.done));
-    let mut text =
-        serde_json::to_string_pretty(&Value::Object(root)).expect("a JSON value always serializes");
-    text.push('\n');
-    text
+    let mut root = tables.table(&SCENARIO);
+    root["$schema"] = json!("https://json-schema.org/draft/2020-12/schema");
+    root["title"] = json!("A winstorm scenario");
+    root["$defs"] = Value::Object(tables.done);
+    format!("{root:#}\n")
 }
 
 /// The table schemas generated so far, keyed by their name under `$defs`.
@@ -64,24 +59,20 @@ impl SchemaTables<'_> {
             "properties": properties,
             "additionalProperties": false,
         });
+        let requires = |keys: &[&str]| json!({ "required": keys });
         let required: Vec<&str> = spec.required(self.vocabulary, false).map(|k| k.name).collect();
         if !required.is_empty() {
-            let required = json!({ "required": required });
             match spec.find(self.vocabulary, EACH_OF) {
-                Some(_) => table["anyOf"] = json!([required, { "required": [EACH_OF] }]),
-                None => table["required"] = required["required"].clone(),
+                Some(_) => table["anyOf"] = json!([requires(&required), requires(&[EACH_OF])]),
+                None => table["required"] = json!(required),
             }
         }
-        let choices: Vec<Value> = spec
-            .choices
-            .iter()
-            .map(|choice| {
-                let one = |k: &super::language::Key| json!({ "required": [k.name] });
-                json!({ "oneOf": choice.keys(self.vocabulary).into_iter().map(one).collect::<Vec<_>>() })
-            })
-            .collect();
-        if !choices.is_empty() {
-            table["allOf"] = json!(choices);
+        let one_of = |choice: &Choice| {
+            let keys = choice.keys(self.vocabulary).into_iter();
+            json!({ "oneOf": Value::from_iter(keys.map(|key| requires(&[key.name]))) })
+        };
+        if !spec.choices.is_empty() {
+            table["allOf"] = spec.choices.iter().map(one_of).collect();
         }
         table
     }
@@ -94,8 +85,7 @@ impl SchemaTables<'_> {
                 json!({ "type": "object", "additionalProperties": self.value(item) })
             }
             Kind::Either(kinds) => {
-                let kinds: Vec<Value> = kinds.iter().map(|k| self.value(k)).collect();
-                json!({ "anyOf": kinds })
+                json!({ "anyOf": Value::from_iter(kinds.iter().map(|kind| self.value(kind))) })
             }
             Kind::Hosts | Kind::Refs(_) => {
                 let name = json!({ "type": "string", "minLength": 1 });

@@ -5,7 +5,6 @@
 //! this: it is an [`InstalledService`](super::InstalledService).
 
 use super::document::{Span, Table};
-
 use super::grammar::ContributedKeys;
 use super::lower::PlanBuilder;
 use super::plan::Plan;
@@ -13,7 +12,6 @@ use super::registry_file::RegistryValues;
 use super::target::HostTarget;
 use super::types::{GroupRef, HostRef};
 use super::world_plan::WorldPlan;
-
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_sim::World;
@@ -109,9 +107,9 @@ pub trait Setup: Sync {
         None
     }
 
-    /// Returns `true` if the host selectors in `text` may depend on entities of the kind `sort`
+    /// Returns `true` if the host selectors in `text` may depend on entities of the kind `kind`
     /// without mentioning them by name.
-    fn may_refer_to(&self, text: &str, sort: EntityKind) -> bool {
+    fn may_refer_to(&self, text: &str, kind: EntityKind) -> bool {
         false
     }
 
@@ -182,13 +180,13 @@ pub trait Setup: Sync {
     ///
     /// Returns an error if the plan contains an invalid name. This cannot happen with a plan
     /// produced by the loader.
-    fn install(&self, raw: &mut WorldBuilder<'_>) -> Result<(), NameError> {
+    fn install(&self, builder: &mut WorldBuilder<'_>) -> Result<(), NameError> {
         Ok(())
     }
 
     /// Sets up anything that spans several hosts. This method is called after every host has its
     /// services, adapters and registry.
-    fn join(&self, raw: &mut WorldBuilder<'_>) {}
+    fn join(&self, builder: &mut WorldBuilder<'_>) {}
 }
 
 /// The result of asking a plugin to interpret a keyword. `None` means that the plugin does not

@@ -66,8 +66,8 @@ impl Step {
         description: String,
         act: impl Fn(&mut ActionContext<'_>) + Send + Sync + 'static,
     ) -> Step {
-        let (by, facts) = (Vec::new(), Facts::default());
-        Step { description, performed_by: by, facts, act: Box::new(act), effect_check: None }
+        let (performed_by, facts) = Default::default();
+        Step { description, performed_by, facts, act: Box::new(act), effect_check: None }
     }
 
     /// Creates a step that runs `act` on each of `hosts`. If `why_not` returns a reason why the

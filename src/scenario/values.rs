@@ -184,33 +184,33 @@ pub fn odds(text: &str) -> Parsed<Odds> {
         };
         return ratio(mantissa, scale * 100, "more than 100%");
     }
-    let Some((up, down)) = text.split_once('/') else {
+    let Some((numerator, denominator)) = text.split_once('/') else {
         let meant = decimal(text).filter(|&(m, s)| m <= s && s > 1).map(|(m, s)| {
             let thousandths = m * 100_000 / s;
             let text = format!("{}.{:03}", thousandths / 1000, thousandths % 1000);
             format!("{}%", text.trim_end_matches('0').trim_end_matches('.'))
         });
-        return Err(ParseError {
-            why: "a bare number says neither ratio nor percentage".into(),
-            meant,
-        });
+        let why = "a bare number says neither ratio nor percentage".into();
+        return Err(ParseError { why, meant });
     };
-    match (up.trim().parse::<u32>(), down.trim().parse::<u32>()) {
+    match (numerator.trim().parse::<u32>(), denominator.trim().parse::<u32>()) {
         (Ok(_), Ok(0)) => parse_error("nothing is divided by 0"),
-        (Ok(up), Ok(down)) => ratio(up.into(), down.into(), "more often than always"),
+        (Ok(numerator), Ok(denominator)) => {
+            ratio(numerator.into(), denominator.into(), "more often than always")
+        }
         _ => parse_error(format!("`{text}` is no ratio")),
     }
 }
 
-fn ratio(up: u128, down: u128, too_much: &str) -> Parsed<Odds> {
-    if up > down {
+fn ratio(numerator: u128, denominator: u128, too_much: &str) -> Parsed<Odds> {
+    if numerator > denominator {
         return parse_error(too_much);
     }
-    let (mut a, mut b) = (up, down);
+    let (mut a, mut b) = (numerator, denominator);
     while b > 0 {
         (a, b) = (b, a % b);
     }
-    match (u32::try_from(up / a), u32::try_from(down / a)) {
+    match (u32::try_from(numerator / a), u32::try_from(denominator / a)) {
         (Ok(numerator), Ok(denominator)) => Ok(Odds { numerator, denominator }),
         _ => parse_error("too many digits"),
     }
@@ -222,10 +222,7 @@ fn ratio(up: u128, down: u128, too_much: &str) -> Parsed<Odds> {
 ///
 /// Returns an error if `text` is neither.
 pub fn amount(text: &str) -> Parsed<Amount> {
-    match text.trim().parse::<u64>() {
-        Ok(n) => Ok(Amount::Count(n)),
-        Err(_) => Ok(Amount::Share(odds(text)?)),
-    }
+    text.trim().parse().map(Amount::Count).or_else(|_| odds(text).map(Amount::Share))
 }
 
 /// Parses a duration, a percentage or a count.
@@ -237,10 +234,7 @@ pub fn limit(text: &str) -> Parsed<LimitValue> {
     if text.trim().ends_with('%') {
         return Ok(LimitValue::Share(odds(text)?));
     }
-    match text.trim().parse::<u64>() {
-        Ok(n) => Ok(LimitValue::Count(n)),
-        Err(_) => Ok(LimitValue::Duration(duration(text)?)),
-    }
+    text.trim().parse().map(LimitValue::Count).or_else(|_| duration(text).map(LimitValue::Duration))
 }
 
 /// The bandwidth units, largest first. Each entry holds the unit's symbol, its value in bits per
@@ -345,9 +339,10 @@ pub fn address_range(text: &str) -> Option<(Ipv4Addr, Ipv4Addr)> {
 /// host bits are set.
 pub fn cidr(text: &str) -> Parsed<Prefix> {
     let Some((network, prefix)) = text.trim().split_once('/') else {
+        let meant = address(text).ok().map(|a| format!("{a}/24"));
         return Err(ParseError {
-            why: "the length of the network prefix is missing".to_string(),
-            meant: address(text).ok().map(|a| format!("{a}/24")),
+            why: "the length of the network prefix is missing".into(),
+            meant,
         });
     };
     let network = address(network)?;
@@ -382,10 +377,8 @@ pub(crate) fn calendar(text: &str) -> Parsed<u64> {
     // All times in the file count from this instant and are read as times of day, so it must be
     // midnight.
     if time_of_day(clock)?.secs() != 0 {
-        return Err(ParseError {
-            why: "the first day begins at 00:00".to_string(),
-            meant: Some(date.to_string()),
-        });
+        let meant = Some(date.to_string());
+        return Err(ParseError { why: "the first day begins at 00:00".into(), meant });
     }
     Ok(midnight.to_epoch_days() as u64 * 86_400)
 }
@@ -401,11 +394,11 @@ mod tests {
 
     #[test]
     fn exactly_formatted_duration_round_trips() {
-        let description =
+        let durations =
             [0, 1, 1_050, 250_000_001, 4_500_000_000, 90_061_000_000_250].map(SimDuration);
         let texts = ["0s", "1ns", "1.05us", "250.000001ms", "4.5s", "1d 1h 1min 1.00000025s"];
-        assert_eq!(description.map(SimDuration::to_exact_string), texts);
-        for (text, time) in texts.into_iter().zip(description) {
+        assert_eq!(durations.map(SimDuration::to_exact_string), texts);
+        for (text, time) in texts.into_iter().zip(durations) {
             assert_eq!([duration(text), duration(&text.replace(' ', ""))], [Ok(time), Ok(time)]);
         }
     }

@@ -10,7 +10,7 @@ use super::lower::ReadFile;
 use super::paths::{put, split_assignment};
 use super::vary::{Variant, apply, axes, base, combinations, combined, small};
 use crate::plugins::Plugins;
-use std::cell::OnceCell;
+use std::cell::LazyCell;
 
 /// The maximum number of varied values in one file. Each value is checked as a whole scenario.
 const VALUES_MAX: usize = 1000;
@@ -23,173 +23,123 @@ const COMBINATIONS_MAX: usize = 1000;
 /// if it defines one. A variant is loaded at full size only when it is run.
 const LARGE_HOST_COUNT: usize = 100_000;
 
-/// Checks the `vary` table of a file with `hosts` hosts. `out` already contains the diagnostics of
-/// the file itself.
-pub(crate) fn check_vary(
-    plugins: &Plugins,
-    root: &Table,
-    hosts: usize,
-    start: Span,
-    out: &mut Diagnostics,
-    read_file: &ReadFile<'_>,
-) {
-    let axes = axes(plugins.vocabulary(), root, &mut out.emptied());
-    if axes.is_empty() {
-        return;
-    }
-    let small =
-        small(plugins.vocabulary(), root, &mut out.emptied()).filter(|_| hosts > LARGE_HOST_COUNT);
-    let base = base(
-        &small
-            .and_then(|small| apply(plugins.vocabulary(), root, &small).ok())
-            .unwrap_or_else(|| root.clone()),
-    );
-    let check = VariantChecker::new(plugins, &base, start, out, read_file);
-    let before = out.len();
-    let mut all = axes.iter().flat_map(|axis| &axis.variants);
-    all.by_ref().take(VALUES_MAX).for_each(|variant| check.check_variant(&base, variant, out));
-    if let Some(beyond) = all.next() {
-        out.add(Diagnostic::new(beyond.span, format!("a sweep takes {VALUES_MAX} values at most")));
-    }
-    if out.len() > before || axes.len() < 2 {
-        return;
-    }
-    let count = axes.iter().fold(1usize, |n, axis| n.saturating_mul(axis.variants.len()));
-    if count > COMBINATIONS_MAX {
-        let span = root.entries.iter().find(|e| e.key == "vary").map_or(start, |e| e.key_span);
-        let message =
-            format!("these values have {count} combinations, and a sweep takes {COMBINATIONS_MAX}");
-        out.refuse(span, message, "vary fewer at once");
-        return;
-    }
-    for choice in combinations(&axes) {
-        let Some((last, others)) = choice.split_last() else { continue };
-        let Some(axis) = axes.last() else { continue };
-        let picks =
-            axes.iter().zip(others).map(|(a, &i)| format!("{} {}", a.name, a.variants[i].name));
-        let with = format!("together with {}", picks.collect::<Vec<_>>().join(", "));
-        let span = axis.variants[*last].span;
-        match combined(plugins.vocabulary(), &base, &axes, &choice) {
-            Ok(changed) => {
-                for diagnostic in check.new_diagnostics(&changed) {
-                    out.add(Diagnostic { span, ..diagnostic }.note(with.clone()));
-                }
+/// Checks modified copies of a scenario, and reports the errors that the modifications introduce.
+pub(crate) struct VariantChecker<'a> {
+    pub plugins: &'a Plugins,
+    /// The location at which errors about the whole file are reported.
+    pub start: Span,
+    pub read_file: &'a ReadFile<'a>,
+    /// An empty collection of diagnostics for the scenario's sources.
+    pub no_errors: Diagnostics,
+}
+
+impl VariantChecker<'_> {
+    /// Checks the `vary` table of a scenario with `hosts` hosts.
+    pub(crate) fn check_vary(&self, root: &Table, hosts: usize, out: &mut Diagnostics) {
+        let vocabulary = self.plugins.vocabulary();
+        let axes = axes(vocabulary, root, &mut out.emptied());
+        if axes.is_empty() {
+            return;
+        }
+        let small =
+            small(vocabulary, root, &mut out.emptied()).filter(|_| hosts > LARGE_HOST_COUNT);
+        let small = small.and_then(|small| apply(vocabulary, root, &small).ok());
+        let base = base(small.as_ref().unwrap_or(root));
+        let before = out.len();
+        let mut all = axes.iter().flat_map(|axis| &axis.variants);
+        self.check_each(&base, all.by_ref().take(VALUES_MAX), out);
+        if let Some(beyond) = all.next() {
+            let message = format!("a sweep takes {VALUES_MAX} values at most");
+            out.add(Diagnostic::new(beyond.span, message));
+        }
+        if out.len() > before || axes.len() < 2 {
+            return;
+        }
+        let count = axes.iter().fold(1usize, |n, axis| n.saturating_mul(axis.variants.len()));
+        if count > COMBINATIONS_MAX {
+            let message = format!(
+                "these values have {count} combinations, and a sweep takes {COMBINATIONS_MAX}"
+            );
+            out.refuse(root.key_span("vary").unwrap_or(self.start), message, "vary fewer at once");
+            return;
+        }
+        let (new_errors, last) = (self.errors_added_to(&base), axes.len() - 1);
+        for choice in combinations(&axes) {
+            let others = axes.iter().zip(&choice[..last]);
+            let picks = others.map(|(axis, &i)| format!("{} {}", axis.name, axis.variants[i].name));
+            let with = format!("together with {}", picks.collect::<Vec<_>>().join(", "));
+            let span = axes[last].variants[choice[last]].span;
+            let relocate = |error| Diagnostic { span, ..error }.note(&with);
+            match combined(vocabulary, &base, &axes, &choice) {
+                Ok(changed) => new_errors(&changed).into_iter().for_each(|e| out.add(relocate(e))),
+                Err(error) => out.add(error.note(&with)),
             }
-            Err(diagnostic) => out.add(diagnostic.note(with)),
         }
     }
-}
 
-/// Checks that the scaled-down version of a scenario is valid, if the scenario defines one. `out`
-/// already contains the diagnostics of the file itself.
-pub(crate) fn check_small(
-    plugins: &Plugins,
-    root: &Table,
-    start: Span,
-    out: &mut Diagnostics,
-    read_file: &ReadFile<'_>,
-) {
-    let Some(variant) = small(plugins.vocabulary(), root, out) else { return };
-    VariantChecker::new(plugins, root, start, out, read_file).check_variant(root, &variant, out);
-}
-
-/// Checks that the `cure` and `harm` overrides in a scenario's `kb` table can be applied without
-/// causing new diagnostics. `out` must already contain the diagnostics of the unmodified scenario.
-///
-/// A scenario with a `kb` table has one part that reproduces a documented failure and one part that
-/// does not. `cure` removes the failure from the first part, and `harm` introduces it into the
-/// second. Each override should make an expectation fail, but this function does not check that.
-pub(crate) fn check_kb(
-    plugins: &Plugins,
-    root: &Table,
-    start: Span,
-    out: &mut Diagnostics,
-    read_file: &ReadFile<'_>,
-) {
-    for key in ["cure", "harm"] {
-        let Some(list) = root.inner("kb").get(key) else { continue };
-        if list.items().is_empty() {
-            let hint = "write [\"host.wins.profile=nt40-sp5\"]";
-            out.refuse(list.span, format!("`{key}` sets nothing"), hint);
-        }
-        let mut changed = base(root);
-        changed.entries.retain(|entry| entry.key != "kb");
-        let (check, before) =
-            (VariantChecker::new(plugins, &changed, start, out, read_file), out.len());
-        for (text, span) in list.items().iter().filter_map(|item| Some((item.text()?, item.span))) {
-            let done = split_assignment(text, span).and_then(|(path, value)| {
-                put(
-                    plugins.vocabulary(),
-                    &mut changed,
-                    path,
-                    span,
-                    Item { span, ..override_value(0, 0, value) },
-                )
-            });
-            done.unwrap_or_else(|diagnostic| out.add(diagnostic));
-        }
-        let found = if out.len() == before { check.new_diagnostics(&changed) } else { Vec::new() };
-        found
-            .into_iter()
-            .for_each(|diagnostic| out.add(Diagnostic { span: list.span, ..diagnostic }));
+    /// Checks that the scaled-down version of a scenario is valid, if the scenario defines one.
+    pub(crate) fn check_small(&self, root: &Table, out: &mut Diagnostics) {
+        let variant = small(self.plugins.vocabulary(), root, out);
+        self.check_each(root, variant.iter(), out);
     }
-}
 
-/// The state needed to check a modified document.
-struct VariantChecker<'a> {
-    plugins: &'a Plugins,
-    start: Span,
-    root: Table,
-    empty_diagnostics: Diagnostics,
-    /// The diagnostics of the unmodified file. They are computed lazily, the first time that a
-    /// variant produces a diagnostic.
-    known: OnceCell<Diagnostics>,
-    read_file: &'a ReadFile<'a>,
-}
+    /// Checks that the `cure` and `harm` overrides in a scenario's `kb` table cause no errors.
+    ///
+    /// A scenario with a `kb` table has one part that reproduces a documented failure and one part
+    /// that does not. `cure` removes the failure from the first part, and `harm` introduces it into
+    /// the second. Each override should make an expectation fail, which is not checked here.
+    pub(crate) fn check_kb(&self, root: &Table, out: &mut Diagnostics) {
+        for key in ["cure", "harm"] {
+            let Some(list) = root.inner("kb").get(key) else { continue };
+            if list.items().is_empty() {
+                let hint = "write [\"host.wins.profile=nt40-sp5\"]";
+                out.refuse(list.span, format!("`{key}` sets nothing"), hint);
+            }
+            let mut base = base(root);
+            base.entries.retain(|entry| entry.key != "kb");
+            let (mut changed, before) = (base.clone(), out.len());
+            for (text, span) in list.items().iter().filter_map(|it| Some((it.text()?, it.span))) {
+                let done = split_assignment(text, span).and_then(|(path, value)| {
+                    let node = Item { span, ..override_value(0, 0, value) };
+                    put(self.plugins.vocabulary(), &mut changed, path, span, node)
+                });
+                done.unwrap_or_else(|error| out.add(error));
+            }
+            if out.len() == before {
+                let errors = self.errors_added_to(&base)(&changed).into_iter();
+                errors.for_each(|error| out.add(Diagnostic { span: list.span, ..error }));
+            }
+        }
+    }
 
-impl<'a> VariantChecker<'a> {
-    fn new(
-        plugins: &'a Plugins,
+    /// Applies each of `all` to `root` in turn, and reports the resulting errors. If a varied path
+    /// itself is invalid, the error is reported once rather than once per value.
+    fn check_each<'v>(
+        &self,
         root: &Table,
-        start: Span,
-        out: &Diagnostics,
-        read_file: &'a ReadFile<'a>,
-    ) -> VariantChecker<'a> {
-        VariantChecker {
-            plugins,
-            start,
-            root: root.clone(),
-            empty_diagnostics: out.emptied(),
-            known: OnceCell::new(),
-            read_file,
+        all: impl Iterator<Item = &'v Variant>,
+        out: &mut Diagnostics,
+    ) {
+        let new_errors = self.errors_added_to(root);
+        for variant in all {
+            match apply(self.plugins.vocabulary(), root, variant).map(|it| new_errors(&it)) {
+                Ok(errors) => errors.into_iter().for_each(|error| out.add(variant.locate(error))),
+                Err(error) => out.add(error),
+            }
         }
     }
 
-    /// Applies `variant` to the document `root` and reports the resulting errors. If the varied
-    /// path itself is invalid, the error is reported once rather than once per value.
-    fn check_variant(&self, root: &Table, variant: &Variant, out: &mut Diagnostics) {
-        match apply(self.plugins.vocabulary(), root, variant)
-            .map(|changed| self.new_diagnostics(&changed))
-        {
-            Ok(all) => all.into_iter().for_each(|diagnostic| out.add(variant.locate(diagnostic))),
-            Err(diagnostic) => out.add(diagnostic),
-        }
+    /// Returns a function that lists the errors that a modified document has and `base` does not.
+    fn errors_added_to(&self, base: &Table) -> impl Fn(&Table) -> Vec<Diagnostic> {
+        // Most variants have no errors, and then `base` need not be loaded.
+        let known = LazyCell::new(move || self.errors(base));
+        move |changed| self.errors(changed).into_iter().filter(|it| !known.contains(it)).collect()
     }
 
-    fn diagnostics(&self, root: &Table) -> Diagnostics {
-        let mut found = self.empty_diagnostics.emptied();
+    fn errors(&self, root: &Table) -> Vec<Diagnostic> {
+        let mut found = self.no_errors.clone();
         check_scenario(self.plugins.vocabulary(), root, self.start, &mut found);
         plan_of(self.plugins, root, Vec::new(), &mut found, self.read_file);
-        found
-    }
-
-    /// Returns the diagnostics of `root` that the unmodified file does not have.
-    fn new_diagnostics(&self, root: &Table) -> Vec<Diagnostic> {
-        let found = self.diagnostics(root);
-        if found.is_empty() {
-            return Vec::new();
-        }
-        let known = self.known.get_or_init(|| self.diagnostics(&self.root)).sorted();
-        found.sorted().into_iter().filter(|m| !known.contains(m)).cloned().collect()
+        found.sorted().into_iter().cloned().collect()
     }
 }

@@ -46,8 +46,8 @@ pub(crate) struct Variant {
     pub span: Span,
     /// The paths to delete before anything is set.
     removed: Vec<(String, Span)>,
-    /// The paths to set, each with its location and new value.
-    set: Vec<(String, Span, Item)>,
+    /// The new values. The key of each entry is a path.
+    set: Vec<Entry>,
 }
 
 impl Axis {
@@ -55,7 +55,7 @@ impl Axis {
     pub(crate) fn plan(&self) -> VaryPlan {
         let value = |v: &Variant| {
             let removed = v.removed.iter().map(|(path, _)| format!("without {path}"));
-            let set = v.set.iter().map(|(path, _, node)| format!("{path} = {}", write_value(node)));
+            let set = v.set.iter().map(|it| format!("{} = {}", it.key, write_value(&it.node)));
             let changes = removed.chain(set).collect();
             VaryValue { name: v.name.clone(), pick: v.pick.clone(), changes }
         };
@@ -90,14 +90,11 @@ pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics)
             }
             Toml::Table(alternatives) => {
                 if alternatives.entries.is_empty() {
-                    out.add(Diagnostic::new(
-                        entry.node.span,
-                        format!("`{name}` has no alternatives"),
-                    ));
+                    let message = format!("`{name}` has no alternatives");
+                    out.add(Diagnostic::new(entry.node.span, message));
                 }
                 let all = alternatives.entries.iter();
-                all.filter_map(|e| alternative(vocabulary, name, &e.key, e.key_span, &e.node, out))
-                    .collect()
+                all.filter_map(|entry| alternative(vocabulary, name, entry, out)).collect()
             }
             _ => {
                 let message = "a varied value needs a list";
@@ -111,17 +108,19 @@ pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics)
             // are compared as written.
             let plain = Some(slug(&variant.name)).filter(|_| variant.pick.starts_with("vary."));
             let plain = plain.filter(|plain| !plain.is_empty());
-            if let Some(twin) = known.insert(plain.unwrap_or(variant.pick.clone()), &variant.name) {
-                let message = match *twin == variant.name {
-                    true => format!("`{name}` is to be `{twin}` twice"),
-                    false => format!("`{name}` has an alternative `{twin}` already"),
+            if let Some(duplicate) =
+                known.insert(plain.unwrap_or(variant.pick.clone()), &variant.name)
+            {
+                let message = match *duplicate == variant.name {
+                    true => format!("`{name}` is to be `{duplicate}` twice"),
+                    false => format!("`{name}` has an alternative `{duplicate}` already"),
                 };
                 out.refuse(variant.span, message, "each is run once");
             }
         }
         let mut settings = variants.iter().flat_map(|variant| &variant.set);
-        if let Some((_, span, _)) = settings.find(|(path, ..)| path == "seed") {
-            out.refuse(*span, "every setting is run with the same seeds", "give them with --seeds");
+        if let Some(span) = settings.find(|it| it.key == "seed").map(|it| it.key_span) {
+            out.refuse(span, "every setting is run with the same seeds", "give them with --seeds");
         }
         axes.push(Axis { name: name.clone(), variants });
     }
@@ -136,18 +135,17 @@ fn one_value(path: &str, path_span: Span, index: usize, node: &Item) -> Variant 
         name: if value.chars().count() > NAME_MAX { format!("value {}", index + 1) } else { value },
         span: node.span,
         removed: Vec::new(),
-        set: vec![(path.to_string(), path_span, node.clone())],
+        set: vec![Entry { key: path.to_string(), key_span: path_span, node: node.clone() }],
     }
 }
 
 fn alternative(
     vocabulary: &Vocabulary,
     axis: &str,
-    name: &str,
-    span: Span,
-    node: &Item,
+    entry: &Entry,
     out: &mut Diagnostics,
 ) -> Option<Variant> {
+    let (name, span, node) = (entry.key.as_str(), entry.key_span, &entry.node);
     if name.trim() != name || name.is_empty() || name.contains([',', '=', '"', '.']) {
         let message = format!("`{name}` is no name for an alternative");
         out.refuse(span, message, "it has no comma, quote, dot or `=`");
@@ -178,7 +176,7 @@ fn alternative(
             out.refuse(entry.key_span, message, hint);
             continue;
         }
-        variant.set.push((entry.key.clone(), entry.key_span, entry.node.clone()));
+        variant.set.push(entry.clone());
     }
     Some(variant)
 }
@@ -190,10 +188,10 @@ impl Variant {
     /// unchanged. Otherwise, if the variant is a named alternative, a note with its name is added.
     /// If the variant is a plain value, the diagnostic is changed to point at that value.
     pub(crate) fn locate(&self, diagnostic: Diagnostic) -> Diagnostic {
-        let own = |(_, path, node): &(String, Span, Item)| {
+        let own = |Entry { key_span, node, .. }: &Entry| {
             // An unknown key at the end of a path is reported once, not once per value.
             let within = node.span.start..node.span.end;
-            *path == diagnostic.span
+            *key_span == diagnostic.span
                 || node.span.source == diagnostic.span.source
                     && within.contains(&diagnostic.span.start)
         };
@@ -221,8 +219,8 @@ pub(crate) fn apply(
     for (path, span) in &variant.removed {
         take(&mut changed, path, *span)?;
     }
-    for (path, span, node) in &variant.set {
-        put(vocabulary, &mut changed, path, *span, node.clone())?;
+    for Entry { key, key_span, node } in &variant.set {
+        put(vocabulary, &mut changed, key, *key_span, node.clone())?;
     }
     remove_gaps(&mut changed);
     Ok(changed)
@@ -235,7 +233,7 @@ pub(crate) fn small(
     out: &mut Diagnostics,
 ) -> Option<Variant> {
     let entry = root.entries.iter().find(|entry| entry.key == SMALL)?;
-    let variant = alternative(vocabulary, SMALL, SMALL, entry.key_span, &entry.node, out)?;
+    let variant = alternative(vocabulary, SMALL, entry, out)?;
     Some(Variant { pick: SMALL_PICK.to_string(), ..variant })
 }
 
@@ -265,15 +263,13 @@ pub(crate) fn choose(
     let axis = path.strip_prefix("vary.")?;
     let known = root.get("vary").and_then(Item::table);
     let Some(alternatives) = known.and_then(|table| table.get(axis)) else {
-        let designs = known?.entries.iter().filter(|entry| entry.node.table().is_some());
-        let near = nearest(axis, designs.map(|entry| entry.key.as_str()))?;
+        let named_axes = known?.entries.iter().filter(|entry| entry.node.table().is_some());
+        let near = nearest(axis, named_axes.map(|entry| entry.key.as_str()))?;
         let diagnostic = Diagnostic::new(span, format!("nothing varies as `{axis}`"));
         return Some(Err(diagnostic.suggest(Some(near))));
     };
     alternatives.table()?;
-    // Structural errors are reported when the file itself is checked.
-    let mut ignored = Diagnostics::default();
-    let found = axes(vocabulary, root, &mut ignored).into_iter().find(|a| a.name == axis)?;
+    let found = axis_named(vocabulary, root, axis)?;
     let Some(variant) = found.variants.iter().find(|v| v.name == value) else {
         return Some(Err(no_alternative(&found, value, span)));
     };
@@ -281,6 +277,11 @@ pub(crate) fn choose(
         *root = changed;
         keep_axes(root, |entry| entry.key != axis);
     }))
+}
+
+fn axis_named(vocabulary: &Vocabulary, root: &Table, name: &str) -> Option<Axis> {
+    // Structural errors are reported when the file itself is checked.
+    axes(vocabulary, root, &mut Diagnostics::default()).into_iter().find(|axis| axis.name == name)
 }
 
 fn no_alternative(axis: &Axis, value: &str, span: Span) -> Diagnostic {
@@ -302,8 +303,7 @@ pub(crate) fn apply_vary(
     span: Span,
     values: Vec<Item>,
 ) -> Result<(), Diagnostic> {
-    let mut ignored = Diagnostics::default();
-    let known = axes(vocabulary, root, &mut ignored).into_iter().find(|a| a.name == name);
+    let known = axis_named(vocabulary, root, name);
     let mut table = root.inner("vary").clone();
     if let (Some(axis), Some(all)) = (known, table.get(name).and_then(Item::table)) {
         let chosen = values.iter().map(|value| {
@@ -330,11 +330,11 @@ pub(crate) fn pin(root: &mut Table, path: &str) {
     keep_axes(root, |axis| axis.key != path || axis.node.table().is_some());
 }
 
-fn keep_axes(root: &mut Table, stays: impl Fn(&Entry) -> bool) {
+fn keep_axes(root: &mut Table, keep: impl Fn(&Entry) -> bool) {
     if let Some(entry) = root.entries.iter_mut().find(|entry| entry.key == "vary")
         && let Toml::Table(table) = &mut entry.node.value
     {
-        table.entries.retain(stays);
+        table.entries.retain(keep);
     }
 }
 
@@ -413,13 +413,8 @@ pub(crate) fn combined(
 /// Returns all combinations of variant indices, with the last axis varying fastest. Returns one
 /// empty combination if nothing varies.
 pub(crate) fn combinations(axes: &[Axis]) -> Vec<Vec<usize>> {
-    let mut all = vec![Vec::new()];
-    for axis in axes {
-        let longer = |choice: &Vec<usize>| {
-            let choice = choice.clone();
-            (0..axis.variants.len()).map(move |i| [choice.as_slice(), &[i]].concat())
-        };
-        all = all.iter().flat_map(longer).collect();
-    }
-    all
+    axes.iter().fold(vec![Vec::new()], |all, axis| {
+        let variants = || 0..axis.variants.len();
+        all.iter().flat_map(|choice| variants().map(|i| [&choice[..], &[i]].concat())).collect()
+    })
 }

@@ -108,7 +108,7 @@ pub enum ProbeSource {
 
 impl Probe {
     /// Creates a probe with a single series.
-    pub fn new(description: String, unit: &'static str, from: ProbeSource) -> Probe {
-        Probe { description, unit, lines: Vec::new(), facts: Facts::default(), source: from }
+    pub fn new(description: String, unit: &'static str, source: ProbeSource) -> Probe {
+        Probe { description, unit, lines: Vec::new(), facts: Facts::default(), source }
     }
 }

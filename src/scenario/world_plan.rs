@@ -60,7 +60,7 @@ impl Parts {
             self.0.push(Box::new(Vec::<T>::new()));
         }
         let found = self.0.iter_mut().find_map(|list| <dyn Any>::downcast_mut(&mut **list));
-        found.expect("it was there, or has been made above")
+        found.expect("the list exists or was just added")
     }
 }
 
@@ -104,21 +104,12 @@ pub struct LinkPlan {
 /// The operating system that a host emulates.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum HostProfile {
-    /// Windows NT 3.5 with this service pack (0 to 3).
-    Nt35 {
-        /// The service pack number, or 0 for none.
-        sp: u8,
-    },
-    /// Windows NT 3.51 with this service pack (0 to 5).
-    Nt351 {
-        /// The service pack number, or 0 for none.
-        sp: u8,
-    },
-    /// Windows NT 4.0 with this service pack (0 to 6; 6 stands for 6a).
-    Nt40 {
-        /// The service pack number, or 0 for none.
-        sp: u8,
-    },
+    /// Windows NT 3.5 with the service pack `sp` (0 to 3).
+    Nt35 { sp: u8 },
+    /// Windows NT 3.51 with the service pack `sp` (0 to 5).
+    Nt351 { sp: u8 },
+    /// Windows NT 4.0 with the service pack `sp` (0 to 6; 6 stands for 6a).
+    Nt40 { sp: u8 },
     /// Windows 2000.
     W2k,
     /// Windows Server 2003.
@@ -217,12 +208,9 @@ impl GroupPlan {
 
     /// Returns the processor, disk and TCP parameters for a server in this group.
     pub fn hardware(&self) -> HardwareSpec {
-        let tcp = match self.profile {
-            HostProfile::W2k | HostProfile::W2k3 | HostProfile::Xp | HostProfile::Later(_) => {
-                TcpConfig::W2K
-            }
-            _ => TcpConfig::NT40,
-        };
+        use HostProfile::{Later, W2k, W2k3, Xp};
+        let is_modern = matches!(self.profile, W2k | W2k3 | Xp | Later(_));
+        let tcp = if is_modern { TcpConfig::W2K } else { TcpConfig::NT40 };
         HardwareSpec { cpu: self.cpu, disk: self.disk, tcp }
     }
 }
@@ -336,6 +324,23 @@ impl WorldPlan {
 }
 
 impl HostPlan {
+    /// Creates a host that boots at the start of the run, and has no computer name or services.
+    pub(crate) fn new(name: String, group: GroupRef, subnet: SubnetId, address: Ipv4Addr) -> Self {
+        let (computer, interfaces, has_server, needs_registry) = Default::default();
+        let boot = Boot::Between { low: SimTime::ZERO, high: SimTime::ZERO };
+        HostPlan {
+            name,
+            computer,
+            group,
+            subnet,
+            address,
+            interfaces,
+            boot,
+            has_server,
+            needs_registry,
+        }
+    }
+
     /// Returns the subnet and address of each adapter, starting with the primary one.
     pub fn adapters(&self) -> impl Iterator<Item = (SubnetId, Ipv4Addr)> {
         let more = self.interfaces.iter().map(|adapter| (adapter.subnet, adapter.address));

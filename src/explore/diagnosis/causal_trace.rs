@@ -5,7 +5,9 @@ use crate::tracer::{TraceLine, Tracer};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
-use winstorm_scenario::metrics::{Excerpt, Incident, IncidentKind, MessageDelivery};
+use winstorm_scenario::metrics::{
+    Excerpt, Incident, IncidentKind, MessageDelivery, PacketDescription,
+};
 use winstorm_scenario::{Plan, StepRef};
 use winstorm_sim::kind;
 use winstorm_sim::net::PacketEvent;
@@ -60,14 +62,8 @@ pub(super) struct CausalTrace {
 impl CausalTrace {
     pub(super) fn new(plan: Arc<Plan>, from: SimTime) -> CausalTrace {
         let marked = plan.steps.iter().map(|step| step.at).collect();
-        CausalTrace {
-            plan,
-            actors: Vec::new(),
-            from,
-            marked,
-            actions: Vec::new(),
-            message_indices: BTreeMap::new(),
-        }
+        let (actors, actions, message_indices) = Default::default();
+        CausalTrace { plan, actors, from, marked, actions, message_indices }
     }
 
     /// Returns the name of `actor`.
@@ -87,16 +83,16 @@ impl CausalTrace {
     /// `action` was not triggered by a message, or if the sending was not recorded.
     pub(crate) fn triggered_by(&self, action: &TracedAction) -> Option<&TracedAction> {
         let ActionTrigger::Message(number) = action.trigger else { return None };
-        self.message_indices.get(&number).map(|&place| &self.actions[place])
+        self.message_indices.get(&number).map(|&index| &self.actions[index])
     }
 
-    /// Returns an excerpt of the trace around the action at index `place`. The excerpt covers the
+    /// Returns an excerpt of the trace around the action at index `index`. The excerpt covers the
     /// time from action `place - before` to action `place + after`.
-    pub(super) fn excerpt(&self, place: usize, before: usize, after: usize) -> Option<Excerpt> {
-        let at = |place: usize| {
-            self.actions.get(place).or(self.actions.last()).map(|action| action.incident.at)
+    pub(super) fn excerpt(&self, index: usize, before: usize, after: usize) -> Option<Excerpt> {
+        let at = |index: usize| {
+            self.actions.get(index).or(self.actions.last()).map(|action| action.incident.at)
         };
-        let (from, until) = (at(place.saturating_sub(before))?.max(self.from), at(place + after)?);
+        let (from, until) = (at(index.saturating_sub(before))?.max(self.from), at(index + after)?);
         let first = self.actions.partition_point(|action| action.incident.at < from);
         let within = self.actions[first..].iter().take_while(|action| action.incident.at <= until);
         // Limit the rows, because a storm can have any number of actions at one instant.
@@ -116,7 +112,7 @@ impl CausalTrace {
     pub(super) fn add(&mut self, line: &TraceLine<'_>) {
         let (at, payload) = (line.dispatched.event.time, line.dispatched.event.payload);
         let (index, of) = (payload & kind::INDEX, payload & !kind::INDEX);
-        let prompt = |actor| match (line.received_by(actor), of) {
+        let trigger_of = |actor| match (line.received_by(actor), of) {
             (Some(number), _) => ActionTrigger::Message(number),
             (None, kind::TIMER) => ActionTrigger::Deadline,
             (None, kind::BEGIN) => ActionTrigger::Fault,
@@ -129,42 +125,22 @@ impl CausalTrace {
             _ => None,
         };
         for incident in line.incidents.iter().cloned() {
-            let prompt = prompt(incident.actor);
-            self.actions.push(TracedAction {
-                incident,
-                message: None,
-                suspect: suspect.take(),
-                trigger: prompt,
-            });
+            let (trigger, suspect) = (trigger_of(incident.actor), suspect.take());
+            self.actions.push(TracedAction { incident, message: None, suspect, trigger });
         }
         for mark in line.packet_events {
             match *mark {
                 PacketEvent::Sent { message: number, by, to, ref header, ref payload } => {
-                    let words = describe_packet(&self.plan, header, payload);
+                    let PacketDescription { label, description, about, transaction, is_routine } =
+                        describe_packet(&self.plan, header, payload);
                     let kind =
-                        if words.is_routine { IncidentKind::Routine } else { IncidentKind::Change };
-                    let incident = Incident {
-                        at,
-                        actor: by,
-                        kind,
-                        description: words.description,
-                        about: words.about,
-                    };
-                    let letter = MessageDelivery {
-                        number,
-                        label: words.label,
-                        transaction: words.transaction,
-                        to,
-                        taken: Vec::new(),
-                        lost: Vec::new(),
-                    };
+                        if is_routine { IncidentKind::Routine } else { IncidentKind::Change };
+                    let incident = Incident { at, actor: by, kind, description, about };
+                    let (taken, lost, trigger) = (Vec::new(), Vec::new(), trigger_of(by));
+                    let message =
+                        Some(MessageDelivery { number, label, transaction, to, taken, lost });
                     self.message_indices.insert(number, self.actions.len());
-                    self.actions.push(TracedAction {
-                        incident,
-                        message: Some(letter),
-                        suspect: None,
-                        trigger: prompt(by),
-                    });
+                    self.actions.push(TracedAction { incident, message, suspect: None, trigger });
                 }
                 PacketEvent::Taken { message, by } => {
                     self.message_mut(message).into_iter().for_each(|it| it.taken.push((by, at)));
@@ -178,19 +154,16 @@ impl CausalTrace {
         }
     }
 
+    /// Returns the record of a message, or `None` if it was sent while tracing was off.
     fn message_mut(&mut self, number: u64) -> Option<&mut MessageDelivery> {
         self.actions[*self.message_indices.get(&number)?].message.as_mut()
     }
 
     fn forget_half(&mut self) {
         self.from = self.actions[ACTIONS_MAX / 2].incident.at;
-        self.actions
-            .extract_if(..ACTIONS_MAX / 2, |action| action.suspect.is_none())
-            .for_each(drop);
-        let places = self.actions.iter().enumerate();
-        self.message_indices = places
-            .filter_map(|(place, action)| Some((action.message.as_ref()?.number, place)))
-            .collect();
+        self.actions.extract_if(..ACTIONS_MAX / 2, |it| it.suspect.is_none()).for_each(drop);
+        let numbers = self.actions.iter().map(|action| action.message.as_ref().map(|it| it.number));
+        self.message_indices = numbers.zip(0..).filter_map(|(n, at)| Some((n?, at))).collect();
     }
 }
 

@@ -18,9 +18,9 @@ use winstorm_scenario::metrics::{
 /// The number of simulation events that a search for a passing run may use. There are two searches,
 /// each with this budget: one removes a fault at a time, and one tries other seeds.
 ///
-/// Regardless of this budget, the number of runs stays within the bounds in `SEARCH_RUNS`.
+/// Regardless of this budget, each search makes between 2 and `SEARCH_RUNS_MAX` runs.
 const SEARCH_EVENTS: u64 = 30_000_000;
-const SEARCH_RUNS: (usize, usize) = (2, 100);
+const SEARCH_RUNS_MAX: usize = 100;
 
 /// The number of passing seeds to collect before choosing the one whose faults are most like those
 /// of the failing run.
@@ -40,7 +40,7 @@ impl Diagnosis<'_> {
     ///
     /// Returns a [`DiagnosisError`] if a replay is interrupted or cannot be built.
     pub fn nearest(&self) -> Result<Result<ComparisonRun, NoPassingRun>, DiagnosisError> {
-        let runs = self.runs_within(SEARCH_EVENTS).clamp(SEARCH_RUNS.0, SEARCH_RUNS.1);
+        let runs = self.runs_within(SEARCH_EVENTS).clamp(2, SEARCH_RUNS_MAX);
         let begun =
             self.result.faults.partition_point(|span| span.from <= self.violation.at.as_secs_f64());
         for occurrence in (0..begun).rev().take(runs) {
@@ -84,13 +84,8 @@ impl Diagnosis<'_> {
         let verdict = self.rerun(options_of(other))?.verdict();
         let ours = moments(&trace, &focus);
         let theirs = moments(&self.causal_trace(at, options_of(other))?, &focus);
-        Ok(RunDivergence {
-            failure: self.failure.clone(),
-            at,
-            other,
-            verdict,
-            rows: side_by_side(ours, theirs, other),
-        })
+        let rows = side_by_side(ours, theirs, other);
+        Ok(RunDivergence { failure: self.failure.clone(), at, other, verdict, rows })
     }
 }
 
@@ -110,8 +105,7 @@ fn side_by_side(
     theirs: Vec<Reason>,
     other: ComparisonRun,
 ) -> Vec<[Option<Reason>; 2]> {
-    let mut rows: Vec<[Option<Reason>; 2]> =
-        ours.into_iter().map(|reason| [Some(reason), None]).collect();
+    let mut rows = Vec::from_iter(ours.into_iter().map(|reason| [Some(reason), None]));
     let mut left = theirs;
     // Pair exact matches first, so that a missing fault is not paired with its next occurrence.
     // Only with a different seed may matching actions be arbitrarily far apart.

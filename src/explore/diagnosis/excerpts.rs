@@ -31,6 +31,7 @@ pub struct ExcerptRecorder {
     allowances: BTreeMap<SimTime, usize>,
     /// The earliest time in `allowances`.
     next: SimTime,
+    /// The number of rows that may still be recorded.
     left: usize,
     /// An interval that is recorded in full.
     asked: Option<(SimTime, SimTime)>,
@@ -67,12 +68,7 @@ impl ExcerptRecorder {
 
     fn close(&mut self, until: SimTime) {
         if let Some(from) = self.since.take() {
-            let rows = self
-                .trace
-                .take()
-                .into_iter()
-                .map(|action| (action.incident, action.message))
-                .collect();
+            let rows = self.trace.take().into_iter().map(|it| (it.incident, it.message)).collect();
             self.taken.push(Excerpt { from, until, rows });
         }
     }

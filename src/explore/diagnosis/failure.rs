@@ -4,7 +4,7 @@ use super::causal_trace::{CausalTrace, Suspect};
 use crate::run::{RunOptions, run};
 use crate::world_builder::BuildError;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::SimTime;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Violation};
 use winstorm_scenario::{EntryRef, ExpectPlan, Plan};
 
@@ -60,11 +60,11 @@ impl<'a> Diagnosis<'a> {
 
     /// Replays the run with the same seed and end time, unless `options` overrides them.
     pub(super) fn rerun(&self, options: RunOptions<'_>) -> Result<RunResult, DiagnosisError> {
-        let mut goes_on = |_| !(self.stopped)();
+        let mut proceed = |_| !(self.stopped)();
         let options = RunOptions {
             seed: options.seed.or(Some(self.result.seed)),
             until: options.until.or(Some(SimTime::ZERO + self.result.sim_time)),
-            progress: Some(&mut goes_on),
+            progress: Some(&mut proceed),
             tracers: options.tracers.into_iter().map(|tracer| tracer as _).collect(),
             without: options.without,
             skipped: options.skipped,
@@ -78,10 +78,8 @@ impl<'a> Diagnosis<'a> {
     /// Returns the violation in the run `other` of the expectation or invariant being diagnosed.
     /// Returns `None` if `other` does not violate it.
     pub(super) fn violation_in<'r>(&self, other: &'r RunResult) -> Option<&'r Violation> {
-        self.outcome_in(other)?
-            .violation
-            .as_ref()
-            .filter(|it| it.invariant == self.violation.invariant)
+        let violation = self.outcome_in(other)?.violation.as_ref();
+        violation.filter(|it| it.invariant == self.violation.invariant)
     }
 
     /// Returns the result that the run `other` has for the expectation or invariant being
@@ -108,33 +106,20 @@ impl<'a> Diagnosis<'a> {
         options: RunOptions<'_>,
     ) -> Result<CausalTrace, DiagnosisError> {
         let share = u128::from(self.result.sim_time.0) * u128::from(TRACED_EVENTS);
-        let reported = SimDuration(
-            u64::try_from(share / u128::from(self.result.events.max(1))).unwrap_or(u64::MAX),
-        );
-        let mut trace =
-            CausalTrace::new(self.plan.clone(), SimTime(until.0.saturating_sub(reported.0)));
+        let span = u64::try_from(share / u128::from(self.result.events.max(1))).unwrap_or(u64::MAX);
+        let mut trace = CausalTrace::new(self.plan.clone(), SimTime(until.0.saturating_sub(span)));
         let RunOptions { seed, without, skipped, .. } = options;
-        let tracers = vec![&mut trace as _];
-        self.rerun(RunOptions {
-            seed,
-            without,
-            skipped,
-            until: Some(until),
-            tracers,
-            ..RunOptions::default()
-        })?;
+        let (until, tracers) = (Some(until), vec![&mut trace as _]);
+        self.rerun(RunOptions { seed, without, skipped, until, tracers, ..Default::default() })?;
         Ok(trace)
     }
 }
 
 /// Returns the options for a run in which `suspect` is disabled.
 pub(super) fn without(suspect: Suspect) -> RunOptions<'static> {
+    let unchanged = RunOptions::default();
     match suspect {
-        Suspect::Fault(occurrence) => {
-            RunOptions { skipped: vec![occurrence], ..RunOptions::default() }
-        }
-        Suspect::Step(step) => {
-            RunOptions { without: Some(EntryRef::Step(step)), ..RunOptions::default() }
-        }
+        Suspect::Fault(occurrence) => RunOptions { skipped: vec![occurrence], ..unchanged },
+        Suspect::Step(step) => RunOptions { without: Some(EntryRef::Step(step)), ..unchanged },
     }
 }

@@ -31,30 +31,35 @@ pub(super) enum Relevance {
     Both,
 }
 
+/// The subject of a failure: the hosts and objects that it concerns.
 pub(super) struct Focus {
-    /// The description of the failure. The field `at` holds the time of the failure.
+    /// The description of the failure.
     pub description: String,
+    /// The time of the failure.
     pub at: SimTime,
     /// The word stems of the expectation's description.
     topics: BTreeSet<String>,
+    /// The names, addresses and keys that the failure mentions.
     objects: Vec<String>,
+    /// The hosts that the failure mentions.
     hosts: BTreeSet<ActorId>,
+    /// The hosts that took part in the latest actions on `objects`.
     involved: BTreeSet<ActorId>,
-    /// The hosts that should have taken over from an unreachable host, and the time from which they
-    /// were identified. Their later actions help explain why no takeover happened.
-    ///
-    /// The time is that of the last action on an object that the failure mentions. The set holds
-    /// each host that has since sent a lost message to a host in `involved`.
-    survivors: (BTreeSet<ActorId>, SimTime),
+    /// The time of the last action on `objects`.
+    quiet_since: SimTime,
+    /// The hosts that have lost a message to an involved host after `quiet_since`. They may have
+    /// had to take over from that host, so their actions help explain why they did not.
+    survivors: BTreeSet<ActorId>,
 }
 
 impl Focus {
     pub(super) fn of(
-        case: &Diagnosis<'_>,
-        (at, what): (SimTime, &str),
+        diagnosis: &Diagnosis<'_>,
+        at: SimTime,
+        what: &str,
         trace: &CausalTrace,
     ) -> Focus {
-        let condition = case.expectation().map_or("", |expect| &expect.condition.description);
+        let condition = diagnosis.expectation().map_or("", |expect| &expect.condition.description);
         let of_hosts =
             trace.actions.iter().filter(|action| action.incident.kind < IncidentKind::Step);
         let known: BTreeSet<&String> = of_hosts.flat_map(|action| &action.incident.about).collect();
@@ -63,48 +68,44 @@ impl Focus {
             Vec::from_iter(known.iter().filter(|it| mentions(text, it)).map(|it| it.to_string()))
         });
         let hosts = [what, condition].into_iter().map(|text| {
-            let named = case.plan.host_refs().filter(|&host| {
-                [case.plan.name_of(host), &case.plan.group_of(host).template]
-                    .iter()
-                    .any(|name| mentions(text, name))
+            let plan = diagnosis.plan;
+            let named = plan.host_refs().filter(|&host| {
+                mentions(text, plan.name_of(host)) || mentions(text, &plan.group_of(host).template)
             });
             BTreeSet::from_iter(named.map(|host| ActorId(host.0)))
         });
+        let topics = stems(condition).filter(|_| diagnosis.violation.invariant.is_none());
         let mut focus = Focus {
             objects: { objects }.find(|found| !found.is_empty()).unwrap_or_default(),
             hosts: { hosts }.find(|found| !found.is_empty()).unwrap_or_default(),
-            topics: stems(condition)
-                .filter(|_| case.violation.invariant.is_none())
-                .map(String::from)
-                .collect(),
+            topics: topics.map(String::from).collect(),
             involved: BTreeSet::new(),
-            survivors: (BTreeSet::new(), at),
+            quiet_since: at,
+            survivors: BTreeSet::new(),
             description: what.into(),
             at,
         };
         if focus.objects.is_empty() {
             // The failure names no object, so use the objects of the message that triggered it.
             let mut last = trace.actions.iter().rev().take_while(|action| action.incident.at == at);
-            let prompt = last.find_map(|action| {
+            let trigger = last.find_map(|action| {
                 trace.triggered_by(action).filter(|_| focus.hosts.contains(&action.incident.actor))
             });
-            focus.objects.extend(prompt.iter().flat_map(|message| message.incident.about.clone()));
+            focus.objects.extend(trigger.iter().flat_map(|message| message.incident.about.clone()));
         }
-        let near = trace
-            .actions
-            .iter()
-            .rev()
-            .filter(|action| focus.relevance(action) >= Some(Relevance::Object));
+        let latest_first = trace.actions.iter().rev();
+        let near = latest_first.filter(|action| focus.relevance(action) >= Some(Relevance::Object));
         let quiet = near.clone().next().map_or(at, |action| action.incident.at);
         focus.involved = near.take(INVOLVING_ACTIONS).flat_map(parties).collect();
         let since = trace.actions.iter().rev().take_while(|action| action.incident.at > quiet);
-        let is_in_vain = |it: &MessageDelivery| {
+        let is_lost_call = |it: &MessageDelivery| {
             !it.lost.is_empty() && it.to.is_some_and(|to| focus.involved.contains(&to))
         };
         let calls = since.filter(|action| {
-            action.incident.about.is_empty() && action.message.as_ref().is_some_and(is_in_vain)
+            action.incident.about.is_empty() && action.message.as_ref().is_some_and(is_lost_call)
         });
-        focus.survivors = (calls.map(|action| action.incident.actor).collect(), quiet);
+        focus.survivors = calls.map(|action| action.incident.actor).collect();
+        focus.quiet_since = quiet;
         focus
     }
 
@@ -139,7 +140,7 @@ impl Focus {
             false if is_whole && is_named => Some(Relevance::Host),
             false => {
                 let survives =
-                    self.survivors.0.contains(&incident.actor) && incident.at > self.survivors.1;
+                    self.survivors.contains(&incident.actor) && incident.at > self.quiet_since;
                 (survives || is_whole && self.involved.contains(&incident.actor))
                     .then_some(Relevance::Involved)
             }
@@ -172,9 +173,9 @@ impl Focus {
 
 /// Returns the actor of an action, and its actual and intended recipients.
 fn parties(action: &TracedAction) -> impl Iterator<Item = ActorId> + '_ {
-    let others = action.message.iter().flat_map(|letter| {
-        let missed = letter.lost.iter().filter_map(|lost| lost.1);
-        letter.to.into_iter().chain(letter.taken.iter().map(|taken| taken.0)).chain(missed)
+    let others = action.message.iter().flat_map(|delivery| {
+        let missed = delivery.lost.iter().filter_map(|lost| lost.1);
+        delivery.to.into_iter().chain(delivery.taken.iter().map(|taken| taken.0)).chain(missed)
     });
     others.chain([action.incident.actor])
 }

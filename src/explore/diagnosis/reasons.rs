@@ -30,15 +30,22 @@ pub(super) struct Clue {
     pub reason: Reason,
     /// The index of the action in the causal trace.
     pub index: usize,
-    /// The text used to detect repeated clues. It consists of the actor's name and the action's
-    /// description, without times or counts.
-    pub shape: String,
-    /// A copy of `shape` in which the host's name is replaced by its role, such as `desk` for
-    /// `desk-7`. Comparing this text avoids listing the same action for many similar hosts. The
-    /// name is not replaced if the failure mentions that host.
+    /// The actor's role and the action's description without times or counts. Comparing this text
+    /// avoids listing the same action for many similar hosts, such as `desk-7` and `desk-8`. A host
+    /// that the failure mentions keeps its own name.
     pub role_shape: String,
     /// How informative the reason is; higher is better.
     pub weight: i32,
+}
+
+/// A clue and the earlier repetitions of its action.
+struct Repeated {
+    clue: Clue,
+    /// The actor's name and the action's description without times or counts.
+    shape: String,
+    times: u32,
+    /// The time of the earliest repetition.
+    since: SimTime,
 }
 
 /// Returns the clues from the host actions relevant to a failure, latest first.
@@ -46,33 +53,34 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
     let of_hosts =
         trace.actions.iter().enumerate().rev().filter(|(_, action)| is_significant(action));
     let near: Vec<(usize, &TracedAction, Relevance)> = of_hosts
-        .filter_map(|(place, action)| Some((place, action, focus.relevance(action)?)))
+        .filter_map(|(index, action)| Some((index, action, focus.relevance(action)?)))
         .collect();
-    let mut clues: Vec<(Clue, u32, SimTime)> = Vec::new();
+    let mut clues: Vec<Repeated> = Vec::new();
     // The number of later clues of each weight. A clue followed by many of similar weight is less
     // informative.
     let mut later = [0u32; 32];
-    for (i, &(place, action, nearness)) in near.iter().enumerate() {
+    for (i, &(index, action, relevance)) in near.iter().enumerate() {
         let (at, who) = (action.incident.at, trace.actor_label(action).to_string());
         let mut description = describe_action(action, trace);
         let shape = format!("{who} {}", without_numbers(&description));
         let role = if focus.names(action.incident.actor) { &who } else { role_of(&who) };
-        let likeness = shape.replacen(&who, role, 1);
+        let role_shape = shape.replacen(&who, role, 1);
         let mut recent = clues.iter_mut().rev().take(REPEATS_WITHIN);
         let repeats = action.message.is_some() || action.incident.kind == IncidentKind::Routine;
         // A lookup that took seconds is not a repetition of one that was instant.
-        let is_again = |clue: &Clue| {
-            clue.shape == shape
-                && (action.message.is_some() || clue.reason.description.starts_with(&description))
+        let is_again = |it: &Repeated| {
+            it.shape == shape
+                && (action.message.is_some()
+                    || it.clue.reason.description.starts_with(&description))
         };
-        if let Some((_, times, since)) = recent.find(|(clue, ..)| repeats && is_again(clue)) {
-            (*times, *since) = (*times + 1, at);
+        if let Some(known) = recent.find(|it| repeats && is_again(it)) {
+            (known.times, known.since) = (known.times + 1, at);
             continue;
         }
         let earlier = near[i + 1..].iter().take(AWAITED_WITHIN).map(|near| near.1);
         description.extend(describe_trigger(action, earlier, trace));
         let own = weight_of(action)
-            + weight_at(nearness)
+            + weight_at(relevance)
             + ON_TOPIC * usize::from(focus.is_on_topic(action));
         let behind: u32 = later[own.saturating_sub(2)..].iter().sum();
         later[own] += 1;
@@ -81,33 +89,22 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
         // failure is not a reason.
         let is_named =
             SimTime::ZERO < at && at < focus.at && focus.description.contains(&at.to_string());
+        let restated = focus.description.strip_prefix(&who).map(str::trim);
         let is_echo = at == focus.at
-            && focus
-                .description
-                .strip_prefix(&who)
-                .is_some_and(|rest| rest.trim() == action.incident.description)
+            && restated == Some(&action.incident.description)
             && action.incident.kind == IncidentKind::Notable;
         let weight = match (is_echo, is_named) {
             (true, _) => 0,
             (_, true) => own as i32 + 2,
             _ => own as i32 - ((behind + 1).ilog2() + age) as i32,
         };
-        clues.push((
-            Clue {
-                reason: Reason { at, who, description },
-                index: place,
-                shape,
-                role_shape: likeness,
-                weight,
-            },
-            1,
-            at,
-        ));
+        let clue = Clue { reason: Reason { at, who, description }, index, role_shape, weight };
+        clues.push(Repeated { clue, shape, times: 1, since: at });
     }
-    let counted = |(mut clue, times, since): (Clue, u32, SimTime)| {
-        clue.reason
-            .description
-            .extend((times > 1).then(|| format!(" (the last of {times} since {since})")));
+    let counted = |Repeated { mut clue, times, since, .. }| {
+        if times > 1 {
+            clue.reason.description += &format!(" (the last of {times} since {since})");
+        }
         clue
     };
     clues.into_iter().map(counted).collect()
@@ -125,10 +122,9 @@ fn is_significant(action: &TracedAction) -> bool {
 
 /// Returns whether the action is a message that was lost or late.
 fn is_lost_or_late(action: &TracedAction) -> bool {
-    action
-        .message
-        .as_ref()
-        .is_some_and(|letter| !letter.lost.is_empty() || lateness(action, letter).is_some())
+    let delivery = action.message.as_ref();
+    delivery
+        .is_some_and(|delivery| !delivery.lost.is_empty() || lateness(action, delivery).is_some())
 }
 
 /// Returns whether the action is a lost message other than a routine one, such as a heartbeat.
@@ -137,8 +133,12 @@ pub(super) fn is_lost(action: &TracedAction) -> bool {
         && action.message.as_ref().is_some_and(|it| !it.lost.is_empty())
 }
 
-fn lateness(action: &TracedAction, letter: &MessageDelivery) -> Option<SimDuration> {
-    letter.taken.first().map(|taken| taken.1.since(action.incident.at)).filter(|&took| took > LATE)
+fn lateness(action: &TracedAction, delivery: &MessageDelivery) -> Option<SimDuration> {
+    delivery
+        .taken
+        .first()
+        .map(|taken| taken.1.since(action.incident.at))
+        .filter(|&took| took > LATE)
 }
 
 fn weight_of(action: &TracedAction) -> usize {
@@ -153,14 +153,13 @@ fn weight_of(action: &TracedAction) -> usize {
             0
         }
         (false, IncidentKind::Decision) => 10,
-        (false, IncidentKind::Notable) => 6,
-        (false, IncidentKind::Change) => 6,
+        (false, IncidentKind::Notable | IncidentKind::Change) => 6,
         (false, _) => 2,
     }
 }
 
-fn weight_at(nearness: Relevance) -> usize {
-    match nearness {
+fn weight_at(relevance: Relevance) -> usize {
+    match relevance {
         Relevance::Involved => 0,
         Relevance::Host => 2,
         Relevance::Object => 5,
@@ -170,15 +169,16 @@ fn weight_at(nearness: Relevance) -> usize {
 
 /// Describes an action as a phrase that follows the name of its actor.
 fn describe_action(action: &TracedAction, trace: &CausalTrace) -> String {
-    let Some(letter) = &action.message else { return action.incident.description.clone() };
-    let to = letter.to.map_or("out", |to| trace.name(to));
-    format!("sends {to} {}{}", action.incident.description, fate(action, letter, trace))
+    let Some(delivery) = &action.message else { return action.incident.description.clone() };
+    let to = delivery.to.map_or("out", |to| trace.name(to));
+    format!("sends {to} {}{}", action.incident.description, fate(action, delivery, trace))
 }
 
-fn fate(action: &TracedAction, letter: &MessageDelivery, trace: &CausalTrace) -> String {
-    match (letter.lost.first(), letter.to) {
+/// Describes the loss or delay of a message as a relative clause; empty if it arrived on time.
+fn fate(action: &TracedAction, delivery: &MessageDelivery, trace: &CausalTrace) -> String {
+    match (delivery.lost.first(), delivery.to) {
         (Some((cause, Some(_))), _) => {
-            let missed = letter.lost.iter().filter_map(|lost| lost.1).map(|it| trace.name(it));
+            let missed = delivery.lost.iter().filter_map(|lost| lost.1).map(|it| trace.name(it));
             format!(", which does not reach {} ({cause})", abbreviate_list(missed))
         }
         (Some((DropCause::Loss | DropCause::RuleLoss, _)), _) => {
@@ -186,7 +186,7 @@ fn fate(action: &TracedAction, letter: &MessageDelivery, trace: &CausalTrace) ->
         }
         (Some((cause, _)), _) => format!(", which is lost ({cause})"),
         (None, _) => {
-            lateness(action, letter).map_or(String::new(), |took| format!(", which takes {took}"))
+            lateness(action, delivery).map_or(String::new(), |took| format!(", which takes {took}"))
         }
     }
 }
@@ -206,7 +206,7 @@ fn describe_trigger<'a>(
         return Some(format!("; on `{}` from {from}", message.message.as_ref()?.label));
     }
     let host = action.incident.actor;
-    let has_taken = |letter: &MessageDelivery| letter.taken.iter().any(|taken| taken.0 == host);
+    let has_taken = |delivery: &MessageDelivery| delivery.taken.iter().any(|taken| taken.0 == host);
     let is_own = |other: &&TracedAction| {
         let is_party = |it: &MessageDelivery| {
             other.incident.actor == host || it.to == Some(host) || has_taken(it)
@@ -216,23 +216,21 @@ fn describe_trigger<'a>(
             && other.incident.about.iter().any(|object| action.incident.about.contains(object))
     };
     let awaited = earlier.find(is_own).filter(|_| action.trigger == ActionTrigger::Deadline)?;
-    let letter = awaited.message.as_ref()?;
-    if has_taken(letter) || !is_lost_or_late(awaited) {
+    let delivery = awaited.message.as_ref()?;
+    if has_taken(delivery) || !is_lost_or_late(awaited) {
         // The host was waiting for its disk, or for objections.
         let (time, from) =
             (action.incident.at.since(awaited.incident.at), trace.name(awaited.incident.actor));
-        return has_taken(letter).then(|| format!("; {time} after `{}` from {from}", letter.label));
+        return has_taken(delivery)
+            .then(|| format!("; {time} after `{}` from {from}", delivery.label));
     }
-    let way = match letter.to {
+    let way = match delivery.to {
         Some(to) if to == host => format!(" from {}", trace.name(awaited.incident.actor)),
         Some(to) => format!(" to {}", trace.name(to)),
         None => String::new(),
     };
-    Some(format!(
-        "; its deadline expired after the {}{way}{}",
-        letter.label,
-        fate(awaited, letter, trace)
-    ))
+    let (label, fate) = (&delivery.label, fate(awaited, delivery, trace));
+    Some(format!("; its deadline expired after the {label}{way}{fate}"))
 }
 
 /// Removes times, durations and counts from a sentence. Names and addresses are kept.

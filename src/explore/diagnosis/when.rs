@@ -34,14 +34,10 @@ impl Diagnosis<'_> {
         threads: usize,
         progress: impl Fn(usize, usize),
     ) -> Result<Likelihood, DiagnosisError> {
-        let mut curve = Likelihood {
-            failure: self.failure.clone(),
-            tries,
-            points: Vec::new(),
-            reasons: Vec::new(),
-        };
+        let failure = self.failure.clone();
+        let mut curve = Likelihood { failure, tries, points: Vec::new(), reasons: Vec::new() };
         let add = |curve: &mut Likelihood, at: SimTime| -> Result<u32, DiagnosisError> {
-            let failed = self.failures_from(at, tries, threads)?;
+            let failed = self.count_failures(at, tries, threads)?;
             if let Err(place) = curve.points.binary_search_by_key(&at, |point| point.0) {
                 curve.points.insert(place, (at, failed));
             }
@@ -66,15 +62,14 @@ impl Diagnosis<'_> {
         }
         if let Some([(from, _), (until, _)]) = curve.step() {
             let (_, trace, focus) = self.failure_context()?;
-            let within = reasons::moments(&trace, &focus)
-                .into_iter()
-                .filter(|it| from < it.at && it.at <= until);
-            curve.reasons = within.collect();
+            curve.reasons = reasons::moments(&trace, &focus);
+            curve.reasons.retain(|it| from < it.at && it.at <= until);
         }
         Ok(curve)
     }
 
-    fn failures_from(
+    /// Continues the run from `at` with fresh random numbers `tries` times, and counts failures.
+    fn count_failures(
         &self,
         at: SimTime,
         tries: u32,

@@ -20,6 +20,7 @@ use winstorm_scenario::{ConditionEvaluation, Selection};
 
 /// The number of reasons listed in the short explanation of a failure.
 const BRIEF: usize = 3;
+/// The approximate number of reasons listed in the long explanation.
 const CHAIN: usize = 14;
 
 /// The total number of simulation events to spend on replays that test whether a fault or step
@@ -30,6 +31,7 @@ const TRIALS_MAX: usize = 16;
 
 /// The number of rows that the message diagram shows before the failure.
 const ROWS_BEFORE: usize = 3_000;
+/// The number of rows that the message diagram shows before and after each reason.
 const ROWS_AROUND: usize = 60;
 
 /// How much later than the original failure a replay may fail and still count as having the same
@@ -42,6 +44,7 @@ const SAME_WITHIN: SimDuration = SimDuration::from_secs(30);
 /// All ranking weights share one scale, including `TOUCHING`, `UNRELATED` and the weights of host
 /// actions.
 const NEEDED: i32 = 100;
+/// The weight of a fault or step that affects the failure's subject, but is not proven necessary.
 const TOUCHING: i32 = 9;
 const UNRELATED: i32 = -100;
 
@@ -57,18 +60,14 @@ impl Diagnosis<'_> {
         let mut clues = clues(&trace, &focus);
         let suspects = self.suspects(&trace, &focus, &mut warnings)?;
         if trace.from > SimTime::ZERO {
-            let from = trace.from;
-            warnings.push(format!(
-                "the run is large: before {from} only faults and steps were looked at"
-            ));
+            let only = "only faults and steps were looked at";
+            warnings.push(format!("the run is large: before {} {only}", trace.from));
         }
         // The short explanation ends with the root cause. Prefer a fault to a step, and then the
         // latest.
         let is_fault = |clue: &Clue| clue.reason.who == "fault";
-        let root = suspects
-            .iter()
-            .filter(|it| it.weight > UNRELATED)
-            .max_by_key(|it| (it.weight, is_fault(it), it.index));
+        let related = suspects.iter().filter(|it| it.weight > UNRELATED);
+        let root = related.max_by_key(|it| (it.weight, is_fault(it), it.index));
         if let Some(lost) = root.and_then(|root| self.message_lost_to(root, &mut clues, &trace)) {
             lost.weight = NEEDED;
         }
@@ -110,10 +109,10 @@ impl Diagnosis<'_> {
         let span = &self.result.faults[occurrence];
         let explains =
             root.weight >= NEEDED && span.hit.is_empty() && self.violation.invariant.is_none();
-        let mut during = clues
+        let is_during = |it: &Clue| (span.from..=span.until).contains(&it.reason.at.as_secs_f64());
+        clues
             .iter_mut()
-            .filter(|it| (span.from..=span.until).contains(&it.reason.at.as_secs_f64()));
-        during.find(|clue| explains && is_lost(&trace.actions[clue.index]))
+            .find(|clue| explains && is_during(clue) && is_lost(&trace.actions[clue.index]))
     }
 
     /// Returns the time of the failure, the causal trace up to that time, and the subject of the
@@ -129,7 +128,7 @@ impl Diagnosis<'_> {
                 format!(" {} {}", trace.actor_label(action), action.incident.description)
             }));
         }
-        let focus = Focus::of(self, (at, &what), &trace);
+        let focus = Focus::of(self, at, &what, &trace);
         Ok((at, trace, focus))
     }
 
@@ -140,21 +139,20 @@ impl Diagnosis<'_> {
     /// exceeded.
     fn failure_time(&self) -> Result<SimTime, DiagnosisError> {
         const PRECISION: u64 = SimDuration::from_millis(1).0;
-        let (mut sound, mut broken) = (0, self.violation.at.0);
+        let (mut valid, mut broken) = (0, self.violation.at.0);
         let fails_by = |until| -> Result<bool, DiagnosisError> {
             let options = RunOptions { until: Some(SimTime(until)), ..RunOptions::default() };
             Ok(self.violation_in(&self.rerun(options)?).is_some())
         };
-        let is_measure = self
-            .expectation()
-            .is_some_and(|it| matches!(it.condition.evaluation, ConditionEvaluation::Metric(_)));
-        if is_measure
+        let evaluation = self.expectation().map(|it| &it.condition.evaluation);
+        let is_metric = matches!(evaluation, Some(ConditionEvaluation::Metric(_)));
+        if is_metric
             && self.runs_within(TRIAL_EVENTS) >= TRIALS_MAX
             && fails_by(broken.saturating_sub(1))?
         {
-            while broken - sound > PRECISION {
-                let middle = sound.midpoint(broken);
-                *(if fails_by(middle)? { &mut broken } else { &mut sound }) = middle;
+            while broken - valid > PRECISION {
+                let middle = valid.midpoint(broken);
+                *(if fails_by(middle)? { &mut broken } else { &mut valid }) = middle;
             }
         }
         Ok(SimTime(broken))
@@ -165,10 +163,9 @@ impl Diagnosis<'_> {
         let is_goal = matches!(self.failure.kind, ExpectationKind::Goal | ExpectationKind::Reach);
         let wanted = &self.expectation().filter(|_| is_goal)?.condition.description;
         let mut description = format!("is waiting for this: {wanted}");
-        description.extend(
-            (!self.failure.detail.contains(&self.violation.description))
-                .then(|| format!("; but {}", self.violation.description)),
-        );
+        if !self.failure.detail.contains(&self.violation.description) {
+            description += &format!("; but {}", self.violation.description);
+        }
         Some(Reason { at, who: "the goal".into(), description })
     }
 
@@ -183,7 +180,7 @@ impl Diagnosis<'_> {
     ) -> Result<Vec<Clue>, DiagnosisError> {
         let actions = trace.actions.iter().enumerate().rev();
         let mut all: Vec<_> =
-            actions.filter_map(|(place, action)| Some((place, action, action.suspect?))).collect();
+            actions.filter_map(|(index, action)| Some((index, action, action.suspect?))).collect();
         all.sort_by_cached_key(|(_, action, _)| !focus.is_touched_by(action, trace));
         let trials = self.runs_within(TRIAL_EVENTS).min(TRIALS_MAX);
         let is_soon = |other: &Violation| other.at <= self.violation.at + SAME_WITHIN;
@@ -192,37 +189,34 @@ impl Diagnosis<'_> {
         };
         let has_faults =
             all.iter().any(|(_, action, _)| action.incident.kind == IncidentKind::Fault);
-        let peace = RunOptions {
-            skipped: (0..self.result.faults.len()).collect(),
-            ..RunOptions::default()
-        };
-        let in_peace = has_faults
+        let skipped = (0..self.result.faults.len()).collect();
+        let faultless = RunOptions { skipped, ..RunOptions::default() };
+        let is_same = |other: &Violation| is_soon(other) && is_alike(other);
+        let fails_without_faults = has_faults
             && trials > 0
-            && self
-                .violation_in(&self.rerun(peace)?)
-                .is_some_and(|other| is_soon(other) && is_alike(other));
+            && self.violation_in(&self.rerun(faultless)?).is_some_and(is_same);
         let mut clues = Vec::new();
-        for (n, &(place, action, suspect)) in all.iter().enumerate() {
+        for (n, &(index, action, suspect)) in all.iter().enumerate() {
             let trial = (n < trials).then(|| self.rerun(without(suspect))).transpose()?;
             let (is_fault, hits) =
                 (action.incident.kind == IncidentKind::Fault, focus.is_hit_by(action, trace));
-            let may_be =
-                if is_fault { focus.is_touched_by(action, trace) && !in_peace } else { hits };
+            let touches = || focus.is_touched_by(action, trace) && !fails_without_faults;
+            let may_be = if is_fault { touches() } else { hits };
             let same = trial.as_ref().and_then(|trial| self.outcome_in(trial));
             let is_open = same.is_some_and(|it| it.verdict == Verdict::Inconclusive);
-            let is_in_vain =
+            let had_no_effect =
                 matches!(suspect, Suspect::Fault(n) if self.result.faults[n].had_no_effect);
-            let guess = if may_be && !is_in_vain { TOUCHING } else { UNRELATED };
+            let guess = if may_be && !had_no_effect { TOUCHING } else { UNRELATED };
             let needed = NEEDED + 2 * i32::from(is_fault && hits);
             let (weight, outcome) = match trial.as_ref().map(|trial| self.violation_in(trial)) {
                 None => (guess, String::new()),
                 Some(None) if is_open => {
                     (guess - 1, "; without it there is nothing to judge".into())
                 }
-                Some(None) => (
-                    needed + if is_fault { 3 } else { 1 },
-                    "; without it this does not fail".into(),
-                ),
+                Some(None) => {
+                    let bonus = if is_fault { 3 } else { 1 };
+                    (needed + bonus, "; without it this does not fail".into())
+                }
                 Some(Some(other)) if !is_soon(other) => {
                     (needed, format!("; without it this fails only at {}", other.at))
                 }
@@ -232,31 +226,20 @@ impl Diagnosis<'_> {
                 Some(Some(_)) => (guess - 1, "; this fails without it too".into()),
             };
             let description = self.describe_suspect(action, suspect) + &outcome;
-            let reason = Reason {
-                at: action.incident.at,
-                who: trace.actor_label(action).into(),
-                description,
-            };
-            clues.push(Clue {
-                reason,
-                index: place,
-                shape: String::new(),
-                role_shape: String::new(),
-                weight,
-            });
+            let who = trace.actor_label(action).into();
+            let reason = Reason { at: action.incident.at, who, description };
+            clues.push(Clue { reason, index, role_shape: String::new(), weight });
         }
         if self.violation.at == SimTime::ZERO {
             warnings.push("it is so from the start, before any host has done anything".into());
         } else if !has_faults {
             warnings.push("no fault had begun when it broke".into());
-        } else if in_peace {
+        } else if fails_without_faults {
             warnings.push("it fails in the same way without any fault".into());
         }
         if all.len() > trials {
-            warnings.push(format!(
-                "faults and steps before it: {}; taken out on trial: {trials}",
-                all.len()
-            ));
+            let n = all.len();
+            warnings.push(format!("faults and steps before it: {n}; taken out on trial: {trials}"));
         }
         Ok(clues)
     }
@@ -270,14 +253,10 @@ impl Diagnosis<'_> {
         let fault =
             self.plan.faults.iter().find(|fault| fault.label == span.name).map(|fault| &fault.what);
         let does = fault.map_or(span.name.as_str(), |fault| &fault.description);
-        let is_chosen = fault
-            .and_then(|fault| fault.hosts.as_ref())
-            .is_some_and(|it| it.selection != Selection::All);
-        let hit = if is_chosen || !does.contains(&span.hit) {
-            format!(" ({})", span.hit)
-        } else {
-            String::new()
-        };
+        let target = fault.and_then(|fault| fault.hosts.as_ref());
+        let is_chosen = target.is_some_and(|it| it.selection != Selection::All);
+        let is_implied = !is_chosen && does.contains(&span.hit);
+        let hit = if is_implied { String::new() } else { format!(" ({})", span.hit) };
         let length = match span.until - span.from {
             _ if span.until >= self.result.sim_time.as_secs_f64() => ", to the end".into(),
             0.0 => String::new(),

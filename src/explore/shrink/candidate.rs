@@ -26,7 +26,7 @@ pub(super) struct Counterexample {
     pub found: String,
     /// Whether the failure being shrunk is the earliest failure in the run.
     pub is_first: bool,
-    pub demand: PropertyKind,
+    pub property: PropertyKind,
     /// The number of seeds, out of the shrinker's panel of test seeds, with which the scenario
     /// fails. The value is 0 if this has not been measured.
     pub failing_seeds: u64,

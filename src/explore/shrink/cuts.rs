@@ -5,7 +5,7 @@
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Candidate, Counterexample, PropertyKind};
 use super::layout::inline;
-use super::node::{ACTION_LISTS, EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
+use super::node::{EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
 use super::times::action_paths;
 use std::collections::BTreeSet;
 use winstorm_scenario::expand::expand;
@@ -101,13 +101,13 @@ pub(super) fn merged_hosts(best: &Counterexample) -> Vec<Candidate> {
     for (gone, entry) in hosts.iter().rev().filter(|_| hosts.len() <= MERGED_MAX) {
         let services = || entry.children.iter().filter(|part| part.form == NodeForm::Table);
         let can_stand_in = |other: &ScenarioNode| services().all(|it| other.get(&it.key).is_some());
-        let heir = hosts.iter().find(|(name, other)| name != gone && can_stand_in(other));
+        let substitute = hosts.iter().find(|(name, other)| name != gone && can_stand_in(other));
         let is_named = !references_to(&best.scenario, gone).is_empty();
-        let Some((heir, _)) = heir.filter(|_| is_named) else { continue };
-        let (gone, heir) = (gone.clone(), heir.clone());
-        all.push(Candidate::new(format!("{heir} in place of {gone}"), move |scenario| {
+        let Some((substitute, _)) = substitute.filter(|_| is_named) else { continue };
+        let (gone, substitute) = (gone.clone(), substitute.clone());
+        all.push(Candidate::new(format!("{substitute} in place of {gone}"), move |scenario| {
             for path in references_to(scenario, &gone) {
-                scenario.at_mut(&path).form = NodeForm::Text(heir.clone());
+                scenario.at_mut(&path).form = NodeForm::Text(substitute.clone());
             }
             remove_hosts(scenario, &BTreeSet::from([gone.clone()]));
         }));
@@ -219,17 +219,12 @@ pub(super) fn fewer_keys(best: &Counterexample) -> Vec<Candidate> {
 fn without_each(best: &Counterexample, wanted: fn(&ScenarioNode) -> bool) -> Vec<Candidate> {
     let scenario = &best.scenario;
     let may_go = |path: &NodePath| match (scenario.section(path), &*scenario.at(path).key) {
-        // The code page is shared by all threads of the process.
-        (EXPECT | SWARM | "code_page", _) => false,
-        ("plugins", _) => false,
-        (section, _)
-            if path.len() <= 2 && (section == "host" || ACTION_LISTS.contains(&section)) =>
-        {
-            false
-        }
+        (EXPECT | SWARM | "code_page" | "plugins", _) => false,
+        // Whole hosts, faults and steps have reductions of their own.
+        ("host" | "fault" | "step", _) if path.len() <= 2 => false,
         ("fault", "label") => !inline(scenario.at(path)).contains(BACKGROUND_LOSS_LABEL),
         ("host", "count") | ("fault", "at" | "family") => false,
-        ("fault" | "workload", "lasts" | "until") => best.demand == PropertyKind::Invariant,
+        ("fault" | "workload", "lasts" | "until") => best.property == PropertyKind::Invariant,
         _ => true,
     };
     let paths = scenario.paths(|it| !it.is_required && wanted(it));

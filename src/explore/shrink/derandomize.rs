@@ -74,9 +74,8 @@ fn fault_entry(best: &Counterexample, drawn: &DrawnFault) -> ScenarioNode {
     entry.unset(&["label", "family", "between", "every", "until"]);
     entry.set("at", time_form(drawn.from.0));
     let lasts = drawn.until.map(|until| until.since(drawn.from));
-    if let Some(lasts) =
-        lasts.filter(|&it| fault.lasts.is_some() || Some(it) != fault.what.default_duration)
-    {
+    let is_default = fault.lasts.is_none() && lasts == fault.what.default_duration;
+    if let Some(lasts) = lasts.filter(|_| !is_default) {
         entry.set("lasts", time_form(lasts.0));
     }
     entry.children.sort_by_key(|part| (part.key != "at", part.key != "lasts"));
@@ -85,9 +84,8 @@ fn fault_entry(best: &Counterexample, drawn: &DrawnFault) -> ScenarioNode {
     if let Some(path) = victims.filter(|_| is_chosen) {
         let names = drawn.hosts.iter().map(|&host| NodeForm::Text(best.plan.name_of(host).into()));
         let victims = entry.at_mut(&path);
-        victims.children = names
-            .map(|name| ScenarioNode::new(&victims.vocabulary, "", name, Kind::Hosts))
-            .collect();
+        let node = |name| ScenarioNode::new(&victims.vocabulary, "", name, Kind::Hosts);
+        victims.children = names.map(node).collect();
         victims.form =
             if drawn.hosts.len() == 1 { victims.children.remove(0).form } else { NodeForm::List };
     }
@@ -113,10 +111,9 @@ pub(super) fn workloads_as_drawn(best: &Counterexample) -> Vec<Candidate> {
 fn add_action<'a>(scenario: &'a mut ScenarioNode, action: &WorkloadAction) -> &'a mut ScenarioNode {
     let list = scenario.set(action.list, NodeForm::List);
     let entry = format!("[{{ at = '{}', {} }}]", exactly(action.at.0), action.keys);
-    list.children.extend(
-        ScenarioNode::read(&list.vocabulary, "", &override_value(0, 0, &entry), list.kind).children,
-    );
-    list.children.last_mut().expect("the keys of a deed are TOML")
+    let entry = ScenarioNode::read(&list.vocabulary, "", &override_value(0, 0, &entry), list.kind);
+    list.children.extend(entry.children);
+    list.children.last_mut().expect("the keys of a workload action are valid TOML")
 }
 
 fn add_actions(scenario: &mut ScenarioNode, actions: &[WorkloadAction]) {
@@ -124,9 +121,8 @@ fn add_actions(scenario: &mut ScenarioNode, actions: &[WorkloadAction]) {
     for action in actions.iter().filter(|action| action.at.0 < end) {
         add_action(scenario, action);
     }
-    for list in
-        scenario.children.iter_mut().filter(|list| actions.iter().any(|it| it.list == list.key))
-    {
+    let has_grown = |list: &ScenarioNode| actions.iter().any(|it| it.list == list.key);
+    for list in scenario.children.iter_mut().filter(|list| has_grown(list)) {
         list.children.sort_by_cached_key(|entry| time_at(entry, "at"));
     }
 }
@@ -155,11 +151,8 @@ pub(super) fn boots_as_drawn(best: &Counterexample) -> Vec<Candidate> {
                     entry.set("boot", time_form(at.0)).kind = Kind::TimeRange;
                 } else {
                     entry.set("boot", NodeForm::Text("off".to_string()));
-                    steps.push(WorkloadAction {
-                        at: *at,
-                        list: "step",
-                        keys: format!("boot = {name:?}"),
-                    });
+                    let keys = format!("boot = {name:?}");
+                    steps.push(WorkloadAction { at: *at, list: "step", keys });
                 }
             }
         }
@@ -237,13 +230,14 @@ pub(super) fn variant(of: Arc<Counterexample>, number: u64) -> Candidate {
         if number > PLAIN_VARIANTS && stream.below(2) == 0 {
             boots_as_drawn(&of).iter().for_each(|boots| (boots.change)(scenario));
         }
-        if number > PLAIN_VARIANTS && of.demand == PropertyKind::Invariant && stream.below(4) == 0 {
+        if number > PLAIN_VARIANTS && of.property == PropertyKind::Invariant && stream.below(4) == 0
+        {
             double_faults(scenario);
         }
         if stream.below(4) != 0 {
             fix_all(scenario, &mut stream);
         }
-        (0..stream.below(4)).for_each(|_| shift(scenario, of.demand, &mut stream));
+        (0..stream.below(4)).for_each(|_| shift(scenario, of.property, &mut stream));
     })
 }
 

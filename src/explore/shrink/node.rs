@@ -68,54 +68,38 @@ impl ScenarioNode {
         ScenarioNode::read(vocabulary, "", &whole, Kind::Table(&SCENARIO))
     }
 
-    pub(super) fn new(
-        vocabulary: &Arc<Vocabulary>,
-        key: &str,
-        form: NodeForm,
-        kind: Kind,
-    ) -> ScenarioNode {
-        let (key, parts, of_control) = (key.to_string(), Vec::new(), Vec::new());
-        ScenarioNode {
+    pub(super) fn new(vocabulary: &Arc<Vocabulary>, key: &str, form: NodeForm, kind: Kind) -> Self {
+        Self {
             vocabulary: vocabulary.clone(),
-            key,
+            key: key.to_string(),
             form,
-            children: parts,
+            children: Vec::new(),
             kind,
             is_required: false,
             is_suspect: false,
-            control_overrides: of_control,
+            control_overrides: Vec::new(),
         }
     }
 
-    pub(super) fn read(
-        vocabulary: &Arc<Vocabulary>,
-        key: &str,
-        item: &Item,
-        kind: Kind,
-    ) -> ScenarioNode {
+    pub(super) fn read(vocabulary: &Arc<Vocabulary>, key: &str, item: &Item, kind: Kind) -> Self {
         let kind = resolve_kind(kind, item);
-        let (form, parts) = match &item.value {
+        let (form, children) = match &item.value {
             Toml::Text(text) => (NodeForm::Text(text.clone()), Vec::new()),
             Toml::List(items) => {
                 let each = if let Kind::List(each) = kind { *each } else { kind };
-                (
-                    NodeForm::List,
-                    items.iter().map(|it| ScenarioNode::read(vocabulary, "", it, each)).collect(),
-                )
+                let children = items.iter().map(|it| Self::read(vocabulary, "", it, each));
+                (NodeForm::List, children.collect())
             }
             Toml::Table(table) => {
-                let parts = table.entries.iter().map(|entry| {
-                    let (kind, is_needed) = kind_below(vocabulary, kind, &entry.key);
-                    ScenarioNode {
-                        is_required: is_needed,
-                        ..ScenarioNode::read(vocabulary, &entry.key, &entry.node, kind)
-                    }
+                let children = table.entries.iter().map(|entry| {
+                    let (kind, is_required) = kind_below(vocabulary, kind, &entry.key);
+                    Self { is_required, ..Self::read(vocabulary, &entry.key, &entry.node, kind) }
                 });
-                (NodeForm::Table, parts.collect())
+                (NodeForm::Table, children.collect())
             }
             _ => (NodeForm::Bare(write_value(item)), Vec::new()),
         };
-        ScenarioNode { children: parts, ..ScenarioNode::new(vocabulary, key, form, kind) }
+        Self { children, ..Self::new(vocabulary, key, form, kind) }
     }
 
     pub(super) fn text(&self) -> Option<&str> {
@@ -190,10 +174,8 @@ impl ScenarioNode {
     /// count as descendants.
     pub(crate) fn change_all(&mut self, change: &mut impl FnMut(&mut ScenarioNode)) {
         change(self);
-        self.children
-            .iter_mut()
-            .chain(&mut self.control_overrides)
-            .for_each(|it| it.change_all(change));
+        let below = self.children.iter_mut().chain(&mut self.control_overrides);
+        below.for_each(|it| it.change_all(change));
     }
 
     /// Removes the descendants at `paths`.
@@ -212,7 +194,6 @@ impl ScenarioNode {
             place += 1;
             !goes
         });
-        // A table of settings still installs its service when it is empty.
         is_void || self.children.is_empty() && !matches!(self.kind, Kind::Table(_))
     }
 
@@ -220,11 +201,8 @@ impl ScenarioNode {
     /// suspect. The values that `control` has instead are saved in `control_overrides`.
     pub(crate) fn contrast(&mut self, control: &ScenarioNode) {
         if self.form == NodeForm::List {
-            return self
-                .children
-                .iter_mut()
-                .zip(&control.children)
-                .for_each(|(a, b)| a.contrast(b));
+            let pairs = self.children.iter_mut().zip(&control.children);
+            return pairs.for_each(|(a, b)| a.contrast(b));
         }
         let has_tables =
             |it: &ScenarioNode| it.children.iter().all(|it| it.form == NodeForm::Table);

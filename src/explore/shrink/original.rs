@@ -9,19 +9,17 @@ use crate::fingerprint::Fingerprint;
 use std::path::Path;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::ConditionEvaluation::Metric;
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::language::{FAULT, STEP, WORKLOAD};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
-use winstorm_scenario::{
-    ConditionEvaluation, DrawnActions, ExpectKind, Plan, Plugins, SMALL, load_sweep,
-};
+use winstorm_scenario::{DrawnActions, ExpectKind, Plan, Plugins, SMALL, load_sweep};
 
 /// The key under which every protocol lists the bugs that can be injected into it.
 const INJECTED_BUGS_KEY: &str = "planted";
-/// The extra time that a goal is given to test whether it was merely reached late, as
-/// `(factor, minimum)`. The extra time is the goal's deadline multiplied by `factor`, but at least
-/// `minimum`.
-const MORE_TIME: (u64, SimDuration) = (3, SimDuration::from_secs(3600));
+/// The least extra time that a goal is given to test whether it was merely reached late. A goal
+/// with a long deadline gets three times that deadline instead.
+const MORE_TIME_MIN: SimDuration = SimDuration::from_hours(1);
 
 impl From<Rejection> for ShrinkError {
     fn from(rejection: Rejection) -> ShrinkError {
@@ -40,7 +38,7 @@ fn load_with_overrides(
     overrides: &[String],
 ) -> Result<ScenarioNode, Rejection> {
     let loaded = load_sweep(plugins, file, overrides, &[])
-        .map_err(|all| Rejection::Unsound(all.to_string()))?;
+        .map_err(|all| Rejection::Invalid(all.to_string()))?;
     let mut scenario = ScenarioNode::from_document(plugins.vocabulary(), loaded.document());
     scenario.unset(&["seed", "small", "kb"]);
     scenario.change_all(&mut |node| {
@@ -72,7 +70,7 @@ pub(super) fn original(
         violated_at: SimTime::ZERO,
         found: String::new(),
         is_first: false,
-        demand: property_kind_of(plan, failure),
+        property: property_kind_of(plan, failure),
         failing_seeds: 0,
     };
     trial.reproduce(&wanted.scenario, &rewritten, wanted.seed, &wanted)
@@ -84,9 +82,7 @@ fn property_kind_of(plan: &Plan, failure: &ExpectationResult) -> PropertyKind {
     match expect.filter(|_| !is_rule).map(|expect| (&expect.kind, &expect.condition.evaluation)) {
         None => PropertyKind::Invariant,
         Some((ExpectKind::Reach(_), _)) => PropertyKind::Liveness,
-        Some((ExpectKind::Always(_), ConditionEvaluation::Metric(it)))
-            if it.limit.at_most.is_none() =>
-        {
+        Some((ExpectKind::Always(_), Metric(it))) if it.limit.at_most.is_none() => {
             PropertyKind::Liveness
         }
         Some(_) => PropertyKind::Expectation,
@@ -142,7 +138,7 @@ pub(super) fn controls_of(
         }
     }
     // An invariant violation is never trivial, so it needs no further controls.
-    if it.demand == PropertyKind::Invariant {
+    if it.property == PropertyKind::Invariant {
         return Ok(controls);
     }
     let mut others = Vec::from_iter((!it.drawn.faults.is_empty()).then_some(ControlRun::NoFaults));
@@ -150,7 +146,7 @@ pub(super) fn controls_of(
         let expect =
             it.plan.expects.iter().find(|expect| expect.title() == it.fingerprint.violated);
         if let Some(ExpectKind::Goal { within, .. }) = expect.map(|expect| &expect.kind) {
-            others.push(ControlRun::MoreTime((within.0 * MORE_TIME.0).max(MORE_TIME.1.0)));
+            others.push(ControlRun::MoreTime((within.0 * 3).max(MORE_TIME_MIN.0)));
         }
         others.push(ControlRun::OtherSeed);
     }

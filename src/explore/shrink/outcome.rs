@@ -7,7 +7,6 @@ use crate::fingerprint::Fingerprint;
 use std::fmt;
 use std::path::{Path, PathBuf};
 use winstorm_base::{SimDuration, escape_controls};
-use winstorm_scenario::Plan;
 
 /// The number of lines that fit on one screen. A longer result is written without headers and blank
 /// lines.
@@ -91,10 +90,9 @@ pub struct ShrunkScenario {
 
 impl ScenarioSize {
     pub(super) fn of(counterexample: &Counterexample) -> ScenarioSize {
-        let plan: &Plan = &counterexample.plan;
+        let plan = &counterexample.plan;
         ScenarioSize {
-            // A router's services have a host only internally; do not count it.
-            hosts: plan.hosts.iter().filter(|host| !host.computer.is_empty()).count(),
+            hosts: plan.host_count(),
             subnets: plan.subnets.len(),
             faults: counterexample.drawn.faults.len(),
             steps: plan.steps.len(),
@@ -118,8 +116,8 @@ impl fmt::Display for ScenarioSize {
 }
 
 impl ShrunkScenario {
-    /// Returns the text of the scenario file. `rename` maps each of [`ShrunkScenario::files`] to its path
-    /// relative to the new file.
+    /// Returns the text of the scenario file. `rename` maps each of [`ShrunkScenario::files`] to
+    /// its path relative to the new file.
     pub fn text(&self, mut rename: impl FnMut(&Path) -> String) -> String {
         let ((file, seed), mut scenario) = (&self.origin, self.scenario.clone());
         scenario.change_all(&mut |node| {
@@ -129,14 +127,14 @@ impl ShrunkScenario {
             }
         });
         let name = file.file_name().unwrap_or_default().display();
-        let mut story = format!("Shrunk from seed {seed} of {name}.");
+        let mut origin = format!("Shrunk from seed {seed} of {name}.");
         if !self.passes.is_empty() {
-            story += &format!(" Passes {}.", self.passes.join(", and "));
+            origin += &format!(" Passes {}.", self.passes.join(", and "));
         }
         let fails = format!("# Fails as {} {}.", self.fingerprint, self.describe_seeds());
-        let head = format!("{}\n{fails}\n", comment(&escape_controls(&story)));
-        let roomy = head.clone() + &pretty_toml_of(&scenario);
-        if roomy.lines().count() <= SCREEN_LINES { roomy } else { head + &toml_of(&scenario) }
+        let head = format!("{}\n{fails}\n", comment(&escape_controls(&origin)));
+        let pretty = head.clone() + &pretty_toml_of(&scenario);
+        if pretty.lines().count() <= SCREEN_LINES { pretty } else { head + &toml_of(&scenario) }
     }
 
     /// Describes the seeds with which the scenario fails, as a phrase that follows "fails".
@@ -148,10 +146,10 @@ impl ShrunkScenario {
     }
 }
 
-/// Wraps `describer` into TOML comment lines.
-fn comment(describer: &str) -> String {
-    describer.split_whitespace().fold("#".to_string(), |text, word| {
-        let is_full = text.lines().last().map_or(0, str::len) + word.len() >= COLUMNS_MAX;
-        text + if is_full { "\n# " } else { " " } + word
+/// Wraps `text` into TOML comment lines.
+fn comment(text: &str) -> String {
+    text.split_whitespace().fold("#".to_string(), |comment, word| {
+        let is_full = comment.lines().last().map_or(0, str::len) + word.len() >= COLUMNS_MAX;
+        comment + if is_full { "\n# " } else { " " } + word
     })
 }

@@ -40,14 +40,13 @@ impl Shrinker<'_> {
     /// Each candidate is run up to `tries` times. The first try runs it unchanged, and later tries
     /// use other seeds and shifted times.
     pub(super) fn reduce(&mut self, reductions: &[Reduction], tries: u64) {
-        let mut goes_on = true;
-        while std::mem::take(&mut goes_on) {
+        let mut proceed = true;
+        while std::mem::take(&mut proceed) {
             for reduction in reductions {
-                let (mut from, steadiness) = (0, self.best.failing_seeds);
-                while let Some(kept) =
-                    self.keep_first(&reduction(&self.best), from, tries, steadiness)
+                let (mut from, failing) = (0, self.best.failing_seeds);
+                while let Some(kept) = self.keep_first(&reduction(&self.best), from, tries, failing)
                 {
-                    (from, goes_on) = (kept, true);
+                    (from, proceed) = (kept, true);
                 }
             }
         }
@@ -63,7 +62,7 @@ impl Shrinker<'_> {
     /// counterexample. Reliability is the number of seeds in `1..=PANEL` with which a scenario
     /// fails.
     pub(crate) fn require_reproducibility(&mut self) {
-        self.best.failing_seeds = count_failing_seeds(&self.trial, &self.best, 0).unwrap_or(0);
+        self.best.failing_seeds = run_panel(&self.trial, &self.best, 0).unwrap_or(0);
     }
 
     /// Applies `reductions`, testing each candidate with a single seed. The panel seeds
@@ -77,8 +76,8 @@ impl Shrinker<'_> {
             self.best = before;
             return;
         }
-        match count_failing_seeds(&self.trial, &self.best, needed) {
-            Ok(steadiness) => self.best.failing_seeds = steadiness,
+        match run_panel(&self.trial, &self.best, needed) {
+            Ok(failing) => self.best.failing_seeds = failing,
             Err(_) if needed == 0 => {}
             Err(_) => _ = self.switch_to(before, "back to what is known to fail with more seeds"),
         }
@@ -94,9 +93,8 @@ impl Shrinker<'_> {
         // vary.
         let all = |best: &Counterexample| {
             let both = [first.clone(), Arc::new(best.clone())];
-            Vec::from_iter(
-                (1..=variants).zip(both.iter().cycle()).map(|(n, of)| variant(of.clone(), n)),
-            )
+            let bases = (1..=variants).zip(both.iter().cycle());
+            Vec::from_iter(bases.map(|(n, of)| variant(of.clone(), n)))
         };
         let mut from = 0;
         while self.best.failing_seeds < PANEL
@@ -122,10 +120,8 @@ impl Shrinker<'_> {
     /// Replaces the best counterexample found so far with `other`, and returns the replaced one.
     /// The change is logged under `description`.
     pub(super) fn switch_to(&mut self, other: Counterexample, description: &str) -> Counterexample {
-        (self.log)(&TriedChange {
-            description: description.to_string(),
-            outcome: Ok(ScenarioSize::of(&other)),
-        });
+        let outcome = Ok(ScenarioSize::of(&other));
+        (self.log)(&TriedChange { description: description.to_string(), outcome });
         self.rejected.clear();
         std::mem::replace(&mut self.best, other)
     }
@@ -189,13 +185,13 @@ fn attempt(
             trial.reproduce(&scenario, &plan, seed, best)?
         } else {
             let mut shifted = scenario.clone();
-            (0..=stream.below(2)).for_each(|_| shift(&mut shifted, best.demand, &mut stream));
+            (0..=stream.below(2)).for_each(|_| shift(&mut shifted, best.property, &mut stream));
             let plan = Arc::new(trial.load(&mut shifted)?);
             trial.reproduce(&shifted, &plan, seed, best)?
         };
         trial.check_controls(&it, best)?;
         if needed > 0 {
-            it.failing_seeds = count_failing_seeds(trial, &it, needed)?;
+            it.failing_seeds = run_panel(trial, &it, needed)?;
         }
         Ok(it)
     };
@@ -211,13 +207,9 @@ fn attempt(
 
 /// Runs the counterexample `it` with each seed in `1..=PANEL`, and returns how many of the runs
 /// fail. Stops early with a rejection once it is certain that fewer than `needed` will fail.
-fn count_failing_seeds(
-    trial: &Trial<'_>,
-    it: &Counterexample,
-    needed: u64,
-) -> Result<u64, Rejection> {
+fn run_panel(trial: &Trial<'_>, it: &Counterexample, needed: u64) -> Result<u64, Rejection> {
     (1..=PANEL).try_fold(PANEL, |at_most, seed| {
         let at_most = at_most - u64::from(!trial.fails_with(it, seed)?);
-        if at_most < needed { Err(Rejection::Unsteady) } else { Ok(at_most) }
+        if at_most < needed { Err(Rejection::TooFewSeeds) } else { Ok(at_most) }
     })
 }

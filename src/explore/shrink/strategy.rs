@@ -30,12 +30,15 @@ use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 /// must end. Cheap reductions that are sure to help are exempt, and may use nearly the whole
 /// budget.
 const SMALL_UNTIL: u32 = 60;
-const STEADY_UNTIL: u32 = 80;
+/// The percentage of the budget by which the scenario must have been made to fail with every seed.
+const REPRODUCIBLE_UNTIL: u32 = 80;
+/// The percentage of the budget by which the search ends. The rest is for the final test.
 const TIDY_UNTIL: u32 = 95;
 const ALL: u32 = 100;
 /// The number of times a candidate is tried in later passes, when a single try did not reproduce
 /// the failure.
 const SOME_TRIES: u64 = 8;
+/// The number of times a candidate is tried while the scenario has more than `FEW_FAULTS` faults.
 const MANY_TRIES: u64 = 64;
 /// The largest number of faults that is still easy to understand at a glance. The shrinker spends
 /// extra effort on a scenario that has more.
@@ -74,30 +77,16 @@ pub fn shrink(
     options: ShrinkOptions<'_>,
 ) -> Result<ShrunkScenario, ShrinkError> {
     let ShrinkOptions { threads, spent, log } = options;
-    let (file, notes, controls) = (Path::new(&result.scenario), &plan.notes, Vec::new());
-    let mut trial = Trial {
-        plugins: plan.plugins(),
-        file,
-        notes,
-        controls,
-        spent,
-        stop_at: TIDY_UNTIL,
-        runs: 0.into(),
-    };
+    let (plugins, file, notes) = (plan.plugins(), Path::new(&result.scenario), &plan.notes);
+    let (controls, runs) = Default::default();
+    let mut trial = Trial { plugins, file, notes, controls, spent, stop_at: TIDY_UNTIL, runs };
     let mut first = original(&trial, plan, result, failure)?;
     trial.controls = controls_of(&trial, &mut first, &result.overrides)?;
-    if trial.controls.is_empty() && first.demand == PropertyKind::Liveness {
+    if trial.controls.is_empty() && first.property == PropertyKind::Liveness {
         return Err(ShrinkError::NothingHappens(failure.title()));
     }
-    let in_vain = Default::default();
-    let mut search = Shrinker {
-        trial,
-        best: first.clone(),
-        threads,
-        log,
-        rejected: in_vain,
-        is_cut_short: false,
-    };
+    let (best, rejected) = (first.clone(), Default::default());
+    let mut search = Shrinker { trial, best, threads, log, rejected, is_cut_short: false };
     search.reduce(&[fewer_observers, earlier_ends], 1);
     let (world, details) = match search.trial.controls.contains(&ControlRun::OtherSeed) {
         true => {
@@ -108,7 +97,7 @@ pub fn shrink(
     };
     let coarse = [&[far_fewer_actions as Reduction], TIME, world, &[fewer_actions]].concat();
     make_small(&mut search, &coarse);
-    make_steady(&mut search, &first, details);
+    make_reproducible(&mut search, &first, details);
     make_tidy(&mut search, &[details, &coarse].concat());
     match search.best.scenario.has_same_content(&first.scenario) {
         true if search.is_cut_short => Err(ShrinkError::NoTime),
@@ -173,14 +162,14 @@ fn write_out(search: &mut Shrinker<'_>, coarse: &[Reduction], tries: u64) {
     }
 }
 
-fn make_steady(search: &mut Shrinker<'_>, first: &Counterexample, details: &[Reduction]) {
+fn make_reproducible(search: &mut Shrinker<'_>, first: &Counterexample, details: &[Reduction]) {
     search.trial.stop_at = TIDY_UNTIL;
     search.require_reproducibility();
     // Fewer keys mean fewer ranges to fix. A failure that already depends on the seed may become
     // somewhat rarer.
-    let steadiness = search.best.failing_seeds;
-    search.reduce_speculatively(details, if steadiness == PANEL { PANEL } else { steadiness / 3 });
-    search.trial.stop_at = STEADY_UNTIL;
+    let failing = search.best.failing_seeds;
+    search.reduce_speculatively(details, if failing == PANEL { PANEL } else { failing / 3 });
+    search.trial.stop_at = REPRODUCIBLE_UNTIL;
     search.reduce(&[losses_as_faults], 1);
     search.improve_reproducibility(VARIANTS);
     search.trial.stop_at = TIDY_UNTIL;
@@ -208,9 +197,9 @@ fn finish(search: Shrinker<'_>, first: &Counterexample) -> ShrunkScenario {
         scenario.set("seed", NodeForm::Bare(best.seed.to_string()));
     }
     // The original title no longer describes the scenario.
-    let tells = best.demand == PropertyKind::Invariant
+    let is_descriptive = best.property == PropertyKind::Invariant
         && format!("title = ''{}", best.found).len() <= COLUMNS_MAX;
-    let title = if tells { &best.found } else { &best.fingerprint.violated };
+    let title = if is_descriptive { &best.found } else { &best.fingerprint.violated };
     scenario.set("title", NodeForm::Text(title.clone()));
     let mut seeds = (0, 0);
     let fails = |job| trial.fails_with(&best, FRESH_SEEDS.start + job).ok();
@@ -242,17 +231,16 @@ fn warnings(
         all.push("the budget did not let everything be tried: a larger one may get further".into());
     }
     if best.fingerprint != first.fingerprint {
-        all.push(format!(
-            "the original was {}: its phase came from faults that are not needed",
-            first.fingerprint
-        ));
+        let original = &first.fingerprint;
+        let why = "its phase came from faults that are not needed";
+        all.push(format!("the original was {original}: {why}"));
     }
     if trial.passes(first, &ControlRun::OtherSeed) == Ok(false) {
         all.push(format!(
             "the original fails with every seed from 1 to {OTHER_SEEDS}: this is no bad luck"
         ));
     }
-    if trial.controls.is_empty() && best.demand != PropertyKind::Invariant {
+    if trial.controls.is_empty() && best.property != PropertyKind::Invariant {
         all.push(
             "nothing is known that makes it pass: see that it still fails for your reason".into(),
         );

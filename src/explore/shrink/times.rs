@@ -74,7 +74,8 @@ pub(super) fn earlier_ends(best: &Counterexample) -> Vec<Candidate> {
     let (at, whole) = (best.violated_at.0, best.plan.duration.0);
     let ends = [at + at / 8 + SECOND, 2 * at, whole / 2, whole / 4 * 3];
     let ends = ends.map(|end| end.max(SECOND).next_multiple_of(grain_within(end / 4)));
-    let ends = ends.into_iter().filter(|&end| end < whole && best.demand != PropertyKind::Liveness);
+    let ends =
+        ends.into_iter().filter(|&end| end < whole && best.property != PropertyKind::Liveness);
     ends.map(ending_at).collect()
 }
 
@@ -164,7 +165,7 @@ pub(super) fn rounder_times(best: &Counterexample) -> Vec<Candidate> {
         }
     }
     for (path, time) in times {
-        let ways = if best.demand == PropertyKind::Invariant { 2 } else { 1 };
+        let ways = if best.property == PropertyKind::Invariant { 2 } else { 1 };
         let near =
             |grain| [time - time % grain, time.next_multiple_of(grain)].into_iter().take(ways);
         for round in GRAINS.into_iter().filter(|&grain| is_finer(time, grain)).flat_map(near) {
@@ -183,7 +184,7 @@ pub(super) fn rounder_times(best: &Counterexample) -> Vec<Candidate> {
 ///
 /// Removing part of a scenario can change its timing so that a race no longer occurs. Moving a time
 /// can bring the race back.
-pub(super) fn shift(scenario: &mut ScenarioNode, demand: PropertyKind, stream: &mut RngStream) {
+pub(super) fn shift(scenario: &mut ScenarioNode, property: PropertyKind, stream: &mut RngStream) {
     let times = free_times(scenario);
     let Some((path, time)) = times.get(stream.below(times.len().max(1) as u64) as usize) else {
         return;
@@ -191,7 +192,7 @@ pub(super) fn shift(scenario: &mut ScenarioNode, demand: PropertyKind, stream: &
     let reach = (time >> stream.below(9)).max(MILLI);
     let by = stream.below(reach);
     let by = by - by % grain_within(reach / 64);
-    let is_later = demand == PropertyKind::Invariant && stream.below(2) == 0;
+    let is_later = property == PropertyKind::Invariant && stream.below(2) == 0;
     let moved = |time: u64| if is_later { time + by } else { time.saturating_sub(by) };
     let is_begin = |path: &NodePath| scenario.at(path).key == "at";
     let takes_others = is_begin(path) && stream.below(2) == 0;

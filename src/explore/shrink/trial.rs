@@ -44,13 +44,13 @@ pub(super) enum Rejection {
     #[error("the same as before")]
     Unchanged,
     #[error("no sound scenario: {0}")]
-    Unsound(String),
+    Invalid(String),
     #[error("does not fail")]
     Passes,
     #[error("another failure: {0}")]
     Another(String),
     #[error("fails with too few seeds")]
-    Unsteady,
+    TooFewSeeds,
     #[error("a trivial failure: it does not pass {0}")]
     Trivial(String),
     #[error("not tried to its end")]
@@ -94,9 +94,9 @@ impl Trial<'_> {
     ///
     /// # Errors
     ///
-    /// Returns `Rejection::Unsound` if it cannot be repaired.
+    /// Returns `Rejection::Invalid` if it cannot be repaired.
     pub(super) fn load(&self, scenario: &mut ScenarioNode) -> Result<Plan, Rejection> {
-        load_repaired(self.plugins, scenario, self.file, self.notes).map_err(Rejection::Unsound)
+        load_repaired(self.plugins, scenario, self.file, self.notes).map_err(Rejection::Invalid)
     }
 
     fn run(
@@ -109,11 +109,11 @@ impl Trial<'_> {
             return Err(Rejection::Stopped);
         }
         self.runs.fetch_add(1, Ordering::Relaxed);
-        let mut goes_on = |_| !self.is_over();
+        let mut proceed = |_| !self.is_over();
         let mut options = RunOptions { seed: Some(seed), drawn, ..RunOptions::default() };
-        options.progress = Some(&mut goes_on);
+        options.progress = Some(&mut proceed);
         let result =
-            run("", plan, options).map_err(|error| Rejection::Unsound(error.to_string()))?;
+            run("", plan, options).map_err(|error| Rejection::Invalid(error.to_string()))?;
         if result.ends_early { Err(Rejection::Stopped) } else { Ok(result) }
     }
 
@@ -142,15 +142,13 @@ impl Trial<'_> {
         let has_fewer = faults_due < like.faults_due;
         let is_in_phase =
             fingerprint.phase == wanted.phase || has_fewer && fingerprint.phase < wanted.phase;
-        if (&fingerprint.violated, &fingerprint.roles) != (&wanted.violated, &wanted.roles)
-            || !is_in_phase
-        {
+        let is_same = fingerprint.violated == wanted.violated && fingerprint.roles == wanted.roles;
+        if !is_same || !is_in_phase {
             return Err(Rejection::Another(fingerprint.to_string()));
         }
-        let found =
-            failure.violation.as_ref().map_or(&failure.detail, |it| &it.description).clone();
-        let broken_at =
-            failure.violation.as_ref().map_or(SimTime::ZERO + result.sim_time, |it| it.at);
+        let violation = failure.violation.as_ref();
+        let found = violation.map_or(&failure.detail, |it| &it.description).clone();
+        let violated_at = violation.map_or(SimTime::ZERO + result.sim_time, |it| it.at);
         let (scenario, plan, is_first) = (scenario.clone(), plan.clone(), failure == first);
         Ok(Counterexample {
             scenario,
@@ -159,7 +157,7 @@ impl Trial<'_> {
             drawn,
             faults_due,
             fingerprint,
-            violated_at: broken_at,
+            violated_at,
             found,
             is_first,
             ..*like
@@ -196,7 +194,7 @@ impl Trial<'_> {
         let shared = now.intersection(&then).count();
         let is_alike =
             now == then || !self.controls.is_empty() && 2 * shared >= now.len().min(then.len());
-        if it.demand != PropertyKind::Invariant && !is_alike {
+        if it.property != PropertyKind::Invariant && !is_alike {
             return Err(Rejection::Another(it.found.clone()));
         }
         self.controls.iter().try_for_each(|control| match self.passes(it, control)? {
@@ -236,10 +234,8 @@ impl Trial<'_> {
             let mut own = result.expectations.iter().filter(|one| is_about(one, it));
             // After a bug is fixed, its scenario should pass rather than violate the next
             // invariant.
-            let is_clean = !it.is_first
-                || result.expectations.iter().all(|one| {
-                    one.violation.as_ref().is_none_or(|violation| violation.invariant.is_none())
-                });
+            let mut violations = result.expectations.iter().flat_map(|one| &one.violation);
+            let is_clean = !it.is_first || violations.all(|one| one.invariant.is_none());
             if is_clean && own.all(|one| one.verdict == Verdict::Pass) {
                 return Ok(true);
             }

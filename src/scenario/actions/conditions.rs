@@ -11,6 +11,7 @@ use crate::{
     value_name,
 };
 use winstorm_registry::{KeyPath, Value as Data};
+use winstorm_sim::HostEventKind::{Down, Program, Registry, Up};
 use winstorm_sim::{Host, HostEventKind, ProgramState};
 
 /// The conditions on hosts and on the whole run.
@@ -32,20 +33,14 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         |builder, table| {
             let id = u32::try_from(table.count("id")?).ok()?;
             check_event_id(builder, id, table.get("id")?);
-            let all = || builder.plan.host_refs().collect();
-            let hosts = match table.get("hosts") {
-                Some(node) => builder.host_set(node),
-                None => all(),
-            };
+            let hosts = table.get("hosts").map(|node| builder.host_set(node));
+            let hosts = hosts.unwrap_or_else(|| builder.plan.host_refs().collect());
             let on = builder.describer().hosts(&hosts);
-            let here = builder
-                .plugins
-                .iter()
-                .filter(|of| of.setup.is_none_or(|it| it.is_used_by(&builder.plan)));
-            let here =
-                catalogue::sorted_events(here.flat_map(|plugin| (plugin.reporting.events)()));
+            let (plugins, plan) = (builder.plugins.iter(), &builder.plan);
+            let used = plugins.filter(|plugin| plugin.setup.is_none_or(|it| it.is_used_by(plan)));
+            let events = catalogue::sorted_events(used.flat_map(|it| (it.reporting.events)()));
             let description =
-                format!("{} is logged on one of {on}", catalogue::describe_event(id, &here));
+                format!("{} is logged on one of {on}", catalogue::describe_event(id, &events));
             Some(Condition::new(description, hosts.clone(), ConditionEvaluation::Event(hosts, id)))
         },
     ),
@@ -79,18 +74,14 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
             let description = format!("{program} runs on {}", builder.describer().target(&hosts));
             let wanted = program.clone();
             let concerns = |what: &HostEventKind| {
-                matches!(
-                    what,
-                    HostEventKind::Program { .. } | HostEventKind::Up | HostEventKind::Down(_)
-                ) || what.moves_roles()
+                matches!(what, Program { .. } | Up | Down(_)) || what.moves_roles()
             };
             let holds = move |host: &Host| runs(host, &wanted);
-            Some(host_condition(description, hosts, concerns, holds, move |host, name| match runs(
-                host, &program,
-            ) {
+            let found = move |host: &Host, name: &str| match runs(host, &program) {
                 true => format!("{program} runs on {name}"),
                 false => format!("{program} does not run on {name}"),
-            }))
+            };
+            Some(host_condition(description, hosts, concerns, holds, found))
         },
     ),
 ];
@@ -157,8 +148,7 @@ fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
     let mut all = hosts.iter().flat_map(|hosts| &hosts.hosts);
     let bare = all.find(|host| !builder.plan.has_registry(**host));
     if let (Some(bare), Some(on)) = (bare, table.get("on")) {
-        let name = &builder.plan.hosts[bare.index()].name;
-        let message = format!("`{name}` has no registry");
+        let message = format!("`{}` has no registry", builder.plan.name_of(*bare));
         builder.out.refuse(on.span, message, "give the host a `registry` or a `service`");
     }
     let path = table.get("key").and_then(|n| builder.registry_key(n));
@@ -189,9 +179,7 @@ fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
     };
     let moves = hosts.selection != Selection::All;
     let concerns = move |what: &HostEventKind| {
-        let reported =
-            matches!(what, HostEventKind::Up | HostEventKind::Down(_) | HostEventKind::Registry);
-        reported || moves && what.moves_roles()
+        matches!(what, Up | Down(_) | Registry) || moves && what.moves_roles()
     };
     let (same, key, name) = (hosts.clone(), path.clone(), value.clone());
     let has = move |host: &Host| has_value(host, &key, name.as_deref(), &wanted);
@@ -235,10 +223,8 @@ fn describe_registry_value(host: &Host, name: &str, key: &KeyPath, value: Option
 /// Returns whether a service or program is running on `host`.
 fn runs(host: &Host, program: &str) -> bool {
     let mut programs = host.system().into_iter().flat_map(|system| system.programs());
-    host.is_up()
-        && programs.any(|(name, state)| {
-            name.eq_ignore_ascii_case(program) && state == ProgramState::Running
-        })
+    let is_program = |name: &str| name.eq_ignore_ascii_case(program);
+    host.is_up() && programs.any(|(name, state)| is_program(name) && state == ProgramState::Running)
 }
 
 /// Creates a condition that is true when `holds` returns `true` for every currently targeted host.
@@ -254,17 +240,11 @@ fn host_condition(
 ) -> Condition {
     let (same, fits) = (hosts.clone(), holds.clone());
     let now = move |view: &View<'_>| same.holds_for_all(view.world, &holds);
-    Condition::level(
-        description,
-        hosts.hosts.clone(),
-        concerns,
-        now,
-        move |View { plan, world, .. }| {
-            let odd = first_mismatch(&hosts.resolve(&hosts.hosts, world), |host| {
-                fits(world.host(host.id()))
-            })?;
-            let (host, name) = (world.host(odd.id()), plan.name_of(odd));
-            Some(if host.is_up() { found(host, name) } else { format!("{name} is not up") })
-        },
-    )
+    let about = hosts.hosts.clone();
+    Condition::level(description, about, concerns, now, move |View { plan, world, .. }| {
+        let targets = hosts.resolve(&hosts.hosts, world);
+        let example = first_mismatch(&targets, |host| fits(world.host(host.id())))?;
+        let (host, name) = (world.host(example.id()), plan.name_of(example));
+        Some(if host.is_up() { found(host, name) } else { format!("{name} is not up") })
+    })
 }

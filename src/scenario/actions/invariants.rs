@@ -24,12 +24,13 @@ fn invariant_sets(plan: &Plan) -> impl Iterator<Item = &'static InvariantSet> + 
 }
 
 pub(super) fn rules_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
-    let here = invariant_sets(&builder.plan).filter(|set| (set.apply_to)(&builder.plan));
-    let here: Vec<Invariant> = here.flat_map(|set| set.invariants).copied().collect();
+    let applicable = invariant_sets(&builder.plan).filter(|set| (set.apply_to)(&builder.plan));
+    let applicable: Vec<Invariant> = applicable.flat_map(|set| set.invariants).copied().collect();
     let rules = match entry.node.value {
-        Toml::Switch(_) => here,
+        Toml::Switch(_) => applicable,
         _ => {
-            let named = entry.node.items().iter().map(|item| invariant_named(builder, item, &here));
+            let named =
+                entry.node.items().iter().map(|item| invariant_named(builder, item, &applicable));
             named.collect::<Vec<_>>().into_iter().collect::<Option<_>>()?
         }
     };
@@ -42,19 +43,21 @@ pub(super) fn rules_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option
         several => format!("these rules hold: {}", names_of(several)),
     };
     let (evaluated, reported) = (rules.clone(), rules.clone());
-    let stretch = IntervalCondition {
+    let interval = IntervalCondition {
         evaluate: Box::new(move |view, within| match first_violation(&evaluated, view, within) {
-            Some((rule, at, what)) => (false, format!("{} broken at {at}: {what}", rule.name)),
+            Some(Found { rule, at, what }) => {
+                (false, format!("{} broken at {at}: {what}", rule.name))
+            }
             None => (true, format!("nothing broken from {} to {}", within.0, within.1)),
         }),
         inconclusive_reason: Box::new(|_| None),
         is_final: Box::new(|holds| !holds),
     };
     let mut condition =
-        Condition::new(description, Vec::new(), ConditionEvaluation::Interval(stretch));
+        Condition::new(description, Vec::new(), ConditionEvaluation::Interval(interval));
     condition.first_violation = Some(Box::new(move |view, within| {
-        let (rule, at, what) = first_violation(&reported, view, within)?.clone();
-        Some(Violation { at, invariant: Some(rule.name.into()), description: what })
+        let Found { rule, at, what } = first_violation(&reported, view, within)?;
+        Some(Violation { at: *at, invariant: Some(rule.name.into()), description: what.clone() })
     }));
     Some(condition.with_fact(RequestedInvariants(rules)))
 }
@@ -62,19 +65,17 @@ pub(super) fn rules_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option
 fn invariant_named(
     builder: &mut PlanBuilder<'_>,
     item: &Item,
-    here: &[Invariant],
+    applicable: &[Invariant],
 ) -> Option<Invariant> {
     let name = item.text()?;
-    let found = here.iter().copied().find(|rule| rule.name == name);
+    let found = applicable.iter().copied().find(|rule| rule.name == name);
     if found.is_none() {
-        let message = match invariant_sets(&builder.plan)
-            .flat_map(|set| set.invariants)
-            .any(|rule| rule.name == name)
-        {
+        let mut all = invariant_sets(&builder.plan).flat_map(|set| set.invariants);
+        let message = match all.any(|rule| rule.name == name) {
             true => format!("this scenario has nothing that the rule `{name}` is about"),
             false => format!("unknown rule `{name}`"),
         };
-        let known = if here.is_empty() { "none".into() } else { names_of(here) };
+        let known = if applicable.is_empty() { "none".into() } else { names_of(applicable) };
         builder.out.refuse(item.span, message, format!("rules of this scenario: {known}"));
     }
     found
@@ -88,29 +89,35 @@ fn first_violation<'a>(
     rules: &[Invariant],
     view: &View<'a>,
     (from, until): (SimTime, SimTime),
-) -> Option<&'a (Invariant, SimTime, String)> {
+) -> Option<&'a Found> {
     let all = &view.seen::<InvariantOracle>()?.violations;
-    let found =
-        all.iter().find(|(rule, at, _)| (from..=until).contains(at) && rules.contains(rule));
-    found.or(all.get(VIOLATIONS_MAX - 1).filter(|(_, at, _)| *at <= until))
+    let found = all.iter().find(|it| (from..=until).contains(&it.at) && rules.contains(&it.rule));
+    found.or(all.get(VIOLATIONS_MAX - 1).filter(|last| last.at <= until))
+}
+
+/// A violation that a checker reported.
+struct Found {
+    rule: Invariant,
+    at: SimTime,
+    what: String,
 }
 
 struct InvariantOracle {
     plan: Arc<Plan>,
     requested: Vec<Invariant>,
     checkers: Vec<Box<dyn InvariantChecker>>,
-    violations: Vec<(Invariant, SimTime, String)>,
+    violations: Vec<Found>,
 }
 
 pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
     let facts = plan.expects.iter().flat_map(|expect| expect.condition.facts.of());
-    let asked: Vec<Invariant> =
+    let requested: Vec<Invariant> =
         facts.flat_map(|RequestedInvariants(rules)| rules).copied().collect();
-    let needed =
-        invariant_sets(plan).filter(|set| set.invariants.iter().any(|rule| asked.contains(rule)));
+    let needed = invariant_sets(plan)
+        .filter(|set| set.invariants.iter().any(|rule| requested.contains(rule)));
     let checkers: Vec<_> = needed.map(|set| (set.new_checker)()).collect();
     let oracle =
-        InvariantOracle { plan: plan.clone(), requested: asked, checkers, violations: Vec::new() };
+        InvariantOracle { plan: plan.clone(), requested, checkers, violations: Vec::new() };
     (!oracle.checkers.is_empty()).then(|| Box::new(oracle) as _)
 }
 
@@ -118,15 +125,15 @@ impl InvariantOracle {
     fn for_each_checker(
         &mut self,
         world: &World,
-        ask: impl Fn(&mut dyn InvariantChecker, &mut InvariantContext<'_>),
+        call: impl Fn(&mut dyn InvariantChecker, &mut InvariantContext<'_>),
     ) {
-        let broken = &mut |rule, at, what| {
+        let report_violation = &mut |rule, at, what| {
             if self.requested.contains(&rule) && self.violations.len() < VIOLATIONS_MAX {
-                self.violations.push((rule, at, what));
+                self.violations.push(Found { rule, at, what });
             }
         };
-        let mut run = InvariantContext { plan: &self.plan, world, report_violation: broken };
-        self.checkers.iter_mut().for_each(|checker| ask(&mut **checker, &mut run));
+        let mut run = InvariantContext { plan: &self.plan, world, report_violation };
+        self.checkers.iter_mut().for_each(|checker| call(&mut **checker, &mut run));
     }
 }
 

@@ -161,13 +161,12 @@ fn edit(
             let change = |registry: &mut Registry| error = change(registry).err();
             context.world.edit_registry(host.id(), change, context.sched);
             if let Some(error) = error {
-                let name = context.plan.name_of(host);
-                context.note(format!("not on {name}: {error}"));
+                context.note(format!("not on {}: {error}", context.plan.name_of(host)));
             }
         }
     });
     builder.warn_no_effect_if(move |builder| {
-        let name = &builder.plan.hosts[bare?.index()].name;
+        let name = builder.plan.name_of(bare?);
         let message = format!("this step does nothing at `{name}`: it has no registry");
         Some((message, "give the host a `registry` or a `service`"))
     });

@@ -31,11 +31,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let step = Step::at_each(&hosts, description, why_not, |host, context| {
                 context.world.shut_down(host.id(), context.sched);
             });
-            Some(
-                step.with_removal_check(move |w| {
-                    hosts.iter().all(|host| !w.host(host.id()).is_up())
-                }),
-            )
+            let all_down = move |world: &World| hosts.iter().all(|it| !world.host(it.id()).is_up());
+            Some(step.with_removal_check(all_down))
         },
     ),
     keyword(
@@ -68,7 +65,7 @@ fn roam(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let mut addresses = Vec::new();
     let given = table.get("address");
     if let Some(node) = given {
-        let address = node.text().and_then(|t| values::address(t).ok())?;
+        let address = node.parse(values::address)?;
         if hosts.len() > 1 {
             builder.report_error(node.span, "one address is not enough for several hosts");
         }

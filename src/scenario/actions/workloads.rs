@@ -3,12 +3,12 @@
 use crate::document::Table;
 use crate::grammar::Kind::*;
 use crate::grammar::{Spec, key, required_key, spec};
+use crate::workload::Work;
 use crate::{
-    ActionContext, Boot, HostRef, Keyword, Moves, NextWork, PlanBuilder, Workload, WorkloadRef,
-    amounts, table_keyword, values,
+    Boot, Keyword, Moves, NextWork, PlanBuilder, Workload, WorkloadRef, amounts, table_keyword,
+    values,
 };
 use winstorm_base::{RngStream, SimDuration, SimTime};
-use winstorm_sim::net::SubnetId;
 use winstorm_sim::{HostState, StopKind};
 
 /// The built-in workload keywords, most common first.
@@ -68,7 +68,7 @@ static ROAMING: Spec = spec(
 
 /// The distribution of arrival times over a period.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum ArrivalDistribution {
+enum Arrivals {
     /// Uniformly distributed.
     Uniform,
     /// Arrival times are exponentially distributed, with a mean of one third of the period. An
@@ -98,11 +98,9 @@ fn boot_storm(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> 
         plan.boot = Boot::ByWorkload(workload);
     }
     let (law, spread) = match table.text("law") {
-        Some("exponential") => {
-            (ArrivalDistribution::Exponential, "many at first, ever fewer later")
-        }
-        Some("burst-front") => (ArrivalDistribution::BurstFront, "half of them in the first tenth"),
-        _ => (ArrivalDistribution::Uniform, "spread evenly"),
+        Some("exponential") => (Arrivals::Exponential, "many at first, ever fewer later"),
+        Some("burst-front") => (Arrivals::BurstFront, "half of them in the first tenth"),
+        _ => (Arrivals::Uniform, "spread evenly"),
     };
     let (at, within) = (at?, within?);
     let who = builder.describer().hosts(&hosts);
@@ -112,13 +110,13 @@ fn boot_storm(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> 
 }
 
 /// Draws the offset of one arrival in a period of length `within`.
-fn arrival(law: ArrivalDistribution, within: SimDuration, stream: &mut RngStream) -> SimDuration {
+fn arrival(law: Arrivals, within: SimDuration, stream: &mut RngStream) -> SimDuration {
     let evenly =
         |stream: &mut RngStream, length: SimDuration| stream.duration(SimDuration::ZERO, length);
     match law {
-        ArrivalDistribution::Uniform => evenly(stream, within),
-        ArrivalDistribution::Exponential => stream.exponential(within / 3).min(within),
-        ArrivalDistribution::BurstFront => match stream.below(2) {
+        Arrivals::Uniform => evenly(stream, within),
+        Arrivals::Exponential => stream.exponential(within / 3).min(within),
+        Arrivals::BurstFront => match stream.below(2) {
             0 => evenly(stream, within / 10),
             _ => within / 10 + evenly(stream, within - within / 10),
         },
@@ -137,36 +135,34 @@ fn churn(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
     let when = amounts::span(from, until);
     let description = format!("{who} {how} after {on} on average, off for {off}, {when}");
     let first = move |stream: &mut RngStream| from + stream.exponential(every);
-    let work =
-        Box::new(move |host: HostRef, context: &mut ActionContext<'_>, stream: &mut RngStream| {
-            let now = context.now();
-            if now >= until {
-                return NextWork::default();
-            }
-            let off = stream.duration(off_for.low, off_for.high).max(SimDuration(1));
-            let mut next = NextWork::default();
-            // A host that is already off, booting or paused is left alone.
-            if context.world.host(host.id()).state() == HostState::On {
-                let back = (now + off).min(until);
-                if clean {
-                    context.world.shut_down(host.id(), context.sched);
-                    context.record_equivalent_entry("step", now, host, |host| {
-                        format!("shut_down = {host:?}")
+    let work: Work = Box::new(move |host, context, stream| {
+        let now = context.now();
+        if now >= until {
+            return NextWork::default();
+        }
+        let off = stream.duration(off_for.low, off_for.high).max(SimDuration(1));
+        let mut next = NextWork::default();
+        // A host that is already off, booting or paused is left alone.
+        if context.world.host(host.id()).state() == HostState::On {
+            let back = (now + off).min(until);
+            if clean {
+                context.world.shut_down(host.id(), context.sched);
+                for (at, key) in [(now, "shut_down"), (back, "boot")] {
+                    context.record_equivalent_entry("step", at, host, |host| {
+                        format!("{key} = {host:?}")
                     });
-                    context.record_equivalent_entry("step", back, host, |host| {
-                        format!("boot = {host:?}")
-                    });
-                } else {
-                    context.world.kill(host.id(), StopKind::PowerCut, context.sched);
-                    let lasts = back.since(now).0;
-                    let keys = |host: &str| format!("lasts = '{lasts}ns', power_cut = {host:?}");
-                    context.record_equivalent_entry("fault", now, host, keys);
                 }
-                next.returns_at = Some(back);
+            } else {
+                context.world.kill(host.id(), StopKind::PowerCut, context.sched);
+                let lasts = back.since(now).0;
+                let keys = |host: &str| format!("lasts = '{lasts}ns', power_cut = {host:?}");
+                context.record_equivalent_entry("fault", now, host, keys);
             }
-            next.after = Some(off + stream.exponential(every));
-            next
-        });
+            next.returns_at = Some(back);
+        }
+        next.after = Some(off + stream.exponential(every));
+        next
+    });
     Some(Workload::new(description, hosts, first, Some(work)))
 }
 
@@ -178,39 +174,32 @@ fn roaming(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
     let hosts = hosts?;
     let stuck = hosts.iter().find(|h| to == [builder.plan.hosts[h.index()].subnet]);
     if let (Some(host), Some(node)) = (stuck, table.get("to")) {
-        let name = builder.plan.name_of(*host);
-        let message = format!("`{name}` is there already");
+        let message = format!("`{}` is there already", builder.plan.name_of(*host));
         builder.out.refuse(node.span, message, "name another subnet too");
     }
-    let names: Vec<&str> =
-        to.iter().map(|s| builder.plan.subnets[s.index()].name.as_str()).collect();
+    let names = Vec::from_iter(to.iter().map(|it| &*builder.plan.subnets[it.index()].name));
     let (who, between) = (builder.describer().hosts(&hosts), names.join(", "));
     let (mean, when) = (amounts::time(every), amounts::span(from, until));
     let description = format!("{who} move between {between} after {mean} on average, {when}");
     let first = move |stream: &mut RngStream| from + stream.exponential(every);
-    let work =
-        Box::new(move |host: HostRef, context: &mut ActionContext<'_>, stream: &mut RngStream| {
-            if context.now() >= until {
-                return NextWork::default();
+    let work: Work = Box::new(move |host, context, stream| {
+        if context.now() >= until {
+            return NextWork::default();
+        }
+        let here = context.world.host(host.id()).subnet();
+        let elsewhere = Vec::from_iter(to.iter().copied().filter(|&subnet| subnet != here));
+        if !elsewhere.is_empty() {
+            let there = elsewhere[stream.below(elsewhere.len() as u64) as usize];
+            if let Some(address) = context.world.net.first_free(there) {
+                let moved = context.world.roam(host.id(), there, address, context.sched);
+                debug_assert!(moved.is_ok(), "a free address is free: {moved:?}");
+                let to = &context.plan.subnets[there.index()].name;
+                let keys = |host: &str| format!("roam = {{ host = {host:?}, to = {to:?} }}");
+                context.record_equivalent_entry("step", context.now(), host, keys);
             }
-            let here = context.world.host(host.id()).subnet();
-            let elsewhere: Vec<SubnetId> =
-                to.iter().copied().filter(|&subnet| subnet != here).collect();
-            if !elsewhere.is_empty() {
-                let there = elsewhere[stream.below(elsewhere.len() as u64) as usize];
-                if let Some(address) = context.world.net.first_free(there) {
-                    let moved = context.world.roam(host.id(), there, address, context.sched);
-                    debug_assert!(moved.is_ok(), "a free address is free: {moved:?}");
-                    let to = &context.plan.subnets[there.index()].name;
-                    let keys = |host: &str| format!("roam = {{ host = {host:?}, to = {to:?} }}");
-                    context.record_equivalent_entry("step", context.now(), host, keys);
-                }
-            }
-            NextWork {
-                returns_at: None,
-                after: Some(stream.exponential(every).max(SimDuration(1))),
-            }
-        });
+        }
+        NextWork { returns_at: None, after: Some(stream.exponential(every).max(SimDuration(1))) }
+    });
     Some(Workload::new(description, hosts, first, Some(work)).with_fact(Moves))
 }
 
@@ -223,19 +212,14 @@ mod tests {
     fn arrivals_stay_within_and_follow_their_law() {
         let mut s = RngFactory::new(1).stream("arrivals");
         let within = SimDuration::from_secs(30);
-        for law in [
-            ArrivalDistribution::Uniform,
-            ArrivalDistribution::Exponential,
-            ArrivalDistribution::BurstFront,
+        for (law, expected) in [
+            (Arrivals::Uniform, 300..500),
+            (Arrivals::Exponential, 900..1200), // 1 - e^-0.3 of 4000
+            (Arrivals::BurstFront, 1850..2150),
         ] {
             let drawn: Vec<SimDuration> = (0..4000).map(|_| arrival(law, within, &mut s)).collect();
             assert!(drawn.iter().all(|&d| d <= within), "{law:?}");
             let early = drawn.iter().filter(|&&d| d <= within / 10).count();
-            let expected = match law {
-                ArrivalDistribution::Uniform => 300..500,
-                ArrivalDistribution::Exponential => 900..1200, // 1 - e^-0.3 of 4000
-                ArrivalDistribution::BurstFront => 1850..2150,
-            };
             assert!(expected.contains(&early), "{law:?}: {early} of 4000 in the first tenth");
         }
     }

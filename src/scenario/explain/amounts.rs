@@ -6,6 +6,7 @@ use crate::values::SIZES;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{Odds, SimDuration, SimTime};
 
+/// Formats a period of the run, such as `09:00..17:00`.
 pub fn span(from: SimTime, until: SimTime) -> String {
     format!("{}..{}", clock(from), clock(until))
 }
@@ -14,7 +15,6 @@ pub fn span(from: SimTime, until: SimTime) -> String {
 pub fn clock(at: SimTime) -> String {
     let text = at.to_string();
     let text = text.strip_suffix(".000").unwrap_or(&text);
-    // `09:00:00` has two colons; only then is the last field that of seconds.
     text.strip_suffix(":00").unwrap_or(text).to_string()
 }
 
@@ -47,6 +47,7 @@ pub fn odds(odds: Odds) -> String {
     }
 }
 
+/// Formats an upper limit as the words that precede a noun, such as `no` or `at most 5% of`.
 pub fn amount(amount: Amount) -> String {
     match amount {
         Amount::Count(0) => "no".to_string(),

@@ -9,6 +9,7 @@ use winstorm_sim::net::SubnetId;
 
 /// Describes the hosts and subnets of one plan for users.
 pub struct Describer<'a> {
+    /// The plan that defines the names.
     pub plan: &'a WorldPlan,
 }
 
@@ -23,12 +24,10 @@ impl Describer<'_> {
         if hosts.len() > 1 && hosts.len() == plan.host_count() {
             return format!("all {} hosts", hosts.len());
         }
-        let client = |host: HostRef| plan.group_of(host).are_clients;
-        if hosts.len() > 1 && hosts.iter().all(|h| client(*h)) {
-            let all = plan.host_refs().filter(|h| client(*h)).count();
-            if all == hosts.len() {
-                return "all clients".to_string();
-            }
+        let is_client = |host: &HostRef| plan.group_of(*host).are_clients;
+        let clients = || plan.host_refs().filter(is_client).count();
+        if hosts.len() > 1 && hosts.iter().all(is_client) && hosts.len() == clients() {
+            return "all clients".to_string();
         }
         let set: BTreeSet<HostRef> = hosts.iter().copied().collect();
         let template = |h: HostRef| plan.group_of(h).template.as_str();
@@ -36,15 +35,14 @@ impl Describer<'_> {
         let mut done: BTreeSet<&str> = BTreeSet::new();
         for &host in hosts {
             let own = template(host);
-            let all = plan.host_refs().filter(|h| template(*h) == own);
             if done.contains(own) {
                 continue;
             }
-            if all.into_iter().all(|h| set.contains(&h)) {
+            if plan.host_refs().filter(|h| template(*h) == own).all(|h| set.contains(&h)) {
                 done.insert(own);
                 names.push(own.to_string());
             } else if names.len() <= Self::LISTED {
-                names.push(plan.hosts[host.index()].name.clone());
+                names.push(plan.name_of(host).to_string());
             } else {
                 break;
             }
@@ -55,10 +53,12 @@ impl Describer<'_> {
         format!("{} hosts: {}, ...", hosts.len(), names[..Self::LISTED].join(", "))
     }
 
+    /// Returns the name of `host` in the scenario.
     pub fn host(&self, host: HostRef) -> &str {
         self.plan.name_of(host)
     }
 
+    /// Describes the hosts of `target` and how they are selected, as in `one of wins-a, wins-b`.
     pub fn target(&self, target: &HostTarget) -> String {
         let hosts = self.hosts(&target.hosts);
         match &target.selection {
@@ -70,6 +70,7 @@ impl Describer<'_> {
         }
     }
 
+    /// Lists addresses, each followed by the name of the host that has it as its primary address.
     pub fn addresses(&self, list: &[Ipv4Addr]) -> String {
         let name = |a: &Ipv4Addr| match self.plan.hosts.iter().find(|h| h.address == *a) {
             Some(host) => format!("{a} ({})", host.name),
@@ -78,6 +79,7 @@ impl Describer<'_> {
         list.iter().map(name).collect::<Vec<_>>().join(", ")
     }
 
+    /// Describes a subnet, as in `subnet office`.
     pub fn subnet(&self, subnet: SubnetId) -> String {
         format!("subnet {}", self.plan.subnets[subnet.index()].name)
     }
@@ -96,8 +98,7 @@ pub fn describe_hosts(plan: &WorldPlan, hosts: &[HostRef]) -> String {
 
 /// Lists `hosts` by their individual names, truncating a long list.
 pub fn hosts_by_name(plan: &WorldPlan, hosts: &[HostRef]) -> String {
-    let name = |host: &HostRef| plan.hosts[host.index()].name.as_str();
-    let names: Vec<&str> = hosts.iter().take(NAMED_MAX).map(name).collect();
+    let names = Vec::from_iter(hosts.iter().take(NAMED_MAX).map(|&host| plan.name_of(host)));
     match hosts.len() {
         0 => "nobody".to_string(),
         n if n > NAMED_MAX => format!("{} and {} more", names.join(", "), n - NAMED_MAX),

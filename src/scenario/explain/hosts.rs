@@ -14,7 +14,7 @@ use winstorm_sim::disk::DiskParams;
 /// lines that protocols contributed for the host.
 pub fn host_row(plan: &Plan, host: HostRef, text: Vec<String>) -> Cells {
     let (own, group) = (&plan.hosts[host.index()], plan.group_of(host));
-    let mut lines = vec![format!("{}, {}", group.profile.to_string(), boot(plan, own))];
+    let mut lines = vec![format!("{}, {}", group.profile, boot(plan, own))];
     lines.extend(text.into_iter().chain(adapters(plan, own)).chain(registry(group)));
     push_hardware_lines(group, &mut lines);
     let subnet = plan.subnets[own.subnet.index()].name.clone();
@@ -44,12 +44,10 @@ pub(super) fn groups(plan: &Plan, mut text: BTreeMap<GroupRef, Vec<String>>) -> 
 
 /// Formats the planned address of a host, or `automatic` if it has none.
 fn address(host: &HostPlan) -> String {
-    match host.address.is_unspecified() {
-        true => "automatic".to_string(),
-        false => host.address.to_string(),
-    }
+    if host.address.is_unspecified() { "automatic".to_string() } else { host.address.to_string() }
 }
 
+/// Lists changed parameters after the prefix `whose`, or returns `None` if there are none.
 pub fn changes(whose: &str, changed: &[ParameterOverride]) -> Option<String> {
     let list: Vec<String> = changed.iter().map(|c| format!("{} = {}", c.key, c.value)).collect();
     (!list.is_empty()).then(|| format!("{whose} {}", list.join(", ")).trim().to_string())
@@ -95,28 +93,21 @@ fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
     if group.clock.drift_ppb != (0, 0) {
         lines.push(format!("clock gains {}", pair(group.clock.drift_ppb, super::amounts::ppm)));
     }
-    let (cpu, usual) = (group.cpu, GroupPlan::CPU);
-    if cpu != usual {
+    let GroupPlan { cpu, disk, .. } = group;
+    if *cpu != GroupPlan::CPU {
+        let [registration, release, query, replication] =
+            [cpu.registration, cpu.release, cpu.query, cpu.replication].map(time);
         lines.push(format!(
-            "processor: registration {}, release {}, query {}, replication {}; {} changes and {} \
-             queries may wait",
-            time(cpu.registration),
-            time(cpu.release),
-            time(cpu.query),
-            time(cpu.replication),
-            cpu.name_changes_max,
-            cpu.queries_max
+            "processor: registration {registration}, release {release}, query {query}, \
+             replication {replication}; {} changes and {} queries may wait",
+            cpu.name_changes_max, cpu.queries_max
         ));
     }
-    let disk = group.disk;
-    if disk != DiskParams::default() {
+    if *disk != DiskParams::default() {
+        let [write, read, page, sync] = [disk.write, disk.read, disk.per_page, disk.sync].map(time);
+        let capacity = size(disk.capacity);
         lines.push(format!(
-            "disk: write {}, read {}, page {}, sync {}, {}",
-            time(disk.write),
-            time(disk.read),
-            time(disk.per_page),
-            time(disk.sync),
-            size(disk.capacity)
+            "disk: write {write}, read {read}, page {page}, sync {sync}, {capacity}"
         ));
     }
     if group.boot_takes != GroupPlan::BOOT_TAKES {

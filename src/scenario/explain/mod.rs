@@ -18,6 +18,7 @@ use super::types::{BundleRef, KbPlan, VaryPlan, VaryValue};
 use super::world_plan::LinkPlan;
 use crate::expectation::ExpectPlan;
 use crate::fault::FaultPlan;
+use crate::swarm::{FaultFamily, SwarmPlan};
 use crate::values::BANDWIDTHS;
 use crate::workload::ProbePlan;
 use crate::world_plan::{RouterPlan, SubnetPlan};
@@ -38,7 +39,7 @@ const LAST_COLUMN_WIDTH_MIN: usize = 30;
 /// Returns the description of `plan` that `winstorm explain` prints.
 pub fn explain(plan: &Plan) -> String {
     let mut out = String::new();
-    let words = Describer { plan };
+    let describer = Describer { plan };
     let _ = writeln!(out, "{}", plan.title);
     let hosts = plural(plan.host_count(), "host");
     let _ = writeln!(out, "{} of simulated time, {hosts}, seed {}", plan.duration, plan.seed);
@@ -56,7 +57,7 @@ pub fn explain(plan: &Plan) -> String {
     section(&mut out, "links", plan.links.iter().map(|one| link(plan, one)));
     text.before_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
     section(&mut out, "hosts", hosts::groups(plan, text.host_lines));
-    section(&mut out, "services", programs::services(&words));
+    section(&mut out, "services", programs::services(&describer));
     text.after_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
     let rows =
         plan.workloads.iter().map(|w| action_row(&w.name, &w.workload.description, &w.background));
@@ -64,7 +65,7 @@ pub fn explain(plan: &Plan) -> String {
     section(&mut out, "faults", plan.faults.iter().map(fault));
     section(&mut out, "swarm", plan.swarm.iter().flat_map(swarm));
     let rows =
-        plan.installed.iter().map(|i| vec![words.hosts(&i.hosts), i.what.description.clone()]);
+        plan.installed.iter().map(|i| vec![describer.hosts(&i.hosts), i.what.description.clone()]);
     section(&mut out, "services", rows);
     let mut steps: Vec<_> = plan.steps.iter().collect();
     steps.sort_by_key(|step| step.at);
@@ -81,20 +82,16 @@ pub fn explain(plan: &Plan) -> String {
     out
 }
 
-fn swarm(swarm: &super::swarm::SwarmPlan) -> Vec<Cells> {
+fn swarm(swarm: &SwarmPlan) -> Vec<Cells> {
     let beyond = if swarm.withholds { "faults are withheld" } else { "only safety is judged" };
-    let families = swarm
-        .families
-        .iter()
-        .map(|it| vec![it.name.clone(), format!("in {} of the seeds", amounts::odds(it.odds))]);
-    let budgets = swarm
-        .budgets
-        .iter()
-        .map(|it| vec!["budget".into(), format!("{}; beyond it {beyond}", it.description)]);
-    families
-        .chain(budgets)
-        .chain([vec!["healing".into(), format!("from {} on", clock(swarm.heal_at))]])
-        .collect()
+    let family =
+        |it: &FaultFamily| vec![it.name.clone(), format!("in {} of the seeds", odds(it.odds))];
+    let mut rows = Vec::from_iter(swarm.families.iter().map(family));
+    for budget in &swarm.budgets {
+        rows.push(vec!["budget".into(), format!("{}; beyond it {beyond}", budget.description)]);
+    }
+    rows.push(vec!["healing".into(), format!("from {} on", clock(swarm.heal_at))]);
+    rows
 }
 
 /// Returns the table row for a setting that a sweep varies. Plain values are listed on one line.
@@ -197,11 +194,8 @@ fn medium(medium: &MediumConfig) -> String {
         parts.push(format!("duplicates {}", odds(medium.duplicate)));
     }
     if !medium.reorder.is_never() {
-        parts.push(format!(
-            "holds {} back by {}",
-            odds(medium.reorder),
-            time(medium.reorder_extra)
-        ));
+        let (share, delay) = (odds(medium.reorder), time(medium.reorder_extra));
+        parts.push(format!("holds {share} back by {delay}"));
     }
     if let Some(bits) = medium.bandwidth_bits_per_s {
         let unit = BANDWIDTHS.into_iter().find(|(_, size, _)| bits % size == 0);
@@ -214,7 +208,7 @@ fn medium(medium: &MediumConfig) -> String {
 fn fault(fault: &FaultPlan) -> Cells {
     let when = match fault.schedule {
         FaultSchedule::At(at) => clock(at),
-        FaultSchedule::Between(low, high) => format!("{}..{}", clock(low), clock(high)),
+        FaultSchedule::Between(low, high) => amounts::span(low, high),
         FaultSchedule::Every { first, every, until } => {
             format!("{}..{} every {}", clock(first), clock(until), drawn(every))
         }

@@ -4,27 +4,23 @@ use super::amounts::{between, odds, time};
 use super::describer::Describer;
 use crate::setup::Cells;
 use winstorm_registry::Value;
-use winstorm_sim::ProgramSpec;
+use winstorm_sim::{ProgramSpec, ProgramWrite};
 
 /// Returns one row for each scenario-defined service.
 pub(super) fn services(describer: &Describer<'_>) -> Vec<Cells> {
-    let mut rows = Vec::new();
-    for group in &describer.plan.groups {
-        for program in &group.programs {
-            rows.push(vec![program.name.clone(), group.template.clone(), behaviour(program)]);
-        }
-    }
+    let groups = describer.plan.groups.iter();
+    let programs = groups.flat_map(|group| group.programs.iter().map(|it| (&group.template, it)));
+    let mut rows = Vec::from_iter(
+        programs.map(|(hosts, it)| vec![it.name.clone(), hosts.clone(), behaviour(it)]),
+    );
     rows.dedup();
     rows
 }
 
 fn behaviour(program: &ProgramSpec) -> String {
     let start = if program.automatic { "starts with its host" } else { "starts when told" };
-    let mut lines = vec![format!(
-        "{start}, in {}; stops in {}",
-        between(program.starts_in),
-        between(program.stops_in)
-    )];
+    let (starts_in, stops_in) = (between(program.starts_in), between(program.stops_in));
+    let mut lines = vec![format!("{start}, in {starts_in}; stops in {stops_in}")];
     if !program.start_fails.is_never() {
         lines.push(format!("{} of its starts fail", odds(program.start_fails)));
     }
@@ -36,14 +32,9 @@ fn behaviour(program: &ProgramSpec) -> String {
         lines.push(format!("needs {key}\\{value}{data}"));
     }
     let hive = program.hive.map_or(String::new(), |hive| hive.to_lowercase() + " ");
-    let place = format!("the {hive}registry");
-    for write in &program.writes {
-        let data = write.data.as_ref().map_or("one more".to_string(), data_of);
-        let every = between(write.every);
-        lines.push(format!(
-            "writes {}\\{} = {data} to {place} every {every}",
-            write.key, write.value
-        ));
+    for ProgramWrite { key, value, data, every } in &program.writes {
+        let (data, every) = (data.as_ref().map_or("one more".into(), data_of), between(*every));
+        lines.push(format!("writes {key}\\{value} = {data} to the {hive}registry every {every}"));
     }
     for file in &program.files {
         lines.push(format!("writes the file {} every {}", file.path, between(file.every)));
@@ -56,6 +47,7 @@ fn behaviour(program: &ProgramSpec) -> String {
     lines.join("\n")
 }
 
+/// Returns the display name of a registry value. A key's default value has an empty name.
 pub fn value_name(name: &str) -> &str {
     if name.is_empty() { "the default value" } else { name }
 }

@@ -3,9 +3,7 @@
 
 use super::partition::Side;
 use super::*;
-use crate::document::Table;
 use crate::parameters::Setting;
-use crate::table_keyword;
 use winstorm_sim::net::PacketFilter;
 
 pub(super) const BLOCK: Keyword<Fault> = table_keyword(
@@ -42,17 +40,11 @@ fn block(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Fault> {
         description +=
             &format!(" to port {}", Vec::from_iter(ports.iter().map(u16::to_string)).join(" or "));
     }
-    let filter = PacketFilter {
-        from: from.as_ref().map(Side::members),
-        to: to.members(),
-        ports,
-        only_broadcasts,
-    };
-    Some(Fault::new(
-        format!("{description} do not reach {}", to.describe(&describer)),
-        move |hit, context| {
-            hit.add_rule("", RuleEffect::Block(filter.clone()), context);
-            Undo::NOTHING
-        },
-    ))
+    description += &format!(" do not reach {}", to.describe(&describer));
+    let (from, to) = (from.as_ref().map(Side::members), to.members());
+    let filter = PacketFilter { from, to, ports, only_broadcasts };
+    Some(Fault::new(description, move |hit, context| {
+        hit.add_rule("", RuleEffect::Block(filter.clone()), context);
+        Undo::NOTHING
+    }))
 }

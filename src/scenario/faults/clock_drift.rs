@@ -1,7 +1,6 @@
 //! The `clock_drift` fault: a clock runs fast or slow.
 
 use super::*;
-use crate::table_keyword;
 
 pub(super) const CLOCK_DRIFT: Keyword<Fault> = table_keyword(
     key("clock_drift", Table(&DRIFT), "Clocks run fast or slow."),

@@ -2,7 +2,6 @@
 //! jump is reversed at its end.
 
 use super::*;
-use crate::table_keyword;
 
 pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
     key("clock_jump", Table(&JUMP), "Clocks jump."),

@@ -1,50 +1,43 @@
 //! Protocol-independent faults of hosts, clocks, disks, links and routers.
 //!
-//! Each fault has its own file, which defines its key, its parsing and description, its effect, and
-//! how the effect is undone.
+//! Each file defines one fault, or a family of similar faults: its key, its parsing and
+//! description, its effect, and how the effect is undone.
 
 mod block;
 mod clock_drift;
 mod clock_jump;
-mod crash;
-mod delay;
-mod duplicate;
 mod full_disk;
 mod link_down;
-mod loss;
 mod outage;
 mod packets;
 mod partition;
 mod pause;
-mod power_cut;
-mod reboot;
 mod router_down;
 mod service_crash;
 mod slow_disk;
-mod wipe;
 
-use crate::document::{Entry, Item};
+use crate::document::{Entry, Item, Table};
 use crate::grammar::Kind::*;
 use crate::grammar::{Kind, Spec, key, required_key, spec};
 use crate::{
     Describer, Fault, HostRef, HostTarget, Keyword, NODES_HELP, PlanBuilder, Undo, amounts,
-    keyword, off_already, values,
+    keyword, off_already, table_keyword, values,
 };
 use winstorm_sim::net::{Carrier, RuleEffect};
 
 /// The built-in fault keywords, most common first.
 pub(crate) static FAULTS: &[Keyword<Fault>] = &[
-    crash::CRASH,
-    power_cut::POWER_CUT,
+    outage::CRASH,
+    outage::POWER_CUT,
     pause::PAUSE,
-    reboot::REBOOT,
-    wipe::WIPE,
+    outage::REBOOT,
+    outage::WIPE,
     link_down::LINK_DOWN,
     router_down::ROUTER_DOWN,
     partition::PARTITION,
-    loss::LOSS,
-    delay::DELAY,
-    duplicate::DUPLICATE,
+    packets::LOSS,
+    packets::DELAY,
+    packets::DUPLICATE,
     clock_jump::CLOCK_JUMP,
     clock_drift::CLOCK_DRIFT,
     slow_disk::SLOW_DISK,

@@ -1,42 +1,89 @@
-//! The code shared by the loss, delay and duplicate faults: packets are impaired on some links, on
-//! some subnets, or to and from some hosts.
+//! The `loss`, `delay` and `duplicate` faults: datagrams are impaired on some links, on some
+//! subnets, or to and from some hosts.
 
 use super::*;
 use crate::diagnose::{Diagnostic, nearest};
-use crate::document::Table;
 use winstorm_base::{ActorId, Odds};
 use winstorm_sim::net::{Impairment, RuleScope};
 
+pub(super) const LOSS: Keyword<Fault> = table_keyword(
+    key("loss", Table(&ODDS_WINDOW), "Datagrams are lost."),
+    "A bad cable, a line that is full or a weak radio link: some packets never arrive, and \
+     whoever waits for them has to ask again.",
+    |builder, table| by_odds(builder, table, Impairment::Loss, "are lost"),
+);
+
+static ODDS_WINDOW: Spec = spec(
+    "a loss window",
+    &[
+        required_key("on", Hosts, "Links, subnets or hosts."),
+        required_key("odds", Odds, "How often."),
+    ],
+);
+
+pub(super) const DELAY: Keyword<Fault> = table_keyword(
+    key("delay", Table(&DELAY_WINDOW), "Datagrams take longer."),
+    "The direct line is down and traffic goes the long way round, or a backup fills the line: \
+     everything arrives, but late.",
+    |builder, table| {
+        let effect = table.parse("by", values::range).map(|by| Effect {
+            impairment: Impairment::Delay(by.low, by.high),
+            subject: "datagrams".into(),
+            fate: format!("take {} longer", amounts::drawn(by)),
+        });
+        impaired(builder, table, effect)
+    },
+);
+
+static DELAY_WINDOW: Spec = spec(
+    "a delay window",
+    &[
+        required_key("on", Hosts, "Links, subnets or hosts."),
+        required_key("by", Range, "By how much."),
+    ],
+);
+
+pub(super) const DUPLICATE: Keyword<Fault> = table_keyword(
+    key("duplicate", Table(&ODDS_WINDOW), "Datagrams arrive twice."),
+    "Two switches are joined by two cables, or a radio bridge sends again what had arrived: \
+     whoever is asked answers twice.",
+    |builder, table| by_odds(builder, table, Impairment::Duplicate, "arrive twice"),
+);
+
+/// An impairment, and the phrases that describe it.
+struct Effect {
+    impairment: Impairment,
+    /// The affected datagrams, such as "5% of datagrams".
+    subject: String,
+    /// What happens to the datagrams, such as "are lost".
+    fate: String,
+}
+
 /// Creates a fault that impairs datagrams on the links, subnets or hosts named by the key `on`.
 ///
-/// `how` holds the impairment and two phrases for the fault's description. The first phrase names
-/// the affected datagrams, such as "5% of datagrams". The second says what happens to them, such as
-/// "are lost".
-pub(super) fn impaired(
-    builder: &mut PlanBuilder<'_>,
-    table: &Table,
-    how: Option<(Impairment, String, String)>,
-) -> Option<Fault> {
+/// `how` is `None` if the fault's own keys are invalid; `on` is checked all the same.
+fn impaired(builder: &mut PlanBuilder<'_>, table: &Table, how: Option<Effect>) -> Option<Fault> {
     let (scopes, on) = scopes(builder, table.get("on")?)?;
-    let (how, what, fate) = how?;
-    Some(Fault::new(format!("{what} on {on} {fate}"), move |hit, context| {
-        scopes.iter().for_each(|&scope| {
-            hit.add_rule("", RuleEffect::Impair { scope, impairment: how }, context)
-        });
+    let Effect { impairment, subject, fate } = how?;
+    Some(Fault::new(format!("{subject} on {on} {fate}"), move |hit, context| {
+        for &scope in &scopes {
+            hit.add_rule("", RuleEffect::Impair { scope, impairment }, context);
+        }
         Undo::NOTHING
     }))
 }
 
 /// Creates a fault that affects datagrams at random, with the probability given by the key `odds`
 /// in `table`. `how` builds the impairment, and `fate` describes it in words.
-pub(super) fn by_odds(
+fn by_odds(
     builder: &mut PlanBuilder<'_>,
     table: &Table,
     how: fn(Odds) -> Impairment,
     fate: &str,
 ) -> Option<Fault> {
-    let some = |odds| (how(odds), format!("{} of datagrams", amounts::odds(odds)), fate.into());
-    impaired(builder, table, table.parse("odds", values::odds).map(some))
+    let subject = |odds| format!("{} of datagrams", amounts::odds(odds));
+    let effect = |odds| Effect { impairment: how(odds), subject: subject(odds), fate: fate.into() };
+    impaired(builder, table, table.parse("odds", values::odds).map(effect))
 }
 
 /// Reads the places where a fault impairs packets. `node` must list only links, only subnets or
@@ -61,10 +108,10 @@ fn scopes(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<(Vec<RuleScope>,
     }
     // The name matches nothing, so suggest from hosts, links and subnets alike.
     if let Some(text) = names.iter().find(|name| !builder.means_hosts(name)) {
-        let things = builder.entity_kinds.keys().map(String::as_str);
+        let known = builder.entity_kinds.keys().map(String::as_str);
         let diagnostic =
             Diagnostic::new(node.span, format!("unknown link, subnet or host `{text}`"));
-        builder.out.add(diagnostic.suggest(nearest(text, things)));
+        builder.out.add(diagnostic.suggest(nearest(text, known)));
         return None;
     }
     let hosts = builder.host_set(node);

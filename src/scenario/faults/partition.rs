@@ -42,20 +42,17 @@ fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
             };
             (from, to, false)
         }
-        Toml::Table(table) => {
-            let one_way = table.is_on("one_way");
-            (table.get("from")?, table.get("to")?, one_way)
-        }
+        Toml::Table(table) => (table.get("from")?, table.get("to")?, table.is_on("one_way")),
         _ => return None,
     };
     let (from, to) = (Side::read(builder, from_node), Side::read(builder, to_node));
     let mut hosts = builder.plan.host_refs();
     if let Some(host) = hosts.find(|&host| from.has(host, builder) && to.has(host, builder)) {
-        let name = builder.plan.hosts[host.index()].name.clone();
+        let name = builder.plan.name_of(host);
         builder.report_error(to_node.span, format!("host `{name}` is on both sides"));
     }
-    let (arrow, describer) =
-        (if one_way { "does not reach" } else { "is cut off from" }, builder.describer());
+    let arrow = if one_way { "does not reach" } else { "is cut off from" };
+    let describer = builder.describer();
     let description = format!("{} {arrow} {}", from.describe(&describer), to.describe(&describer));
     Some(Fault::new(description, move |hit, context| {
         let (from, to) = (from.members(), to.members());
@@ -91,9 +88,7 @@ impl Side {
     }
 
     pub(super) fn members(&self) -> SideMembers {
-        SideMembers {
-            subnets: self.subnets.clone(),
-            hosts: self.hosts.iter().map(|host| ActorId(host.0)).collect(),
-        }
+        let hosts = self.hosts.iter().map(|host| ActorId(host.0)).collect();
+        SideMembers { subnets: self.subnets.clone(), hosts }
     }
 }

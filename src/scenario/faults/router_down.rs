@@ -7,11 +7,9 @@ pub(super) const ROUTER_DOWN: Keyword<Fault> = keyword(
     key("router_down", Refs("router"), "Routers forward nothing."),
     "A router has lost its power or its configuration: the subnets that it joins are on their own.",
     |builder, entry| {
-        let all: Vec<String> =
-            builder.plan.routers.iter().map(|router| router.name.clone()).collect();
+        let all = Vec::from_iter(builder.plan.routers.iter().map(|router| router.name.clone()));
         let routers = builder.refs(&entry.node, "router", &all);
-        let names: Vec<&str> =
-            routers.iter().map(|&router| all[router as usize].as_str()).collect();
+        let names = Vec::from_iter(routers.iter().map(|&router| all[router as usize].as_str()));
         let description = format!("router {} forwards nothing", names.join(", "));
         Some(Fault::new(description, move |hit, context| {
             for &router in &routers {

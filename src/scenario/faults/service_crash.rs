@@ -2,7 +2,6 @@
 //! fault is instantaneous.
 
 use super::*;
-use crate::table_keyword;
 use winstorm_sim::{ProgramState, World};
 
 pub(super) const SERVICE_CRASH: Keyword<Fault> = table_keyword(

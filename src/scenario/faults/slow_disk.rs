@@ -2,7 +2,6 @@
 //! the largest factor applies.
 
 use super::*;
-use crate::table_keyword;
 
 const SLOW: &str = "slow disk";
 
@@ -14,10 +13,8 @@ pub(super) const SLOW_DISK: Keyword<Fault> = table_keyword(
         let hosts = builder.target(table.get("hosts")?);
         let factor = u32::try_from(table.count("factor")?).ok()?;
         let hosts = hosts?;
-        let description = format!(
-            "the disk of {} takes {factor} times as long",
-            builder.describer().target(&hosts)
-        );
+        let who = builder.describer().target(&hosts);
+        let description = format!("the disk of {who} takes {factor} times as long");
         let fault =
             Fault::for_each_host(hosts.clone(), description, move |host, begins, context| {
                 context.hold(host, SLOW, factor, begins);

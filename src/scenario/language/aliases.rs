@@ -177,11 +177,9 @@ pub fn resolve_alias(
         return Some(AliasTarget::Here(key));
     }
     let inside = |key| {
-        let mut inner = spec
-            .all_keys(vocabulary)
-            .flat_map(|outer| tables_of(&outer.kind).map(move |t| (outer, t)));
-        inner.find_map(|(outer, table)| {
-            Some(AliasTarget::Inside(outer.name, table.find(vocabulary, key)?))
+        spec.all_keys(vocabulary).find_map(|outer| {
+            let inner = tables_of(&outer.kind).find_map(|table| table.find(vocabulary, key))?;
+            Some(AliasTarget::Inside(outer.name, inner))
         })
     };
     keys_for_alias(vocabulary, word).find_map(inside).or_else(|| {

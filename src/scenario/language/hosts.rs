@@ -8,7 +8,7 @@ use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::disk::DiskParams;
 
 /// The operating system versions that a host can emulate.
-pub(crate) const PROFILES: &[&str] = &[
+const PROFILES: &[&str] = &[
     "nt40",
     "w2k",
     "w2k3",
@@ -49,6 +49,7 @@ pub(crate) const PROFILES: &[&str] = &[
     "nt35-sp3",
 ];
 
+/// The keys of a `[host.…]` entry.
 pub static HOST: Spec = spec(
     "a host",
     &[

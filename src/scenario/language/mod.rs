@@ -19,13 +19,10 @@ pub use aliases::{AliasTarget, all_tables, resolve_alias, synonyms, tables_of};
 pub(crate) use aliases::{add_tables, keys_for_alias};
 pub use expects::EXPECT;
 pub(crate) use hosts::CPU_PARAMETERS;
-pub use hosts::DISK_PARAMETERS;
+pub use hosts::{DISK_PARAMETERS, HOST};
 
-use super::grammar::{key, required_key, spec};
-use crate::grammar::KeywordKind;
+use super::grammar::{KeywordKind, key, required_key, spec};
 use Kind::*;
-pub use hosts::HOST;
-use kb::KB;
 
 /// The keys at the top level of a scenario file.
 pub static SCENARIO: Spec = spec(
@@ -70,7 +67,7 @@ pub static SCENARIO: Spec = spec(
             Table(&IMPACT),
             "Runs and sweeps end in a table of who cannot reach what since a change.",
         ),
-        key("kb", Table(&KB), "The documented failure that the scenario reproduces."),
+        key("kb", Table(&kb::KB), "The documented failure that the scenario reproduces."),
         key("plugins", List(&Text), "The names of the third-party plugins that the file needs."),
     ],
 );

@@ -39,13 +39,12 @@ impl PlanBuilder<'_> {
             for entry in table.entries.iter().filter(|e| is_shared(e)) {
                 if parts().next().is_some() && !parts().any(|part| inherits(part, table, entry)) {
                     let message = format!("`{}` counts for none of these {key}s", entry.key);
-                    let diagnostic = Diagnostic::new(entry.key_span, message);
                     let repeats = parts().any(|part| part.get("every").is_some());
                     let why = match entry.key.as_str() {
                         "until" if !repeats => "none of them comes again: give `every`",
                         _ => "each of them says otherwise",
                     };
-                    self.out.add(diagnostic.hint(why));
+                    self.out.refuse(entry.key_span, message, why);
                 }
             }
             all.extend(bundle_members(table).map(|part| (part, Some(bundle))));
@@ -57,17 +56,13 @@ impl PlanBuilder<'_> {
     /// an explicit label that is already in use.
     pub(super) fn name_bundles(&mut self) {
         let entries = self.listed("fault").into_iter().chain(self.listed("step"));
-        let given: Vec<Option<&Item>> = entries
-            .filter(|(_, table)| table.get(EACH_OF).is_some())
-            .map(|(_, table)| table.get("label"))
-            .collect();
-        for (index, given) in given.into_iter().enumerate() {
+        let bundles = entries.filter(|(_, table)| table.get(EACH_OF).is_some());
+        for (index, given) in bundles.map(|(_, table)| table.get("label")).enumerate() {
             let label = match given {
                 Some(_) => self.plan.bundles[index].label.clone(),
                 None => default_label(&self.plan, BundleRef(index as u32)),
             };
-            let others = self.plan.bundles.iter().take(index);
-            let taken = others.into_iter().any(|other| other.label == label)
+            let taken = self.plan.bundles[..index].iter().any(|other| other.label == label)
                 || self.fault_labels.contains_key(&label)
                 || self.step_labels.contains_key(&label);
             if let (true, Some(node)) = (taken, given) {
@@ -102,12 +97,12 @@ pub fn bundle_members(whole: &Table) -> impl Iterator<Item = Item> {
 /// Returns `true` if `part` inherits the timing key `shared` from its parent entry `whole`. `part`
 /// is a member of the `each_of` list in `whole`.
 fn inherits(part: &Table, whole: &Table, shared: &Entry) -> bool {
-    let description = |key| part.get(key).is_some();
+    let has = |key| part.get(key).is_some();
     match shared.key.as_str() {
-        key if description(key) => false,
-        "at" => !description("between"),
-        "between" => !description("at"),
-        "until" => description("every") || whole.get("every").is_some(),
+        key if has(key) => false,
+        "at" => !has("between"),
+        "between" => !has("at"),
+        "until" => has("every") || whole.get("every").is_some(),
         _ => true,
     }
 }

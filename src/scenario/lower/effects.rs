@@ -26,7 +26,7 @@ impl PlanBuilder<'_> {
     /// whole run. `by` lists those hosts.
     pub(super) fn warn_if_never_on(&mut self, by: Vec<HostRef>) {
         self.warn_no_effect_if(move |builder| {
-            let name = &builder.plan.hosts[by.first()?.index()].name;
+            let name = builder.plan.name_of(*by.first()?);
             let message = format!("this step does nothing: `{name}` is never on");
             let hint = "boot it in a step before, or name another host";
             by.iter().all(|host| builder.never_runs(*host)).then_some((message, hint))
@@ -35,10 +35,9 @@ impl PlanBuilder<'_> {
 
     pub(super) fn report_no_effect(&mut self) {
         // If there are several reasons for one location, report the last.
-        let all =
-            self.no_effect_checks.iter().filter_map(|(place, why)| Some((*place, why(self)?)));
-        for (place, (message, hint)) in all.collect::<BTreeMap<_, _>>() {
-            self.out.warn(Diagnostic::new(place, message).hint(hint));
+        let all = self.no_effect_checks.iter().filter_map(|(span, why)| Some((*span, why(self)?)));
+        for (span, (message, hint)) in all.collect::<BTreeMap<_, _>>() {
+            self.out.warn(Diagnostic::new(span, message).hint(hint));
         }
     }
 
@@ -60,8 +59,8 @@ impl PlanBuilder<'_> {
         let same = links.clone();
         self.warn_no_effect_if(move |builder| {
             let message = "this fault does nothing: no host stands behind the link".to_string();
-            let all_blind = same.iter().all(|link| builder.is_dead_end(*link));
-            all_blind.then_some((message, "nobody's packets cross it"))
+            let all_dead_ends = same.iter().all(|link| builder.is_dead_end(*link));
+            all_dead_ends.then_some((message, "nobody's packets cross it"))
         });
         (links, format!("link {named}"))
     }

@@ -21,11 +21,8 @@ impl PlanBuilder<'_> {
             if let (Some(condition), Some((name, kind))) = (condition, kind) {
                 let lookups_min = table.count("lookups_min");
                 if !condition.is_about_lookups() {
-                    self.misplaced(
-                        table,
-                        &["lookups_min"],
-                        "only a condition about look-ups has it",
-                    );
+                    let hint = "only a condition about look-ups has it";
+                    self.misplaced(table, &["lookups_min"], hint);
                 }
                 let expect = ExpectPlan { name, kind, condition, lookups_min };
                 self.plan.expects.push(Arc::new(expect));
@@ -36,15 +33,11 @@ impl PlanBuilder<'_> {
     fn expect_kind(&mut self, node: &Item, table: &Table) -> Option<(String, ExpectKind)> {
         if let Some(name) = table.text("goal") {
             self.misplaced(table, &["from", "until"], "a goal has `after`, `within` and `stays`");
-            let kind = self.goal(node, table);
-            return Some((name.to_string(), kind?));
+            return Some((name.to_string(), self.goal(node, table)?));
         }
         if !has_key_or_misspelling(self.plugins.vocabulary(), table, "goal", &EXPECT) {
-            self.misplaced(
-                table,
-                &["after", "within", "stays"],
-                "only a goal has it; use `from` and `until`",
-            );
+            let hint = "only a goal has it; use `from` and `until`";
+            self.misplaced(table, &["after", "within", "stays"], hint);
         }
         if table.get("measure").is_some() {
             self.misplaced(table, &["from", "until"], "a measure is of the whole run");
@@ -62,14 +55,14 @@ impl PlanBuilder<'_> {
         let from = moment(self, "from").unwrap_or(Moment::At(SimTime::ZERO));
         let end = SimTime::ZERO + self.plan.duration;
         let until = moment(self, "until").unwrap_or(Moment::At(end));
+        // A time after the end has already been reported.
+        let is_reported = matches!(from, Moment::At(at) if at > end);
         if let (Some(begins), Some(node)) = (self.time_bounds(from), table.get("from"))
             && begins.earliest >= end
-            // A time after the end has already been reported.
-            && !matches!(from, Moment::At(at) if at > end)
+            && !is_reported
         {
             let message = format!("nothing of the run is left after {}", begins.earliest);
-            let hint = format!("the run ends at {end}");
-            self.out.refuse(node.span, message, hint);
+            self.out.refuse(node.span, message, format!("the run ends at {end}"));
         }
         if let (Some(begins), Some(ends)) = (self.time_bounds(from), self.time_bounds(until))
             && let Some(node) = table.get("until")
@@ -81,6 +74,7 @@ impl PlanBuilder<'_> {
         Period { from, until }
     }
 
+    /// Reports an error for each of `keys` that `table` contains.
     fn misplaced(&mut self, table: &Table, keys: &[&str], hint: &str) {
         for entry in table.entries.iter().filter(|entry| keys.contains(&&*entry.key)) {
             self.out.refuse(entry.key_span, format!("`{}` does not belong here", entry.key), hint);
@@ -91,13 +85,11 @@ impl PlanBuilder<'_> {
         // Read `after` first, so that one error does not hide another.
         let after = table.get("after").map_or(Some(Moment::At(SimTime::ZERO)), |n| self.moment(n));
         let Some(within_node) = table.get("within") else {
-            let diagnostic =
-                Diagnostic::new(self.label_span(node, table), "a goal needs a deadline");
-            self.out
-                .add(diagnostic.note("write within = \"30min\", and after = \"heal\" or a time"));
+            let error = Diagnostic::new(node.start(), "a goal needs a deadline");
+            self.out.add(error.note("write within = \"30min\", and after = \"heal\" or a time"));
             return None;
         };
-        let within = values::duration(within_node.text()?).ok()?;
+        let within = within_node.parse(values::duration)?;
         let after = after?;
         let stays = table.parse("stays", values::duration);
         self.check_deadline(after, within + stays.unwrap_or(SimDuration::ZERO), within_node);

@@ -13,7 +13,7 @@ use crate::values;
 use winstorm_base::SimTime;
 
 impl PlanBuilder<'_> {
-    pub fn faults(&mut self) {
+    pub(super) fn faults(&mut self) {
         for (node, bundle) in self.expand_bundles("fault") {
             let Some(table) = node.table() else { continue };
             self.current_span = node.span;
@@ -42,12 +42,12 @@ impl PlanBuilder<'_> {
             let (Some(what), Some(schedule)) = (what, schedule) else {
                 // Register the label anyway, so that an `after` that refers to it causes no second
                 // error.
-                self.fault_labels.entry(label).or_insert(FaultRef(u32::MAX));
+                self.fault_labels.entry(label).or_default();
                 continue;
             };
             let label = self.unique_label(label, table);
             self.plain_labels.insert(slug(&label), label.clone());
-            self.fault_labels.insert(label.clone(), FaultRef(self.plan.faults.len() as u32));
+            self.fault_labels.insert(label.clone(), Some(FaultRef(self.plan.faults.len() as u32)));
             let background = table.text("background").map(str::to_string);
             let fault = FaultPlan { label, what, family, schedule, lasts, background, bundle };
             self.plan.faults.push(fault);
@@ -56,7 +56,7 @@ impl PlanBuilder<'_> {
 
     /// Returns whether a fault of the file is missing from the plan because it has an error.
     pub(super) fn has_invalid_faults(&self) -> bool {
-        self.fault_labels.values().any(|fault| fault.0 == u32::MAX)
+        self.fault_labels.values().any(Option::is_none)
     }
 
     /// Makes a fault's label unique by appending a number if necessary.
@@ -67,28 +67,29 @@ impl PlanBuilder<'_> {
     fn unique_label(&mut self, label: String, table: &Table) -> String {
         let node = table.get("label");
         if let Some(node) = node.filter(|_| slug(&label).is_empty()) {
-            self.report_error(
-                node.span,
-                "a label needs a letter or a digit: measures are named after it",
-            );
+            let message = "a label needs a letter or a digit: measures are named after it";
+            self.report_error(node.span, message);
         }
-        let Some(twin) = self.find_similar_label(&label) else { return label };
+        let Some(existing) = self.find_similar_label(&label) else { return label };
         if let Some(node) = node {
-            let diagnostic =
-                Diagnostic::new(node.span, format!("another fault is labelled `{twin}` already"));
-            self.out.add(diagnostic.hint(match twin == label {
+            let hint = match existing == label {
                 true => "choose another label".to_string(),
                 false => {
                     format!("measures would call both `{}`: choose another label", slug(&label))
                 }
-            }));
+            };
+            self.out.refuse(
+                node.span,
+                format!("another fault is labelled `{existing}` already"),
+                hint,
+            );
         }
-        let numbered = (2u32..).map(|n| format!("{label} ({n})"));
-        numbered.into_iter().find(|l| self.find_similar_label(l).is_none()).unwrap_or(label)
+        let mut numbered = (2u32..).map(|n| format!("{label} ({n})"));
+        numbered.find(|it| self.find_similar_label(it).is_none()).expect("the numbers never end")
     }
 
     /// Returns the existing fault or step label that equals `label`, ignoring case and punctuation.
-    pub fn find_similar_label(&self, label: &str) -> Option<String> {
+    pub(super) fn find_similar_label(&self, label: &str) -> Option<String> {
         let same = self.fault_labels.contains_key(label) || self.step_labels.contains_key(label);
         same.then(|| label.to_string()).or_else(|| self.plain_labels.get(&slug(label)).cloned())
     }
@@ -96,7 +97,7 @@ impl PlanBuilder<'_> {
     fn schedule(&mut self, node: &Item, table: &Table) -> Option<FaultSchedule> {
         let at = self.start(table, "at");
         let between = table.get("between").and_then(|n| {
-            let range = n.text().and_then(|t| values::time_range(t).ok())?;
+            let range = n.parse(values::time_range)?;
             self.check_within_run(range.1, n.span);
             Some(range)
         });
@@ -125,24 +126,12 @@ impl PlanBuilder<'_> {
         if let Some((low, high)) = between {
             return Some(FaultSchedule::Between(low, high));
         }
-        if !["at", "between", "every"]
-            .iter()
-            .any(|key| has_key_or_misspelling(self.plugins.vocabulary(), table, key, &FAULT))
-        {
-            let diagnostic =
-                Diagnostic::new(self.label_span(node, table), "this fault has no time");
-            self.out.add(
-                diagnostic
-                    .note("write at = \"09:00\", between = \"09:00..17:00\" or every = \"2h\""),
-            );
+        let is_given = |key| has_key_or_misspelling(self.plugins.vocabulary(), table, key, &FAULT);
+        if !["at", "between", "every"].into_iter().any(is_given) {
+            let note = "write at = \"09:00\", between = \"09:00..17:00\" or every = \"2h\"";
+            self.out.add(Diagnostic::new(node.start(), "this fault has no time").note(note));
         }
         Some(FaultSchedule::At(at?))
-    }
-
-    /// Returns the span at which to report a diagnostic about a whole entry. This is the span of
-    /// the entry's first key.
-    pub fn label_span(&self, node: &Item, table: &Table) -> crate::document::Span {
-        table.entries.first().map_or(node.span, |e| e.key_span)
     }
 }
 

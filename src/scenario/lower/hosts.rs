@@ -3,7 +3,6 @@
 
 use super::PlanBuilder;
 use super::names::netbios_uppercase;
-use crate::diagnose::Diagnostic;
 use crate::document::{Entry, Item, Table, Toml};
 use crate::expand::{ExpandedName, label};
 use crate::language::{CPU_PARAMETERS, DISK_PARAMETERS};
@@ -52,26 +51,22 @@ impl PlanBuilder<'_> {
             return;
         }
         let fill = |text: &str| text.replace("{n}", &made.number);
-        let computer = netbios_uppercase(
-            &table.text("computer").map_or(made.name.clone(), fill),
-            self.plan.code_page,
-        );
+        let computer = table.text("computer").map_or(made.name.clone(), fill);
+        let computer = netbios_uppercase(&computer, self.plan.code_page);
         let span = table.span_or("computer", entry.key_span);
         let host = HostRef(self.plan.hosts.len() as u32);
         if let Err(error) = NetbiosName::new_in(&computer, Suffix::SERVER, self.plan.code_page) {
             self.out.refuse(span, error.to_string(), "set `computer` to a shorter one");
         } else if let Some(other) = self.hosts_by_computer.get(&computer) {
-            let other = &self.plan.hosts[other.index()].name;
+            let other = self.plan.name_of(*other);
             let message = format!("computer name {computer} is already that of host `{other}`");
-            let diagnostic = Diagnostic::new(span, message);
             let hint = if count > 1 { "use {n} in it" } else { "choose another" };
-            self.out.add(diagnostic.hint(hint));
+            self.out.refuse(span, message, hint);
         }
         let boot = match table.get("boot") {
             Some(node) if node.text() == Some("off") => Boot::Off,
             Some(node) => {
-                let range = node.text().and_then(|t| values::time_range(t).ok());
-                let (low, high) = range.unwrap_or_default();
+                let (low, high) = node.parse(values::time_range).unwrap_or_default();
                 self.check_within_run(high, node.span);
                 Boot::Between { low, high }
             }
@@ -79,17 +74,8 @@ impl PlanBuilder<'_> {
         };
         self.hosts_by_name.insert(made.name.clone(), host);
         self.hosts_by_computer.entry(computer.clone()).or_insert(host);
-        self.plan.hosts.push(HostPlan {
-            name: made.name.clone(),
-            computer,
-            group,
-            subnet,
-            address: Ipv4Addr::UNSPECIFIED,
-            interfaces: Vec::new(),
-            boot,
-            has_server: false,
-            needs_registry: false,
-        });
+        let plan = HostPlan::new(made.name.clone(), group, subnet, Ipv4Addr::UNSPECIFIED);
+        self.plan.hosts.push(HostPlan { computer, boot, ..plan });
         self.plugins.setups().for_each(|setup| setup.read_host(self, host, table, &made.number));
     }
 
@@ -127,12 +113,8 @@ impl PlanBuilder<'_> {
         may_be_more: bool,
     ) -> Vec<Ipv4Addr> {
         if !matches!(node.value, Toml::List(_)) {
-            let first = node.text().and_then(|text| values::address(text).ok());
-            return first
-                .into_iter()
-                .flat_map(|first| first..=Ipv4Addr::BROADCAST)
-                .take(hosts)
-                .collect();
+            let Some(first) = node.parse(values::address) else { return Vec::new() };
+            return (first..=Ipv4Addr::BROADCAST).take(hosts).collect();
         }
         let (mut all, mut listed) = (Vec::new(), 0);
         for item in node.items() {
@@ -155,6 +137,7 @@ impl PlanBuilder<'_> {
         all
     }
 
+    /// Returns the subnet of `host`, and the phrase by which errors name it as an address's owner.
     fn owner_of(&self, host: usize) -> (SubnetId, String) {
         let host = &self.plan.hosts[host];
         (host.subnet, format!("host `{}`", host.name))
@@ -162,10 +145,8 @@ impl PlanBuilder<'_> {
 
     fn assign_remaining_addresses(&mut self) {
         let mut entries = self.hosts_by_entry();
-        let ranges = entries
-            .iter()
-            .flat_map(|(host, _)| self.plugins.setups().map(|setup| setup.address_pools(host)));
-        self.address_pools = ranges.flatten().collect();
+        let pools = |host| self.plugins.setups().flat_map(move |setup| setup.address_pools(host));
+        self.address_pools = entries.iter().flat_map(|(host, _)| pools(*host)).collect();
         // Skip hosts with an explicit address (any failure has been reported) and hosts that obtain
         // one at run time.
         entries.retain(|(host, _)| {
@@ -184,15 +165,11 @@ impl PlanBuilder<'_> {
                 continue;
             }
             full[subnet.index()] = true;
-            let (name, room) =
-                (&self.plan.subnets[subnet.index()].name, !prefix.netmask().to_bits() - 1);
-            let hint =
-                format!("it has {room} addresses, `{}` does not fit", self.plan.name_of(host));
-            self.out.refuse(
-                self.span_of(host),
-                format!("subnet `{name}` ({prefix}) is full"),
-                hint,
-            );
+            let name = &self.plan.subnets[subnet.index()].name;
+            let message = format!("subnet `{name}` ({prefix}) is full");
+            let (room, name) = (!prefix.netmask().to_bits() - 1, self.plan.name_of(host));
+            let hint = format!("it has {room} addresses, `{name}` does not fit");
+            self.out.refuse(self.span_of(host), message, hint);
         }
     }
 }

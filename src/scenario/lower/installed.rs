@@ -7,7 +7,7 @@ use crate::installed::{InstalledPlan, InstalledService};
 use crate::keyword::KeywordSelector;
 use crate::setup::ReadPass;
 use crate::types::{DurationRange, GroupRef, HostRef};
-use crate::world_plan::{Boot, GroupPlan, HostPlan};
+use crate::world_plan::{GroupPlan, HostPlan};
 use winstorm_sim::AdapterSpec;
 
 impl PlanBuilder<'_> {
@@ -16,25 +16,20 @@ impl PlanBuilder<'_> {
     /// the entry configures no service.
     fn host_of_router(&mut self, entry: &Entry) -> Option<HostRef> {
         let table = entry.node.table()?;
-        self.plugins.keywords(|p| p.keywords.routers).find_map(|word| table.get(word.key.name))?;
+        self.plugins
+            .keywords(|p| p.keywords.routers)
+            .find_map(|keyword| table.get(keyword.key.name))?;
         let attached = self.plan.routers.iter().find(|own| own.name == entry.key)?.attached.clone();
         let (&(subnet, address), more) = attached.split_first()?;
         let boot_takes = DurationRange::default();
         self.plan.groups.push(GroupPlan { boot_takes, ..group(self.plugins, entry, table) });
+        // No host entry defines this group.
         self.group_entries.push(usize::MAX);
         let interface = |&(subnet, address): &_| AdapterSpec { subnet, address, bound: true };
         let host = HostRef(self.plan.hosts.len() as u32);
-        self.plan.world.hosts.push(HostPlan {
-            name: format!("router {}", entry.key),
-            computer: String::new(),
-            group: GroupRef(self.plan.world.groups.len() as u32 - 1),
-            subnet,
-            address,
-            interfaces: more.iter().map(interface).collect(),
-            boot: Boot::Between { low: Default::default(), high: Default::default() },
-            has_server: false,
-            needs_registry: false,
-        });
+        let group = GroupRef(self.plan.groups.len() as u32 - 1);
+        let plan = HostPlan::new(format!("router {}", entry.key), group, subnet, address);
+        self.plan.hosts.push(HostPlan { interfaces: more.iter().map(interface).collect(), ..plan });
         Some(host)
     }
 
@@ -64,13 +59,10 @@ impl PlanBuilder<'_> {
         hosts: Vec<HostRef>,
     ) {
         for entry in &table.entries {
-            let Some(word) = self.plugins.keywords(of).find(|word| word.key.name == entry.key)
-            else {
-                continue;
-            };
+            let Some(keyword) = self.find_keyword(entry, of) else { continue };
             self.installing.clone_from(&hosts);
             // An entry with an error may have produced no hosts.
-            if let Some(what) = self.read_keyword(word, entry).filter(|_| !hosts.is_empty()) {
+            if let Some(what) = self.read_keyword(keyword, entry).filter(|_| !hosts.is_empty()) {
                 for host in &hosts {
                     self.plan.hosts[host.index()].has_server |= what.is_server;
                 }

@@ -21,11 +21,9 @@ impl PlanBuilder<'_> {
         for (table, hosts) in self.hosts_by_entry() {
             let Some(node) = table.get("also_on") else { continue };
             let wanted: Vec<(&str, Span, Option<&Item>)> = match &node.value {
-                Toml::Table(table) => table
-                    .entries
-                    .iter()
-                    .map(|e| (e.key.as_str(), e.key_span, Some(&e.node)))
-                    .collect(),
+                Toml::Table(table) => {
+                    table.entries.iter().map(|e| (&*e.key, e.key_span, Some(&e.node))).collect()
+                }
                 _ => node.items().iter().filter_map(|n| Some((n.text()?, n.span, None))).collect(),
             };
             if wanted.len() > INTERFACES_MAX {
@@ -42,9 +40,8 @@ impl PlanBuilder<'_> {
     }
 
     fn interface(&mut self, hosts: &[HostRef], name: &str, span: Span, address: Option<&Item>) {
-        let node = text_node(name, span);
-        let Some(subnet) = self.subnet(&node) else { return };
-        let start = address.and_then(|n| values::address(n.text()?).ok());
+        let Some(subnet) = self.subnet(&text_node(name, span)) else { return };
+        let start = address.and_then(|node| node.parse(values::address));
         for (n, host) in hosts.iter().map(|host| host.index()).enumerate() {
             let plan = &self.plan.hosts[host];
             if plan.address_on(subnet).is_some() {
@@ -58,7 +55,7 @@ impl PlanBuilder<'_> {
                     let address = Ipv4Addr::from_bits(start.to_bits().saturating_add(n as u32));
                     self.take_address(subnet, address, &owner, node.span).then_some(address)
                 }
-                (Some(_), None) => None, // which has been reported
+                (Some(_), None) => None, // The invalid address has been reported.
                 (None, _) => self.require_free_address(subnet, &owner, span),
             };
             let Some(address) = found else { return };

@@ -12,16 +12,22 @@ impl PlanBuilder<'_> {
         table: &Table,
         of: KeywordSelector<T>,
     ) -> Option<T> {
-        let known =
-            |entry: &Entry| self.plugins.keywords(of).find(|keyword| keyword.key.name == entry.key);
         let (entry, keyword) =
-            table.entries.iter().find_map(|entry| Some((entry, known(entry)?)))?;
+            table.entries.iter().find_map(|entry| Some((entry, self.find_keyword(entry, of)?)))?;
         if matches!(entry.node.value, Toml::Switch(false)) {
             let message = format!("`{} = false` says nothing", entry.key);
             self.out.refuse(entry.node.span, message, "write true, or leave it out");
             return None;
         }
         self.read_keyword(keyword, entry)
+    }
+
+    pub(super) fn find_keyword<T>(
+        &self,
+        entry: &Entry,
+        of: KeywordSelector<T>,
+    ) -> Option<&'static Keyword<T>> {
+        self.plugins.keywords(of).find(|keyword| keyword.key.name == entry.key)
     }
 
     pub(super) fn read_keyword<T>(&mut self, keyword: &Keyword<T>, entry: &Entry) -> Option<T> {

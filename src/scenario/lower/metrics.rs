@@ -17,11 +17,11 @@ const LISTED: usize = 12;
 
 impl PlanBuilder<'_> {
     /// Reads a metric and its limits.
-    pub fn metric(&mut self, table: &Table) -> Option<MetricCondition> {
+    pub(crate) fn metric(&mut self, table: &Table) -> Option<MetricCondition> {
         let node = table.get("name")?;
         let name = node.text()?;
         let figure = table.value("figure").unwrap_or_default();
-        let text = self.bounds(table, "a measure", table.start());
+        let given = self.bounds(table, "a measure", table.start());
         let definition = self.metric_named(name, node)?;
         if let (false, Some(node)) = (definition.each, table.get("figure")) {
             let message = format!("`{name}` is one number");
@@ -31,17 +31,11 @@ impl PlanBuilder<'_> {
             Figure::Count => (format!("how many values `{name}` has"), "1"),
             _ => (format!("`{name}`"), definition.unit),
         };
-        let at_least = self.limit(text.at_least, table.span("at_least"), &what, unit);
-        let limit = Limit {
-            at_least,
-            at_most: self.limit(text.at_most, table.span("at_most"), &what, unit),
-        };
-        Some(MetricCondition {
-            definition: self.plugins.catalogue().find(name),
-            name: name.to_string(),
-            figure,
-            limit,
-        })
+        let at_least = self.limit(given.at_least, table.span("at_least"), &what, unit);
+        let at_most = self.limit(given.at_most, table.span("at_most"), &what, unit);
+        let (definition, limit) =
+            (self.plugins.catalogue().find(name), Limit { at_least, at_most });
+        Some(MetricCondition { definition, name: name.to_string(), figure, limit })
     }
 
     /// Returns the limit `value` if it is in the metric's `unit`, and reports an error otherwise.
@@ -83,20 +77,12 @@ impl PlanBuilder<'_> {
         }
         let known = self.metric_names();
         let near = nearest(name, known.iter().map(String::as_str));
-        let diagnostic =
+        let mut error =
             Diagnostic::new(node.span, format!("unknown measure `{name}`")).suggest(near);
-        // If the name fits a pattern, the valid values of its placeholders help more than the full
-        // list.
-        let pattern = self
-            .plugins
-            .catalogue()
-            .find(name)
-            .filter(|definition| definition.parts(name).is_some());
-        let diagnostic = match pattern {
-            Some(definition) => diagnostic.note(self.describe_placeholders(definition)),
-            None => diagnostic,
-        };
-        self.out.add(diagnostic.note("`winstorm measures` lists all, with what they mean"));
+        // If the name fits a pattern, the valid values of its placeholders help most.
+        let pattern = self.plugins.catalogue().find(name);
+        error.notes.extend(pattern.map(|definition| self.describe_placeholders(definition)));
+        self.out.add(error.note("`winstorm measures` lists all, with what they mean"));
         None
     }
 
@@ -133,8 +119,8 @@ impl PlanBuilder<'_> {
     fn metric_names(&self) -> Vec<String> {
         let mut names = Vec::new();
         for definition in self.plugins.catalogue().metrics() {
-            let mut describer = definition.placeholders();
-            let (outer, inner) = (describer.next(), describer.next());
+            let mut placeholders = definition.placeholders();
+            let (outer, inner) = (placeholders.next(), placeholders.next());
             let parts = |word: Option<&str>, first: &str| {
                 word.map_or(vec![String::new()], |word| self.parts_for(definition, word, first))
             };
@@ -155,14 +141,10 @@ impl PlanBuilder<'_> {
         within: Option<&str>,
     ) -> Option<Vec<String>> {
         match word {
-            "FAMILY" => Some(
-                self.plan
-                    .swarm
-                    .iter()
-                    .flat_map(|it| &it.families)
-                    .map(|it| it.name.clone())
-                    .collect(),
-            ),
+            "FAMILY" => {
+                let families = self.plan.swarm.iter().flat_map(|it| &it.families);
+                Some(families.map(|it| it.name.clone()).collect())
+            }
             "LABEL" => Some(self.plan.faults.iter().map(metric_name_part).collect()),
             "HOST" => Some(self.plan.hosts.iter().map(|host| host.name.clone()).collect()),
             // The metric's own plugin is asked first, so that two plugins can use the same word.

@@ -30,10 +30,10 @@ pub(crate) use faults::default_label;
 pub use names::netbios_uppercase;
 pub use plan_builder::PlanBuilder;
 pub(crate) use plan_builder::ReadFile;
-pub(crate) use steps::default_label as made_step_label;
+pub(crate) use steps::default_step_label;
 
 use super::diagnose::Diagnostics;
-use super::document::{Item, Span, Table};
+use super::document::{Span, Table};
 use super::plan::Plan;
 use super::setup::ReadPass;
 use super::values;
@@ -46,28 +46,25 @@ use winstorm_base::{Digest, SimDuration};
 pub(crate) fn lower(
     plugins: &Plugins,
     root: &Table,
-    story: Vec<String>,
+    opening_comment: Vec<String>,
     out: &mut Diagnostics,
     read_file: &ReadFile<'_>,
 ) -> Plan {
-    let text = |key| root.get(key).and_then(Item::text);
-    let duration = text("duration").and_then(|t| values::interval(t).ok());
     let mut plan = Plan {
-        title: text("title").unwrap_or_default().to_string(),
-        opening_comment: story,
+        title: root.text("title").unwrap_or_default().to_string(),
+        opening_comment,
         // An invalid duration has already been reported. Use the maximum, so that no time is also
         // reported as too late.
-        duration: duration.unwrap_or(SimDuration::MAX),
+        duration: root.parse("duration", values::interval).unwrap_or(SimDuration::MAX),
         seed: root.count("seed").unwrap_or(1),
         epoch_unix_s: root.parse("epoch", values::calendar).unwrap_or(crate::EPOCH_UNIX_S),
-        // The loader set the current code page before any name was read.
         has_small: root.get("small").is_some(),
         ..Plan::default()
     };
     // Structural validation reports an unknown code page.
     plan.code_page = crate::check::code_page(root).unwrap_or_default();
     plan.parts.of_mut().push(plugins.clone());
-    let mut build = PlanBuilder {
+    let mut builder = PlanBuilder {
         plugins,
         root,
         out,
@@ -90,31 +87,31 @@ pub(crate) fn lower(
         current_span: Span::default(),
         no_effect_checks: Vec::new(),
     };
-    build.subnets();
-    build.routers();
-    build.links();
-    build.run_read_pass(ReadPass::BeforeHosts);
-    build.hosts();
-    build.assign_addresses();
-    build.programs_of_hosts();
-    build.run_read_pass(ReadPass::AfterHosts);
-    build.run_read_pass(ReadPass::Settings);
-    build.warn_ineffective_registries();
-    build.installed();
-    build.workloads();
-    build.faults();
-    build.swarm();
-    build.steps();
-    build.name_bundles();
-    build.probes();
-    build.impact();
-    build.expects();
-    build.check_swarm_convergence();
-    build.kb();
-    build.report_no_effect();
-    build.warn_ineffective_keys();
-    plugins.iter().flat_map(|p| p.checks).for_each(|check| check(&mut build));
-    build.out.decode_names(build.plan.code_page);
-    build.plan.decode_names();
-    Plan { source_digest: build.source_digest.value(), ..build.plan }
+    builder.subnets();
+    builder.routers();
+    builder.links();
+    builder.run_read_pass(ReadPass::BeforeHosts);
+    builder.hosts();
+    builder.assign_addresses();
+    builder.programs_of_hosts();
+    builder.run_read_pass(ReadPass::AfterHosts);
+    builder.run_read_pass(ReadPass::Settings);
+    builder.warn_ineffective_registries();
+    builder.installed();
+    builder.workloads();
+    builder.faults();
+    builder.swarm();
+    builder.steps();
+    builder.name_bundles();
+    builder.probes();
+    builder.impact();
+    builder.expects();
+    builder.check_swarm_convergence();
+    builder.kb();
+    builder.report_no_effect();
+    builder.warn_ineffective_keys();
+    plugins.iter().flat_map(|p| p.checks).for_each(|check| check(&mut builder));
+    builder.out.decode_names(builder.plan.code_page);
+    builder.plan.decode_names();
+    Plan { source_digest: builder.source_digest.value(), ..builder.plan }
 }

@@ -6,7 +6,7 @@ use crate::diagnose::{Basis, Diagnostic, nearest};
 use crate::document::Item;
 use crate::expectation::Moment;
 use crate::fault::{FaultPlan, FaultSchedule};
-use crate::types::{DurationRange, FaultRef, StepRef};
+use crate::types::{DurationRange, FaultRef};
 use crate::values;
 use winstorm_base::{SimDuration, SimTime};
 
@@ -32,12 +32,12 @@ impl PlanBuilder<'_> {
     /// Returns the earliest and latest times at which `moment` can occur, or `None` if they cannot
     /// be determined before the run.
     pub(super) fn time_bounds(&self, moment: Moment) -> Option<TimeBounds> {
-        let fault = |f: FaultRef| self.plan.faults.get(f.index());
+        let fault = |fault: FaultRef| &self.plan.faults[fault.index()];
         match moment {
             Moment::At(time) => Some(TimeBounds::at(time)),
-            Moment::Step(step) => self.plan.steps.get(step.index()).map(|s| TimeBounds::at(s.at)),
-            Moment::FaultBegins(f) => Some(begin(fault(f)?)),
-            Moment::FaultHeals(f) => end(fault(f)?),
+            Moment::Step(step) => Some(TimeBounds::at(self.plan.steps[step.index()].at)),
+            Moment::FaultBegins(f) => Some(begin(fault(f))),
+            Moment::FaultHeals(f) => end(fault(f)),
             Moment::LastHeal => {
                 let ends = self.plan.faults.iter().filter_map(end);
                 ends.reduce(|a, b| TimeBounds {
@@ -60,8 +60,7 @@ impl PlanBuilder<'_> {
         let deadline = when.earliest + length;
         if deadline > end {
             let message = format!("the deadline, {deadline}, is after the end of the run");
-            let hint = format!("the run ends at {end}");
-            self.out.refuse(node.span, message, hint);
+            self.out.refuse(node.span, message, format!("the run ends at {end}"));
         } else if when.latest + length > end && !when.repeats {
             let latest = when.latest + length;
             let message =
@@ -81,8 +80,7 @@ impl PlanBuilder<'_> {
             let any = self.plan.faults.iter().any(|fault| fault.length().is_some());
             if !any && !self.has_invalid_faults() {
                 let diagnostic = Diagnostic::new(node.span, "no fault of this scenario ever heals");
-                let diagnostic = diagnostic.hint("give one `lasts`");
-                self.out.add(diagnostic.based_on(Basis::Faults));
+                self.out.add(diagnostic.hint("give one `lasts`").based_on(Basis::Faults));
             }
             return Some(Moment::LastHeal);
         }
@@ -95,21 +93,14 @@ impl PlanBuilder<'_> {
             return self.heal_of(label.trim(), node);
         }
         if let Some(&fault) = self.fault_labels.get(text) {
-            return (fault.0 != u32::MAX).then_some(Moment::FaultBegins(fault));
+            return fault.map(Moment::FaultBegins);
         }
         if let Some(&step) = self.step_labels.get(text) {
-            return (step != StepRef(u32::MAX)).then_some(Moment::Step(step));
+            return step.map(Moment::Step);
         }
-        match values::time(text) {
-            Ok(time) => {
-                self.check_within_run(time, node.span);
-                Some(Moment::At(time))
-            }
-            Err(_) => {
-                self.unknown_moment(text, node);
-                None
-            }
-        }
+        let time = values::time(text).map_err(|_| self.unknown_moment(text, node)).ok()?;
+        self.check_within_run(time, node.span);
+        Some(Moment::At(time))
     }
 
     fn heal_of(&mut self, label: &str, node: &Item) -> Option<Moment> {
@@ -117,11 +108,11 @@ impl PlanBuilder<'_> {
             self.unknown_moment(label, node);
             return None;
         };
-        if self.plan.faults.get(fault.index())?.length().is_none() {
+        if self.plan.faults[fault?.index()].length().is_none() {
             let message = format!("the fault `{label}` never heals");
             self.out.refuse(node.span, message, "give it `lasts`");
         }
-        Some(Moment::FaultHeals(fault))
+        fault.map(Moment::FaultHeals)
     }
 
     fn unknown_moment(&mut self, text: &str, node: &Item) {
@@ -133,9 +124,8 @@ impl PlanBuilder<'_> {
             true => "the scenario has no fault and no step".to_string(),
             false => format!("labels: {}", labels.join(", ")),
         };
-        self.out.add(
-            diagnostic.note("write a time, a label, \"heal\" or \"heal of LABEL\"").note(known),
-        );
+        let syntax = "write a time, a label, \"heal\" or \"heal of LABEL\"";
+        self.out.add(diagnostic.note(syntax).note(known));
     }
 }
 

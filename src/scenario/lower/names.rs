@@ -19,7 +19,7 @@ impl PlanBuilder<'_> {
     /// Reads a set of hosts with an optional random selection, such as `one of wins-*`.
     pub fn target(&mut self, node: &Item) -> Option<HostTarget> {
         let mut hosts = BTreeSet::new();
-        let mut choose = Selection::All;
+        let mut selection = Selection::All;
         let mut failed = false;
         let items = node.items();
         for item in items {
@@ -28,10 +28,8 @@ impl PlanBuilder<'_> {
                 self.plugins.setups().find_map(|setup| setup.target(self, text, item.span))
             {
                 if items.len() > 1 {
-                    self.report_error(
-                        item.span,
-                        "a word for nodes cannot be one of several in a list",
-                    );
+                    let message = "a word for nodes cannot be one of several in a list";
+                    self.report_error(item.span, message);
                 }
                 return owner.ok();
             }
@@ -39,7 +37,7 @@ impl PlanBuilder<'_> {
             if drawn != Selection::All && items.len() > 1 {
                 self.report_error(item.span, "a part of a set cannot be one of several in a list");
             }
-            choose = drawn;
+            selection = drawn;
             match self.select(rest, item.span) {
                 Some(found) => hosts.extend(found),
                 None => failed = true,
@@ -48,8 +46,7 @@ impl PlanBuilder<'_> {
         if hosts.is_empty() && !failed {
             self.report_error(node.span, "this names no host");
         }
-        (!hosts.is_empty())
-            .then(|| HostTarget { hosts: hosts.into_iter().collect(), selection: choose })
+        (!hosts.is_empty()).then(|| HostTarget { hosts: hosts.into_iter().collect(), selection })
     }
 
     /// Reads a fixed set of hosts. A random or dynamic selection is an error.
@@ -94,8 +91,7 @@ impl PlanBuilder<'_> {
         }
         let all = self.plan.host_refs();
         let mut found: Vec<HostRef> = if let Some(name) = text.strip_prefix("subnet ") {
-            let node = text_node(name.trim(), span);
-            let subnet = self.subnet(&node)?;
+            let subnet = self.subnet(&text_node(name.trim(), span))?;
             all.filter(|h| self.plan.hosts[h.index()].subnet == subnet).collect()
         } else if let Some(set) =
             self.plugins.setups().find_map(|setup| setup.select(self, text, span))
@@ -123,10 +119,8 @@ impl PlanBuilder<'_> {
 
     /// Expands a template to its names, or reports an error.
     pub(super) fn template(&mut self, text: &str, span: Span) -> Option<Vec<expand::ExpandedName>> {
-        let names = expand::expand(text);
-        names
-            .map_err(|error| self.out.refuse(span, format!("bad template `{text}`"), error.why))
-            .ok()
+        let message = || format!("bad template `{text}`");
+        expand::expand(text).map_err(|error| self.out.refuse(span, message(), error.why)).ok()
     }
 
     /// Returns whether `text` refers to hosts: a host name, a pattern or a selector.
@@ -144,10 +138,9 @@ impl PlanBuilder<'_> {
     }
 
     fn unknown_host(&mut self, text: &str, span: Span) {
-        let message = if text.contains('*') {
-            format!("`{text}` matches no host")
-        } else {
-            format!("unknown host `{text}`")
+        let message = match text.contains('*') {
+            true => format!("`{text}` matches no host"),
+            false => format!("unknown host `{text}`"),
         };
         let known = self.hosts_by_name.keys().map(String::as_str);
         let near = nearest(text, known.filter(|_| !text.contains('*'))).map(str::to_string);
@@ -173,11 +166,8 @@ impl PlanBuilder<'_> {
                 || self.hosts_by_name.keys().any(|name| expand::matches(text, name))
         };
         if found.is_none() && is_set() {
-            self.out.refuse(
-                node.span,
-                format!("`{text}` is a set of hosts"),
-                "name exactly one host",
-            );
+            let message = format!("`{text}` is a set of hosts");
+            self.out.refuse(node.span, message, "name exactly one host");
         } else if found.is_none() {
             self.unknown_host(text, node.span);
         }
@@ -222,13 +212,19 @@ impl PlanBuilder<'_> {
         addresses
     }
 
+    /// Parses a NetBIOS scope, converting it to uppercase if `uppercase` is `true`.
+    pub fn netbios_scope(&mut self, node: &Item, uppercase: bool) -> Option<ScopeId> {
+        let text = if uppercase { node.text()?.to_ascii_uppercase() } else { node.text()?.into() };
+        netbt::parse_scope(&text).map_err(|why| self.report_error(node.span, why.to_string())).ok()
+    }
+
     /// Returns the subnet called `name`, if any.
     pub fn subnet_named(&self, name: &str) -> Option<SubnetId> {
         self.plan.subnets.iter().position(|s| s.name == name).map(|at| SubnetId(at as u32))
     }
 }
 
-/// Converts a computer or group name to its form on the wire: uppercase in the current code page.
+/// Converts a computer or group name to its form on the wire: uppercase in the code page `page`.
 pub fn netbios_uppercase(text: &str, page: CodePage) -> String {
     NetbiosName::new_in(text, Suffix::SERVER, page)
         .map_or_else(|_| text.to_string(), |name| name.text_in(page))
@@ -248,14 +244,5 @@ fn quantity(text: &str) -> (Selection, &str) {
             Ok(n) if n > 0 => (Selection::Count(n), rest),
             _ => (Selection::All, text),
         },
-    }
-}
-
-impl PlanBuilder<'_> {
-    /// Parses a NetBIOS scope, converting it to uppercase if `in_capitals` is `true`.
-    pub fn netbios_scope(&mut self, node: &Item, in_capitals: bool) -> Option<ScopeId> {
-        let text =
-            if in_capitals { node.text()?.to_ascii_uppercase() } else { node.text()?.to_string() };
-        netbt::parse_scope(&text).map_err(|why| self.report_error(node.span, why.to_string())).ok()
     }
 }

@@ -18,27 +18,24 @@ const QUEUE_BYTES: u64 = 64 << 10;
 const FIRST_HOST: u32 = 10;
 
 impl PlanBuilder<'_> {
-    pub fn subnets(&mut self) {
+    pub(super) fn subnets(&mut self) {
         for entry in self.named("subnet") {
             if !self.claim(&entry.key, "subnet", entry.key_span) {
                 continue;
             }
             let node = entry.node.or_key("network");
-            let cidr = node.and_then(Item::text).and_then(|t| values::cidr(t).ok());
+            let cidr = node.and_then(|node| node.parse(values::cidr));
             // An invalid network has been reported. Use a placeholder, so that the name still
             // resolves.
             let Some(prefix) = cidr.or(Prefix::new(Ipv4Addr::UNSPECIFIED, 30)) else { continue };
-            let fallback = DurationRange::fixed(SimDuration::from_micros(100));
-            let medium = medium(entry.node.keys(), fallback);
+            let medium = medium(entry.node.keys(), SimDuration::from_micros(100));
             let subnet = SubnetPlan { name: entry.key.clone(), prefix, medium };
             let overlap = self.plan.subnets.iter().find(|other| other.prefix.overlaps(prefix));
-            if let (Some(SubnetPlan { name, prefix: other, .. }), Some(node)) =
-                (overlap, cidr.and(node))
+            if let Some((SubnetPlan { name, prefix: other, .. }, node)) =
+                overlap.zip(cidr.and(node))
             {
-                self.report_error(
-                    node.span,
-                    format!("{prefix} overlaps with subnet `{name}` ({other})"),
-                );
+                let message = format!("{prefix} overlaps with subnet `{name}` ({other})");
+                self.report_error(node.span, message);
             }
             self.next_address.push(0);
             self.plan.subnets.push(subnet);
@@ -49,7 +46,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    pub fn routers(&mut self) {
+    pub(super) fn routers(&mut self) {
         for entry in self.named("router") {
             let Some(table) = entry.node.table() else { continue };
             self.claim(&entry.key, "router", entry.key_span);
@@ -79,7 +76,7 @@ impl PlanBuilder<'_> {
                     self.out.add(diagnostic.based_on(Basis::Around));
                     continue;
                 };
-                if let Some(address) = entry.node.text().and_then(|t| values::address(t).ok()) {
+                if let Some(address) = entry.node.parse(values::address) {
                     *place = address;
                     let owner = format!("router `{}`", router.name);
                     self.take_address(*subnet, address, &owner, entry.node.span);
@@ -89,7 +86,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    pub fn links(&mut self) {
+    pub(super) fn links(&mut self) {
         for entry in self.named("link") {
             let Some(table) = entry.node.table() else { continue };
             self.claim(&entry.key, "link", entry.key_span);
@@ -103,12 +100,8 @@ impl PlanBuilder<'_> {
             if a == b {
                 self.report_error(joins.span, "both ends of the link are the same router");
             }
-            let fallback = DurationRange::fixed(SimDuration::from_millis(5));
-            self.plan.links.push(LinkPlan {
-                name: entry.key.clone(),
-                ends: [a, b],
-                medium: medium(table, fallback),
-            });
+            let medium = medium(table, SimDuration::from_millis(5));
+            self.plan.links.push(LinkPlan { name: entry.key.clone(), ends: [a, b], medium });
         }
         self.islands = self.islands(None);
     }
@@ -260,10 +253,8 @@ impl PlanBuilder<'_> {
     ) -> Option<Ipv4Addr> {
         let found = self.free_address(on, owner);
         if found.is_none() {
-            self.report_error(
-                span,
-                format!("subnet `{}` is full", self.plan.subnets[on.index()].name),
-            );
+            let name = &self.plan.subnets[on.index()].name;
+            self.report_error(span, format!("subnet `{name}` is full"));
         }
         found
     }
@@ -284,7 +275,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Assigns the lowest free address to each router interface that has none.
-    pub fn assign_router_addresses(&mut self) {
+    pub(super) fn assign_router_addresses(&mut self) {
         let mut routers = std::mem::take(&mut self.plan.routers);
         for RouterPlan { name, attached, .. } in &mut routers {
             for (on, address) in attached.iter_mut().filter(|(_, own)| own.is_unspecified()) {
@@ -295,11 +286,12 @@ impl PlanBuilder<'_> {
     }
 }
 
-fn medium(table: &Table, delay: DurationRange) -> MediumConfig {
+/// Reads the properties of a subnet or link. `delay` is the default delay.
+fn medium(table: &Table, delay: SimDuration) -> MediumConfig {
     let odds = |key| table.parse(key, values::odds).unwrap_or(Odds::NEVER);
     let reorder_by = table.parse("reorder_by", values::duration);
     MediumConfig {
-        delay: table.parse("delay", values::range).unwrap_or(delay).bounds(),
+        delay: table.parse("delay", values::range).map_or((delay, delay), DurationRange::bounds),
         jitter: table.parse("jitter", values::duration).unwrap_or(SimDuration::ZERO),
         loss: odds("loss"),
         duplicate: odds("duplicate"),

@@ -6,8 +6,7 @@ use crate::explain::Describer;
 use crate::plan::Plan;
 use crate::plugins::Plugins;
 use crate::types::{FaultRef, HostRef, KbPlan, StepRef};
-use crate::values;
-use crate::values::is_article;
+use crate::values::{self, is_article};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::{Digest, SimTime};
@@ -24,14 +23,18 @@ pub struct PlanBuilder<'a> {
     /// The plugins whose keys the scenario may use.
     pub plugins: &'a Plugins,
     pub(super) root: &'a Table,
+    /// The errors and warnings found so far.
     pub out: &'a mut Diagnostics,
     pub(super) files: &'a ReadFile<'a>,
     /// The digest of the faults, steps and workloads as written, and of every file read.
     pub(super) source_digest: Digest,
+    /// The plan built so far.
     pub plan: Plan,
     /// The kind of entity for each name. Subnets, routers, links and hosts share one namespace.
     pub entity_kinds: BTreeMap<String, &'static str>,
+    /// The hosts by their names in the scenario.
     pub hosts_by_name: BTreeMap<String, HostRef>,
+    /// The hosts by their NetBIOS computer names, in uppercase.
     pub hosts_by_computer: BTreeMap<String, HostRef>,
     /// The owner of each assigned address.
     pub(super) addresses: BTreeMap<Ipv4Addr, String>,
@@ -48,8 +51,10 @@ pub struct PlanBuilder<'a> {
     /// While a key that installs a service is being read, the hosts on which that service will be
     /// installed.
     pub installing: Vec<HostRef>,
-    pub(super) fault_labels: BTreeMap<String, FaultRef>,
-    pub(super) step_labels: BTreeMap<String, StepRef>,
+    /// The faults by label. A fault that has an error is not in the plan, and maps to `None`.
+    pub(super) fault_labels: BTreeMap<String, Option<FaultRef>>,
+    /// The steps by label. A step that has an error is not in the plan, and maps to `None`.
+    pub(super) step_labels: BTreeMap<String, Option<StepRef>>,
     /// The labels of faults and steps. Each key is the label as it appears in metric names, where
     /// case and punctuation are ignored.
     pub(super) plain_labels: BTreeMap<String, String>,
@@ -74,6 +79,7 @@ impl<'a> PlanBuilder<'a> {
         items.iter().filter_map(|n| n.table().map(|t| (n, t))).collect()
     }
 
+    /// Reports an error without a hint at `span`.
     pub fn report_error(&mut self, span: Span, message: impl Into<String>) {
         self.out.add(Diagnostic::new(span, message));
     }
@@ -134,9 +140,8 @@ impl<'a> PlanBuilder<'a> {
     pub(super) fn claim(&mut self, name: &str, what: &'static str, span: Span) -> bool {
         if let Some(other) = self.entity_kinds.get(name) {
             let message = format!("the name `{name}` is already that of a {other}");
-            let diagnostic = Diagnostic::new(span, message).hint("choose another");
-            self.out
-                .add(diagnostic.note("subnets, routers, links and hosts share one set of names"));
+            let error = Diagnostic::new(span, message).hint("choose another");
+            self.out.add(error.note("subnets, routers, links and hosts share one set of names"));
             return false;
         }
         self.entity_kinds.insert(name.to_string(), what);
@@ -146,7 +151,7 @@ impl<'a> PlanBuilder<'a> {
     /// Reads the time at `key`, and reports an error if it is after the end of the run.
     pub(super) fn time(&mut self, table: &Table, key: &str) -> Option<SimTime> {
         let node = table.get(key)?;
-        let time = values::time(node.text()?).ok()?;
+        let time = node.parse(values::time)?;
         self.check_within_run(time, node.span);
         Some(time)
     }

@@ -52,7 +52,7 @@ impl PlanBuilder<'_> {
         let text = node.text()?;
         let error = match KeyPath::parse(text) {
             Ok(key) => return Some(key.in_current_control_set()),
-            Err(PathError::Empty) => return None, // which has been reported
+            Err(PathError::Empty) => return None, // Structural validation reports it.
             Err(error) => error,
         };
         let meant = match &error {
@@ -62,11 +62,8 @@ impl PlanBuilder<'_> {
             _ => None,
         };
         let meant = meant.filter(|meant| KeyPath::parse(meant).is_ok());
-        let diagnostic = Diagnostic::new(node.span, error.to_string());
-        self.out.add(match meant {
-            Some(meant) => diagnostic.hint(format!("write '{meant}'")),
-            None => diagnostic,
-        });
+        let hint = meant.map(|meant| format!("write '{meant}'"));
+        self.out.add(Diagnostic { hint, ..Diagnostic::new(node.span, error.to_string()) });
         None
     }
 
@@ -78,8 +75,8 @@ impl PlanBuilder<'_> {
             Toml::Text(text) => Some(Data::sz(text)),
             Toml::List(items) => {
                 let texts: Option<Vec<&str>> = items.iter().map(Item::text).collect();
-                let sound = |t: &Vec<&str>| t.iter().all(|s| !s.is_empty() && !s.contains('\0'));
-                texts.filter(sound).map(Data::multi_sz)
+                let is_valid = |t: &Vec<&str>| t.iter().all(|s| !s.is_empty() && !s.contains('\0'));
+                texts.filter(is_valid).map(Data::multi_sz)
             }
             Toml::Table(table) => match table.entries.as_slice() {
                 [one] if one.key == "hex" => {
@@ -109,12 +106,10 @@ impl PlanBuilder<'_> {
             _ => None,
         };
         if data.is_none() {
-            let diagnostic = Diagnostic::new(node.span, "this is no data of a registry value");
-            let diagnostic = diagnostic.note(format!("write {DATA_HELP}"));
-            self.out.add(match node.value {
-                Toml::Table(_) => diagnostic.note(RARE_DATA_HELP),
-                _ => diagnostic,
-            });
+            let mut error = Diagnostic::new(node.span, "this is no data of a registry value");
+            error.notes.push(format!("write {DATA_HELP}"));
+            error.notes.extend(node.table().map(|_| RARE_DATA_HELP.to_string()));
+            self.out.add(error);
         }
         data
     }
@@ -124,24 +119,15 @@ impl PlanBuilder<'_> {
     /// error gives its line number.
     pub fn reg_text(&mut self, node: &Item) -> Option<RegistryFile> {
         let own = node.text()?;
-        let inline = own.contains('\n');
-        let (path, text) = match inline {
+        let (path, text) = match own.contains('\n') {
             true => (String::new(), own.to_string()),
             false => {
-                let bytes =
-                    self.read_file(node, "; a text of several lines is taken as it stands")?;
-                (own.to_string(), reg_file_text(&bytes))
+                let note = "; a text of several lines is taken as it stands";
+                (own.to_string(), reg_file_text(&self.read_file(node, note)?))
             }
         };
-        let parsed = RegFile::parse(&text);
-        let mut file = RegistryFile { path, contents: Arc::default(), text: text.into() };
-        match parsed {
-            Ok(contents) => file.contents = Arc::new(contents),
-            Err(diagnostics) => {
-                self.report_reg_errors(node, &file, &diagnostics);
-                return None;
-            }
-        }
+        let parsed = RegFile::parse(&text).map_err(|all| self.report_reg_errors(node, &path, &all));
+        let file = RegistryFile { contents: Arc::new(parsed.ok()?), path, text: text.into() };
         for SkippedSections { root, line, sections } in file.contents.skipped_sections() {
             let message = format!("keys below {root} are passed over: it belongs to no machine");
             let hint = format!("{sections} of them in all; only HKEY_LOCAL_MACHINE is simulated");
@@ -166,22 +152,13 @@ impl PlanBuilder<'_> {
         }
     }
 
-    fn report_reg_errors(
-        &mut self,
-        node: &Item,
-        file: &RegistryFile,
-        diagnostics: &[RegParseError],
-    ) {
-        let name = match file.path.is_empty() {
-            true => "the text".to_string(),
-            false => format!("`{}`", file.path),
-        };
-        for diagnostic in diagnostics.iter().take(REG_ERRORS_SHOWN) {
-            let message = format!("{name} cannot be imported");
-            self.out.refuse(node.span, message, diagnostic.to_string());
+    fn report_reg_errors(&mut self, node: &Item, path: &str, errors: &[RegParseError]) {
+        let name = if path.is_empty() { "the text".to_string() } else { format!("`{path}`") };
+        for error in errors.iter().take(REG_ERRORS_SHOWN) {
+            self.out.refuse(node.span, format!("{name} cannot be imported"), error.to_string());
         }
-        if diagnostics.len() > REG_ERRORS_SHOWN {
-            let more = diagnostics.len() - REG_ERRORS_SHOWN;
+        if errors.len() > REG_ERRORS_SHOWN {
+            let more = errors.len() - REG_ERRORS_SHOWN;
             self.out.add(Diagnostic::new(node.span, format!("{name} has {more} more mistakes")));
         }
     }
@@ -211,10 +188,9 @@ impl PlanBuilder<'_> {
     }
 
     /// Reads the services and programs of a host entry.
-    pub fn programs(&mut self, table: &Table) -> Vec<ProgramSpec> {
-        let Some(list) = table.get("service").and_then(Item::table) else { return Vec::new() };
+    fn programs(&mut self, table: &Table) -> Vec<ProgramSpec> {
         let mut programs: Vec<ProgramSpec> = Vec::new();
-        for entry in &list.entries {
+        for entry in &table.inner("service").entries {
             let Some(table) = entry.node.table() else { continue };
             let other = programs.iter().find(|p| p.name.eq_ignore_ascii_case(&entry.key));
             if let Some(other) = other {
@@ -222,8 +198,7 @@ impl PlanBuilder<'_> {
                 self.report_error(entry.key_span, message);
                 continue;
             }
-            let program = self.program(&entry.key, table);
-            programs.push(program);
+            programs.push(self.program(&entry.key, table));
         }
         programs
     }

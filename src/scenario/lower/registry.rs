@@ -39,18 +39,18 @@ impl PlanBuilder<'_> {
                 return self.reg_text_diagnostic(node, file, line.unwrap_or(1), message);
             }
         };
-        let table = self.entry_of(host).and_then(|entry| entry.node.table());
-        let nodes = table.map_or(&[][..], |table| table.items("registry"));
-        let mut files = nodes.iter().zip(&self.plan.group_of(host).registry).rev();
-        match files.find_map(|(node, file)| Some((node, file, file.contents.line_of(key, value)?)))
-        {
-            Some((node, file, line)) => self.reg_text_diagnostic(node, file, line, message),
-            None => {
-                Diagnostic::new(nodes.first().map(|node| node.span).unwrap_or_default(), message)
+        let nodes =
+            self.entry_of(host).map_or(&[][..], |entry| entry.node.keys().items("registry"));
+        // A later file overrides an earlier one.
+        for (node, file) in nodes.iter().zip(&self.plan.group_of(host).registry).rev() {
+            if let Some(line) = file.contents.line_of(key, value) {
+                return self.reg_text_diagnostic(node, file, line, message);
             }
         }
+        Diagnostic::new(nodes.first().map(|node| node.span).unwrap_or_default(), message)
     }
 
+    /// Warns about each registry value that a service ignores because of its type or range.
     pub fn warn_unusable_values(
         &mut self,
         origin: RegistryOrigin<'_>,
@@ -69,8 +69,12 @@ impl PlanBuilder<'_> {
 
     /// Warns about values that `service` does not read because they are misspelt, in the wrong key,
     /// or not modelled.
-    pub fn warn_unread_values(&mut self, text: &RegistryValues<'_>, service: &'static ServiceKey) {
-        let (origin, registry) = (text.origin, &text.registry);
+    pub fn warn_unread_values(
+        &mut self,
+        values: &RegistryValues<'_>,
+        service: &'static ServiceKey,
+    ) {
+        let (origin, registry) = (values.origin, &values.registry);
         for UnreadEntry { path, value, known, belongs_in } in service.unread(registry) {
             let name = value.as_deref().unwrap_or(path.name());
             let message = match (&value, belongs_in.is_some()) {
@@ -122,8 +126,8 @@ impl PlanBuilder<'_> {
         }
     }
 
-    fn warn_ineffective_service(&mut self, text: &RegistryValues<'_>, service: &str, why: &str) {
-        let (origin, registry, key) = (text.origin, &text.registry, service_key(service));
+    fn warn_ineffective_service(&mut self, values: &RegistryValues<'_>, service: &str, why: &str) {
+        let (origin, registry, key) = (values.origin, &values.registry, service_key(service));
         if !registry.exists(&key) {
             return;
         }
@@ -162,16 +166,16 @@ impl PlanBuilder<'_> {
     }
 
     /// Warns about registry values written by a step that have no effect, or a surprising one.
-    pub fn check_edit(&mut self, hosts: &[HostRef], text: &RegistryValues<'_>) {
+    pub fn check_edit(&mut self, hosts: &[HostRef], values: &RegistryValues<'_>) {
         let idle = hosts.first().map(|&host| self.idle_services(host)).unwrap_or_default();
         for IdleService { service, why } in idle {
             let everywhere = |&host: &HostRef| {
                 self.idle_services(host).iter().any(|idle| idle.service == service)
             };
             if hosts.iter().all(everywhere) {
-                self.warn_ineffective_service(text, service, why);
+                self.warn_ineffective_service(values, service, why);
             }
         }
-        self.plugins.setups().for_each(|setup| setup.check_edit(self, hosts, text));
+        self.plugins.setups().for_each(|setup| setup.check_edit(self, hosts, values));
     }
 }

@@ -1,7 +1,6 @@
 //! Lowers steps: what operators and users do, and when.
 
 use super::PlanBuilder;
-use crate::diagnose::Diagnostic;
 use crate::document::{Entry, Table};
 use crate::language::STEP;
 use crate::metrics::values::slug;
@@ -13,9 +12,8 @@ impl PlanBuilder<'_> {
         for (node, bundle) in self.expand_bundles("step") {
             let Some(table) = node.table() else { continue };
             if let (None, Some(_)) = (table.get("at"), bundle) {
-                let diagnostic =
-                    Diagnostic::new(self.label_span(&node, table), "this step has no time");
-                self.out.add(diagnostic.hint("give `at` here, or once for all beside `each_of`"));
+                let hint = "give `at` here, or once for all beside `each_of`";
+                self.out.refuse(node.start(), "this step has no time", hint);
             }
             let at = self.start(table, "at");
             if action(table).is_none() {
@@ -23,26 +21,25 @@ impl PlanBuilder<'_> {
             }
             self.current_span = node.span;
             let what = self.read_first_keyword(table, |p| p.keywords.steps);
-            let label = table.text("label").map_or_else(|| default_label(table), str::to_string);
-            if let (Some(twin), Some(node)) = (self.find_similar_label(&label), table.get("label"))
-            {
+            let label =
+                table.text("label").map_or_else(|| default_step_label(table), str::to_string);
+            if let Some((other, node)) = self.find_similar_label(&label).zip(table.get("label")) {
                 self.report_error(
                     node.span,
-                    format!("something else is labelled `{twin}` already"),
+                    format!("something else is labelled `{other}` already"),
                 );
             }
             let (Some(at), Some(what)) = (at, what) else {
-                self.step_labels.entry(label).or_insert(StepRef(u32::MAX));
+                self.step_labels.entry(label).or_default();
                 continue;
             };
             self.warn_if_never_on(what.performed_by.clone());
             let mut all =
                 [label.clone()].into_iter().chain((2..).map(|n| format!("{label} ({n})")));
-            let unique = all
-                .find(|own| !self.step_labels.contains_key(own))
-                .expect("the numbered labels are unbounded");
+            let unique = all.find(|own| !self.step_labels.contains_key(own));
+            let unique = unique.expect("the numbers never end");
             self.plain_labels.insert(slug(&unique), unique.clone());
-            self.step_labels.insert(unique.clone(), StepRef(self.plan.steps.len() as u32));
+            self.step_labels.insert(unique.clone(), Some(StepRef(self.plan.steps.len() as u32)));
             let is_named = table.text("label").is_some();
             let background = table.text("background").map(str::to_string);
             let step = StepPlan { label: unique, is_named, at, action: what, background, bundle };
@@ -58,7 +55,7 @@ fn action(table: &Table) -> Option<&Entry> {
 }
 
 /// Derives a label from a step's keyword and time, such as `scavenge at 09:00`.
-pub(crate) fn default_label(table: &Table) -> String {
+pub(crate) fn default_step_label(table: &Table) -> String {
     let key = action(table).map_or("step", |action| &action.key);
     format!("{key} at {}", table.text("at").unwrap_or_default())
 }

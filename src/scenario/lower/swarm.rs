@@ -1,7 +1,7 @@
 //! Lowers `[swarm]`: fault families, budgets and the healing time.
 
 use super::PlanBuilder;
-use crate::diagnose::{Basis, Diagnostic, nearest};
+use crate::diagnose::{Basis, Diagnostic};
 use crate::document::{Item, Table};
 use crate::expectation::{ExpectKind, Moment};
 use crate::language::FAULT;
@@ -19,16 +19,11 @@ impl PlanBuilder<'_> {
     pub(super) fn family(&mut self, fault: &Table) -> String {
         if let Some(node) = fault.get("family") {
             if self.root.get("swarm").is_none() {
-                self.out.refuse(
-                    node.span,
-                    "only a swarm has families",
-                    "add [swarm], or leave it out",
-                );
+                let hint = "add [swarm], or leave it out";
+                self.out.refuse(node.span, "only a swarm has families", hint);
             } else if node.text().is_some_and(|name| slug(name).is_empty()) {
-                self.report_error(
-                    node.span,
-                    "a family needs a letter or a digit: a measure is named after it",
-                );
+                let message = "a family needs a letter or a digit: a measure is named after it";
+                self.report_error(node.span, message);
             }
         }
         let kind = fault.entries.iter().find(|entry| !FAULT.is_common_key(&entry.key));
@@ -47,13 +42,11 @@ impl PlanBuilder<'_> {
         if self.root.items("fault").is_empty() {
             self.out.refuse(table.start(), "this swarm has no faults", "add some with [[fault]]");
         }
-        for (node, name) in
-            table.items("always").iter().filter_map(|node| Some((node, node.text()?)))
-        {
+        for node in table.items("always") {
+            let Some(name) = node.text() else { continue };
             let names: Vec<&str> = families.iter().map(|family| &*family.name).collect();
-            let unknown = Diagnostic::new(node.span, format!("unknown family `{name}`"))
-                .suggest(nearest(name, names.iter().copied()))
-                .note(format!("families: {}", names.join(", ")));
+            let unknown = Diagnostic::new(node.span, format!("unknown family `{name}`"));
+            let unknown = unknown.suggest_among(name, "families", &names);
             match families.iter_mut().find(|family| family.name == slug(name)) {
                 Some(family) => family.odds = ALL,
                 None if self.has_invalid_faults() => {}
@@ -62,22 +55,16 @@ impl PlanBuilder<'_> {
         }
         let budgets = table.items("budget").iter().filter_map(|node| self.budget(node)).collect();
         if table.get("beyond").is_some() && table.items("budget").is_empty() {
-            self.out.refuse(
-                table.span("beyond"),
-                "there is no budget to go beyond",
-                "add `budget`",
-            );
+            let message = "there is no budget to go beyond";
+            self.out.refuse(table.span("beyond"), message, "add `budget`");
         }
         let heal_at = self.start(table, "heal_at");
         for (fault, plan) in (0..).map(FaultRef).zip(&self.plan.faults) {
             let begins = self.time_bounds(Moment::FaultBegins(fault)).map(|when| when.earliest);
             if begins.zip(heal_at).is_some_and(|(begins, heal_at)| begins >= heal_at) {
                 let message = format!("the fault `{}` would begin only after this", plan.label);
-                self.out.refuse(
-                    table.span("heal_at"),
-                    message,
-                    "heal later, or let it come earlier",
-                );
+                let hint = "heal later, or let it come earlier";
+                self.out.refuse(table.span("heal_at"), message, hint);
             }
         }
         let (heal_at, withholds) =
@@ -99,19 +86,15 @@ impl PlanBuilder<'_> {
             let hit =
                 hosts.iter().filter(|host| targets().any(|it| it.hosts.contains(host))).count();
             if hit == 0 || lasts.is_none() && at_once.is_some_and(|most| most >= hit as u64) {
+                let hint = format!("faults have {hit} of its hosts among their victims");
                 let warning = Diagnostic::new(node.span, "no fault can go beyond this budget");
-                self.out.warn(
-                    warning.hint(format!("faults have {hit} of its hosts among their victims")),
-                );
+                self.out.warn(warning.hint(hint));
             }
         }
         let of = hosts.as_ref().map_or("faults".into(), |hosts| self.describer().hosts(hosts));
-        let limits = [
-            at_once.map(|n| format!("{n} at a time")),
-            lasts.map(|time| format!("for {time} at most")),
-        ];
-        let description =
-            format!("{of}: {}", limits.into_iter().flatten().collect::<Vec<_>>().join(", "));
+        let count = at_once.map(|n| format!("{n} at a time"));
+        let limits = count.into_iter().chain(lasts.map(|time| format!("for {time} at most")));
+        let description = format!("{of}: {}", Vec::from_iter(limits).join(", "));
         Some(FaultBudget { description, hosts, at_once, lasts })
     }
 
@@ -130,11 +113,9 @@ impl PlanBuilder<'_> {
         let are_read =
             self.plan.expects.len() == self.root.items("expect").len() && heal_at > SimTime::ZERO;
         if are_read && !converges {
-            let diagnostic = Diagnostic::new(
-                self.root.inner("swarm").span("heal_at"),
-                "nothing has to converge after this",
-            );
-            self.out.add(diagnostic.hint("expect a goal with after = \"heal\""));
+            let span = self.root.inner("swarm").span("heal_at");
+            let hint = "expect a goal with after = \"heal\"";
+            self.out.refuse(span, "nothing has to converge after this", hint);
         }
     }
 }

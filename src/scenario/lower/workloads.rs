@@ -13,9 +13,9 @@ const PROBE_POINTS_MAX: u64 = 100_000;
 impl PlanBuilder<'_> {
     /// Reads the `impact` table: when the change under study begins, and the caveats.
     pub(super) fn impact(&mut self) {
-        let root = self.root;
-        self.plan.impact_since = self.start(root.inner("impact"), "since");
-        let caveats = root.inner("impact").items("caveats").iter();
+        let table = self.root.inner("impact");
+        self.plan.impact_since = self.start(table, "since");
+        let caveats = table.items("caveats").iter();
         self.plan.impact_caveats = caveats.filter_map(|node| Some(node.text()?.into())).collect();
     }
 
@@ -53,9 +53,8 @@ impl PlanBuilder<'_> {
     /// Reports an error if the duration `d` is longer than the run.
     pub(super) fn check_duration_fits_run(&mut self, d: SimDuration, node: &Item) {
         if d > self.plan.duration {
-            let end = self.plan.duration;
-            let message = format!("{d} is longer than the run");
-            self.out.refuse(node.span, message, format!("the run takes {end}"));
+            let hint = format!("the run takes {}", self.plan.duration);
+            self.out.refuse(node.span, format!("{d} is longer than the run"), hint);
         }
     }
 }

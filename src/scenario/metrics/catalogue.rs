@@ -85,14 +85,11 @@ impl Catalogue {
     /// match, the most specific one wins.
     pub fn find(&self, name: &str) -> Option<&'static MetricDefinition> {
         let fits = self.metrics().filter(|definition| definition.parts(name).is_some());
-        let text = |definition: &&MetricDefinition| {
+        fits.max_by_key(|definition| {
             let words = || definition.name.split('.');
-            (
-                words().filter(|word| name.split('.').any(|own| own == *word)).count(),
-                words().count(),
-            )
-        };
-        fits.max_by_key(text)
+            let literal = words().filter(|word| name.split('.').any(|own| own == *word));
+            (literal.count(), words().count())
+        })
     }
 
     /// Returns the definitions of the metrics that a report might display as `text`.

@@ -27,6 +27,7 @@ metrics! {
         "When the agreement began that still lasted at the end, counted from the start of the run.";
 }
 
+/// The number of consecutive version IDs whose times of assignment share one allocation.
 const VERSIONS_PER_ROW: u64 = 128;
 
 /// A summary of one server's database.
@@ -54,9 +55,9 @@ pub struct Convergence {
     /// record's owner and the index of the receiving server.
     lag: BTreeMap<(Ipv4Addr, usize), Distribution>,
     lag_all: Distribution,
-    /// Whether the databases of the running servers currently differ. The field `since` holds the
-    /// time at which this flag last changed.
+    /// Whether the databases of the running servers currently differ.
     disagree: bool,
+    /// The time at which `disagree` last changed.
     since: SimTime,
     disagreements: Distribution,
     disagreed_for: SimDuration,
@@ -108,9 +109,9 @@ impl Convergence {
     pub fn replica_applied(&mut self, server: usize, owner: Ipv4Addr, version: u64, now: SimTime) {
         let row = self.assigned.get(&(owner.to_bits(), version / VERSIONS_PER_ROW));
         let at = row.map(|row| row[(version % VERSIONS_PER_ROW) as usize]);
+        // A version that was not assigned in this run, such as an imported one, has no lag.
         let Some(at) = at.filter(|&at| at != SimTime::MAX) else { return };
-        let lag = self.lag.entry((owner, server)).or_default();
-        lag.record_duration(now.since(at));
+        self.lag.entry((owner, server)).or_default().record_duration(now.since(at));
         self.lag_all.record_duration(now.since(at));
     }
 

@@ -115,6 +115,10 @@ pub use __metrics as metrics;
 impl MetricDefinition {
     /// Creates a single-valued metric. `parts` fill the name's placeholders in order; empty parts
     /// are omitted.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the metric is declared as a distribution.
     pub fn count(&self, parts: &[&str], value: f64) -> Metric {
         assert!(!self.each, "{} is a distribution", self.name);
         let (min, p50, p90, p99, max) = (value, value, value, value, value);
@@ -124,6 +128,10 @@ impl MetricDefinition {
 
     /// Creates a metric that summarizes a distribution, or returns `None` if the distribution is
     /// empty.
+    ///
+    /// # Panics
+    ///
+    /// Panics unless the metric is declared as a distribution with the unit `s`.
     pub fn summarize(&self, parts: &[&str], values: &Distribution) -> Option<Metric> {
         assert!(self.each && self.unit == "s", "{} is not a distribution of times", self.name);
         let (n, [min, p50, p90, p99, max]) = values.summary()?;
@@ -177,10 +185,8 @@ impl MetricDefinition {
 
     /// Returns the pattern's placeholders, such as `LABEL`.
     pub fn placeholders(&self) -> impl Iterator<Item = &'static str> {
-        self.name
-            .split('.')
-            .filter(|word| is_placeholder(word))
-            .map(|word| word.trim_end_matches('?'))
+        let words = self.name.split('.').filter(|word| is_placeholder(word));
+        words.map(|word| word.trim_end_matches('?'))
     }
 
     /// Returns `true` if the metric appears in a run's results only after the thing it counts has
@@ -282,7 +288,7 @@ impl Counts {
     /// Panics if `metric` is not in this set.
     pub fn add(&mut self, metric: &'static MetricDefinition, more: u64) {
         let found = self.0.iter_mut().find(|(own, _)| std::ptr::eq(*own, metric));
-        found.expect("what is counted is among the counts").1 += more;
+        found.expect("the metric is in this set").1 += more;
     }
 
     /// Returns the value of a counter, or zero if it is not in this set.
@@ -318,11 +324,7 @@ mod tests {
         assert_eq!(down.parts("cluster.old.billing.downtime"), Some(vec!["", "old.billing"]));
         assert_eq!(down.parts("cluster.downtime"), None);
         assert_eq!(down.display_pattern(), "cluster.[CLUSTER.]GROUP.downtime");
-        assert!(
-            ["fault.pow*", "f", "fault.", ""]
-                .iter()
-                .all(|s| detect.may_begin(s.trim_end_matches('*')))
-        );
+        assert!(["fault.pow", "f", "fault.", ""].iter().all(|start| detect.may_begin(start)));
         assert!(!detect.may_begin("faulty") && !of("lookup.time").may_begin("lookup.tie"));
         assert!(of("lookup.time").may_begin("lookup ti") && !of("a.b").may_begin("a.b.c"));
         assert!(of("events.ID").is_counted_when_seen() && !down.is_counted_when_seen());

@@ -75,11 +75,7 @@ impl Likelihood {
     /// Returns the earliest time at which the failure was certain, if there is one. Every run
     /// continued from that point, or from a later point, failed.
     pub fn certain_from(&self) -> Option<SimTime> {
-        self.points
-            .iter()
-            .rev()
-            .take_while(|point| point.1 == self.tries)
-            .last()
-            .map(|point| point.0)
+        let certain = self.points.iter().rev().take_while(|(_, failed)| *failed == self.tries);
+        certain.last().map(|&(at, _)| at)
     }
 }

@@ -82,7 +82,7 @@ impl Distribution {
         let count = |bin| (bin, self.values.count_between(start_of(bin), start_of(bin + 1) - 1));
         let bins = (bin_of(self.min_max.0)..=bin_of(self.min_max.1)).map(count);
         let mut bins: Vec<_> = bins.filter(|(_, count)| *count > 0).collect();
-        bins.shrink_to_fit(); // a sweep keeps those of all its runs
+        bins.shrink_to_fit(); // A sweep keeps the bins of all its runs.
         let mean = (whole as f64 + fraction) * MICROSECOND;
         Dispersion { mean, deviation: variance.max(0.0).sqrt() * MICROSECOND, bins }
     }
@@ -134,10 +134,8 @@ mod tests {
         assert!(m.max == 1.0 && m.min == 0.001 && m.p99 <= m.max, "the ends are exact: {m:?}");
         d.record_duration(SimDuration::from_days(400));
         let drawn = d.histogram("", "").unwrap().values;
-        assert!(
-            time.summarize(&[], &d).unwrap().max > 34_000_000.0,
-            "values far above the others count too"
-        );
+        let max = time.summarize(&[], &d).unwrap().max;
+        assert!(max > 34_000_000.0, "values far above the others count too");
         assert_eq!(drawn.len(), 400);
         assert!(drawn.is_sorted());
     }

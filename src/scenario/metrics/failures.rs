@@ -2,7 +2,7 @@
 //! ignoring numbers, count as one finding.
 
 use super::sweep::{INTERNAL_EXPECTATION, Sweep};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::figures::seconds_per;
 
 /// The maximum length of a failure signature, in characters.
@@ -49,7 +49,7 @@ fn without_digits(detail: &str) -> String {
 pub struct FailureGroup {
     /// The index of the sweep's combination of settings that these runs used.
     pub combination: u32,
-    /// The expectation's name, or `PROGRAM`.
+    /// The expectation's name, or [`INTERNAL_EXPECTATION`] for a panic.
     pub expectation: String,
     /// The failure message with its numbers masked.
     pub signature: String,
@@ -71,7 +71,7 @@ impl FailureGroup {
 }
 
 impl Sweep {
-    /// Returns the name of the expectation `id`, or `PROGRAM` for `None`.
+    /// Returns the name of the expectation `id`, or [`INTERNAL_EXPECTATION`] for `None`.
     ///
     /// # Panics
     ///
@@ -86,33 +86,27 @@ impl Sweep {
         let mut groups = Vec::new();
         for combination in 0..self.combinations.len() {
             let rows = self.rows_of(combination);
-            let mut hits: BTreeMap<(Option<u32>, String), Vec<usize>> = BTreeMap::new();
-            for (place, row) in rows.iter().enumerate() {
-                for (expectation, detail) in &row.failures {
-                    let places = hits.entry((*expectation, failure_signature(detail))).or_default();
-                    if places.last() != Some(&place) {
-                        places.push(place);
-                    }
+            let mut found = BTreeMap::new();
+            for row in rows {
+                // A run counts once per group, however often it fails in that way.
+                let mut counted = BTreeSet::new();
+                for (id, detail) in &row.failures {
+                    let key = (*id, failure_signature(detail));
+                    let group = found.entry(key.clone()).or_insert_with(|| FailureGroup {
+                        combination: combination as u32,
+                        expectation: self.expectation_name(*id).to_string(),
+                        signature: key.1.clone(),
+                        detail: detail.clone(),
+                        count: 0,
+                        runs: rows.len() as u64,
+                        first_seed: row.seed,
+                    });
+                    group.count += u64::from(counted.insert(key));
                 }
             }
             let first = groups.len();
-            for ((expectation, what), places) in hits {
-                let row = &rows[places[0]];
-                let same = |(e, d): &&(Option<u32>, String)| {
-                    *e == expectation && failure_signature(d) == what
-                };
-                let detail = row.failures.iter().find(same).map_or("", |(_, d)| d.as_str());
-                groups.push(FailureGroup {
-                    combination: combination as u32,
-                    expectation: self.expectation_name(expectation).to_string(),
-                    detail: detail.to_string(),
-                    signature: what,
-                    count: places.len() as u64,
-                    runs: rows.len() as u64,
-                    first_seed: row.seed,
-                });
-            }
-            groups[first..].sort_by_key(|g| std::cmp::Reverse(g.count)); // stable
+            groups.extend(found.into_values());
+            groups[first..].sort_by_key(|group| std::cmp::Reverse(group.count));
         }
         groups
     }

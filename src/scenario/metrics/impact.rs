@@ -126,10 +126,8 @@ impl LookupPeriod {
 impl NameNeed {
     /// Returns the effect to report, or `None` if the name is known to be unaffected.
     pub fn harm(&self) -> Option<ImpactKind> {
-        self.worst
-            .as_ref()
-            .map(|worst| worst.harm)
-            .or((!self.is_judged).then_some(ImpactKind::NotAsked))
+        let worst = self.worst.as_ref().map(|worst| worst.harm);
+        worst.or((!self.is_judged).then_some(ImpactKind::NotAsked))
     }
 
     /// Returns the number of hosts that suffered the worst effect ([`NameNeed::harm`]), or the
@@ -198,10 +196,8 @@ impl Impact {
     pub fn findings(&self) -> Vec<(ImpactKind, Vec<&NameNeed>)> {
         let mut alike: BTreeMap<_, Vec<&NameNeed>> = BTreeMap::new();
         for (harm, need) in self.needs.iter().filter_map(|need| Some((need.harm()?, need))) {
-            alike
-                .entry((harm, &need.name, need.worst.as_ref().map(|it| &it.way)))
-                .or_default()
-                .push(need);
+            let way = need.worst.as_ref().map(|it| &it.way);
+            alike.entry((harm, &need.name, way)).or_default().push(need);
         }
         let mut all = Vec::from_iter(alike.into_iter().map(|((harm, ..), needs)| (harm, needs)));
         all.iter_mut()
@@ -221,8 +217,7 @@ impl Impact {
     }
 
     fn lost(&self) -> impl Iterator<Item = &NameNeed> {
-        self.needs
-            .iter()
-            .filter(|need| need.harm().is_some_and(|harm| harm <= ImpactKind::Elsewhere))
+        let is_lost = |harm| harm <= ImpactKind::Elsewhere;
+        self.needs.iter().filter(move |need| need.harm().is_some_and(is_lost))
     }
 }

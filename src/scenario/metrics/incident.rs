@@ -63,11 +63,8 @@ pub struct PacketDescription {
 impl PacketDescription {
     /// Creates the description of a packet that involves no particular object.
     pub fn new(label: impl Into<String>, description: impl Into<String>) -> PacketDescription {
-        PacketDescription {
-            label: label.into(),
-            description: description.into(),
-            ..PacketDescription::default()
-        }
+        let (label, description) = (label.into(), description.into());
+        PacketDescription { label, description, ..PacketDescription::default() }
     }
 
     /// Creates the description of a keep-alive packet.
@@ -94,15 +91,10 @@ mod tests {
     #[test]
     fn a_part_of_a_name_is_not_that_name() {
         let text = "desk-12 finds CORP<1D> at 10.1.0.25, in Software\\Stock";
+        let is_mentioned = |name| mentions(text, name);
         assert!(
-            ["desk-12", "CORP<1D>", "10.1.0.25", "Software\\Stock"]
-                .iter()
-                .all(|it| mentions(text, it))
+            ["desk-12", "CORP<1D>", "10.1.0.25", "Software\\Stock"].into_iter().all(is_mentioned)
         );
-        assert!(
-            !["desk-1", "desk", "CORP", "10.1.0.2", "Stock", ""]
-                .iter()
-                .any(|it| mentions(text, it))
-        );
+        assert!(!["desk-1", "desk", "CORP", "10.1.0.2", "Stock", ""].into_iter().any(is_mentioned));
     }
 }

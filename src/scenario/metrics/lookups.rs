@@ -63,7 +63,7 @@ pub const EVALUATED_RESULTS: [LookupResult; 4] =
     [LookupResult::Right, LookupResult::Stale, LookupResult::Wrong, LookupResult::Failed];
 
 /// The number of [`LookupResult`] variants.
-pub(crate) const RESULT_KINDS: usize = 6;
+const RESULT_KINDS: usize = 6;
 
 /// A completed lookup.
 #[derive(Copy, Clone, Debug)]
@@ -104,7 +104,7 @@ pub struct Outage {
 }
 
 /// An ongoing outage of one name for one client.
-#[derive(Copy, Clone, Debug)]
+#[derive(Copy, Clone, Default, Debug)]
 struct OpenOutage {
     since: SimTime,
     /// The end of the last failed lookup.
@@ -157,16 +157,10 @@ impl Lookups {
         let pair = (lookup.client, lookup.target);
         let (since, until) = match lookup.answer {
             LookupResult::Failed | LookupResult::Stale | LookupResult::Wrong => {
-                let (since, last) = (lookup.started, lookup.ended);
-                let new = OpenOutage {
-                    since,
-                    last,
-                    other_name_resolved_at: None,
-                    fails_independently: false,
-                };
+                let new = OpenOutage { since: lookup.started, ..OpenOutage::default() };
                 let open = self.unresolved.entry(pair).or_insert(new);
                 open.fails_independently |= open.other_name_resolved_at.take().is_some();
-                open.last = last;
+                open.last = lookup.ended;
                 return None;
             }
             LookupResult::Right => {
@@ -223,10 +217,8 @@ impl Lookups {
     /// Returns the number of correct answers, including slow ones, and the number of lookups that
     /// could have succeeded.
     pub fn success(&self) -> (u64, u64) {
-        (
-            self.total(LookupResult::Right),
-            EVALUATED_RESULTS.iter().map(|&answer| self.total(answer)).sum(),
-        )
+        let evaluated = EVALUATED_RESULTS.iter().map(|&answer| self.total(answer)).sum();
+        (self.total(LookupResult::Right), evaluated)
     }
 
     /// Appends the lookup metrics to `out`.
@@ -269,10 +261,8 @@ impl Lookups {
             for w in &row[sites.clone()] {
                 let late = if slow_is_good { 0 } else { w.slow };
                 right += u64::from(w.answers[LookupResult::Right as usize] - late);
-                evaluated += EVALUATED_RESULTS
-                    .iter()
-                    .map(|&a| u64::from(w.answers[a as usize]))
-                    .sum::<u64>();
+                evaluated +=
+                    EVALUATED_RESULTS.map(|a| u64::from(w.answers[a as usize])).iter().sum::<u64>();
             }
             if evaluated > 0 {
                 let end = (index as u64 + 1) * self.window.0;
@@ -297,11 +287,8 @@ mod tests {
     }
 
     fn lookups() -> Lookups {
-        Lookups::new(
-            vec!["north".into(), "south".into()],
-            SimDuration::from_mins(5),
-            SimDuration::from_secs(1),
-        )
+        let sites = vec!["north".into(), "south".into()];
+        Lookups::new(sites, SimDuration::from_mins(5), SimDuration::from_secs(1))
     }
 
     fn lookup(from: u64, to: u64, answer: LookupResult) -> Lookup {

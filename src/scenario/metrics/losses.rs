@@ -36,7 +36,7 @@ metrics! {
 ///
 /// A host that starts or moves needs a few seconds to register, and a name challenge takes a few
 /// more.
-pub(crate) const LOST_AFTER: SimDuration = SimDuration::from_secs(60);
+const LOST_AFTER: SimDuration = SimDuration::from_secs(60);
 
 /// The unresolved-time state of one client.
 #[derive(Copy, Clone, Default, Debug)]
@@ -91,15 +91,10 @@ impl Losses {
     /// Returns the metrics for unresolved time and stale answers. Ongoing failures are counted up
     /// to `end`. `stale` is the number of answers that led to no running holder.
     pub fn metrics(&self, end: SimTime, stale: u64) -> [Metric; 2] {
-        let open = self.clients.values().filter_map(|client| {
-            let since = client.failing?.max(client.counted);
-            Some(end.since(since))
-        });
-        let unresolved = open.fold(self.unresolved, |sum, more| sum + more);
-        [
-            UNRESOLVED_TIME.count(&[], unresolved.as_secs_f64()),
-            STALE_ANSWERS.count(&[], stale as f64),
-        ]
+        let open =
+            self.clients.values().filter_map(|it| Some(end.since(it.failing?.max(it.counted))));
+        let unresolved = open.fold(self.unresolved, |sum, more| sum + more).as_secs_f64();
+        [UNRESOLVED_TIME.count(&[], unresolved), STALE_ANSWERS.count(&[], stale as f64)]
     }
 }
 
@@ -139,32 +134,31 @@ mod tests {
         SimTime::ZERO + SimDuration::from_secs(secs)
     }
 
-    fn look(losses: &mut Losses, (from, to): (u64, u64), answer: LookupResult) {
+    fn record(losses: &mut Losses, (from, to): (u64, u64), answer: LookupResult) {
         let (started, ended) = (at(from), at(to));
         let lookup = Lookup { client: 1, site: 0, target: 7, started, ended, answer };
         losses.record_lookup(&lookup, SimDuration::from_secs(1));
     }
 
-    fn figure(losses: &Losses, end: u64, name: &str) -> f64 {
+    fn unresolved(losses: &Losses, end: u64) -> f64 {
         let out = losses.metrics(at(end), 0);
-        out.iter().find(|m| m.name == name).expect("it is measured").max
+        out.iter().find(|m| m.name == "loss.unresolved_time").expect("the metric is recorded").max
     }
 
     #[test]
     fn a_client_without_names_counts_until_its_next_answer_and_once() {
         let mut losses = Losses::default();
-        let unresolved = |l: &Losses, end| figure(l, end, "loss.unresolved_time");
-        look(&mut losses, (0, 0), LookupResult::Right);
+        record(&mut losses, (0, 0), LookupResult::Right);
         assert_eq!(unresolved(&losses, 5), 0.0);
-        look(&mut losses, (10, 15), LookupResult::Failed);
-        look(&mut losses, (12, 16), LookupResult::Failed);
+        record(&mut losses, (10, 15), LookupResult::Failed);
+        record(&mut losses, (12, 16), LookupResult::Failed);
         assert_eq!(unresolved(&losses, 20), 10.0, "it lasts at the end");
-        look(&mut losses, (20, 21), LookupResult::RightlyAbsent);
-        look(&mut losses, (30, 40), LookupResult::Stale);
+        record(&mut losses, (20, 21), LookupResult::RightlyAbsent);
+        record(&mut losses, (30, 40), LookupResult::Stale);
         assert_eq!(unresolved(&losses, 100), 30.0);
-        look(&mut losses, (35, 42), LookupResult::Right);
+        record(&mut losses, (35, 42), LookupResult::Right);
         assert_eq!(unresolved(&losses, 100), 32.0, "a slow answer, in part counted before");
-        look(&mut losses, (50, 50), LookupResult::Failed);
+        record(&mut losses, (50, 50), LookupResult::Failed);
         losses.client_down(1, at(60));
         assert_eq!(unresolved(&losses, 100), 42.0);
     }
@@ -189,22 +183,20 @@ mod tests {
     #[test]
     fn rare_lookups_estimate_an_outage_without_bias() {
         let mut rng = winstorm_base::RngFactory::new(1).stream("losses");
-        let (clients, outage) = (4000u32, (at(10_000), at(10_100)));
+        let (clients, outage) = (4000u32, at(10_000)..at(10_100));
         let mut losses = Losses::default();
         for client in 0..clients {
             let mut now = SimTime::ZERO;
             while now < at(20_000) {
                 now += rng.exponential(SimDuration::from_secs(300));
-                let answer = match now >= outage.0 && now < outage.1 {
-                    true => LookupResult::Failed,
-                    false => LookupResult::Right,
-                };
+                let answer =
+                    if outage.contains(&now) { LookupResult::Failed } else { LookupResult::Right };
                 let lookup =
                     Lookup { client, site: 0, target: 7, started: now, ended: now, answer };
                 losses.record_lookup(&lookup, SimDuration::from_secs(1));
             }
         }
-        let each = figure(&losses, 20_000, "loss.unresolved_time") / f64::from(clients);
+        let each = unresolved(&losses, 20_000) / f64::from(clients);
         assert!((92.0..108.0).contains(&each), "{each} seconds for each of them");
     }
 }

@@ -61,14 +61,12 @@ impl Sweep {
         self.rows.dedup_by(|row, first| {
             let same = (row.combination, row.seed) == (first.combination, first.seed);
             if same && row.digest != first.digest {
-                differs.get_or_insert((row.seed, first.digest, row.digest));
+                let digests = [first.digest, row.digest];
+                differs.get_or_insert(MergeError::Differs { seed: row.seed, digests });
             }
             same
         });
-        match differs {
-            None => Ok(()),
-            Some((seed, one, other)) => Err(MergeError::Differs { seed, digests: [one, other] }),
-        }
+        differs.map_or(Ok(()), Err)
     }
 
     /// Returns `true` if `self` and `other` are the same sweep, or parts of it.
@@ -128,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parts_put_together_are_the_whole_in_whatever_order() {
+    fn shards_merged_in_any_order_equal_the_whole_sweep() {
         let mut whole = empty();
         let mut parts = [empty(), empty(), empty()];
         for job in 0..20u64 {

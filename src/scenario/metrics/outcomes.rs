@@ -58,12 +58,7 @@ impl ExpectationKind {
     /// The name of a `never` expectation describes what must not happen, so its title gets the
     /// prefix `never:`.
     pub fn title(self, name: &str) -> String {
-        match self {
-            ExpectationKind::Never => format!("never: {name}"),
-            ExpectationKind::Always | ExpectationKind::Goal | ExpectationKind::Reach => {
-                name.to_string()
-            }
-        }
+        if self == ExpectationKind::Never { format!("never: {name}") } else { name.to_string() }
     }
 }
 
@@ -152,10 +147,8 @@ impl SwarmResult {
         };
         let withheld =
             (self.withheld > 0).then(|| format!("{} withheld by the budget", self.withheld));
-        let beyond = self
-            .beyond
-            .as_ref()
-            .map(|when| format!("beyond the budget {when}: only safety is judged"));
+        let exceeded = |when| format!("beyond the budget {when}: only safety is judged");
+        let beyond = self.beyond.as_ref().map(exceeded);
         let parts = [list("with", &self.on), list("without", &self.off), withheld, beyond];
         format!("swarm {}", parts.into_iter().flatten().collect::<Vec<_>>().join("; "))
     }
@@ -220,8 +213,8 @@ impl FaultSpan {
     /// Metric names use [`FaultSpan::slug`] instead, which does not depend on the affected hosts.
     pub fn title(&self) -> String {
         let is_part = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
-        let text = self.name.split(|c| !is_part(c)).any(|word| word == self.hit);
-        match self.hit.is_empty() || text {
+        let is_mentioned = self.name.split(|c| !is_part(c)).any(|word| word == self.hit);
+        match self.hit.is_empty() || is_mentioned {
             true => self.name.clone(),
             false => format!("{} ({})", self.name, self.hit),
         }

@@ -47,8 +47,8 @@ impl TimeLane {
 /// The interface through which a protocol reports states for the timeline lanes.
 pub trait LaneMarker {
     /// Sets one aspect of the host's state in the timeline, or clears it if `state` is `None`.
-    /// `respect` is the name of the aspect. The state lasts until the host goes down.
-    fn set_host_state(&mut self, respect: &'static str, state: Option<(LaneTone, String)>);
+    /// The state lasts until the host goes down.
+    fn set_host_state(&mut self, aspect: &'static str, state: Option<(LaneTone, String)>);
 
     /// Sets the state of the resource `name`, which has its own lane in the timeline.
     ///

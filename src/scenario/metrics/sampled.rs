@@ -79,8 +79,7 @@ pub fn sample(
         }
         kept
     };
-    let kept = series.iter().filter(finite).take(LINES_MAX);
-    kept.flat_map(|s| -> Vec<SampledSeries> { one(s) }).collect()
+    series.iter().filter(finite).take(LINES_MAX).flat_map(one).collect()
 }
 
 /// Returns the index of the first fault that may have had an effect, or 0 if there is none. The

@@ -23,12 +23,14 @@ pub struct StateTables {
 
 impl StateTables {
     /// Adds a row for the current host to the table `head`, creating the table if necessary.
+    ///
+    /// # Panics
+    ///
+    /// Panics unless there is one cell for each column heading.
     pub fn row(&mut self, head: StateTableHeader, cells: &[&dyn ToString]) {
         assert_eq!(head.1.len(), cells.len(), "{}", head.0);
-        let row = [self.host.clone()]
-            .into_iter()
-            .chain(cells.iter().map(|cell| cell.to_string()))
-            .collect();
+        let cells = cells.iter().map(|cell| cell.to_string());
+        let row = [self.host.clone()].into_iter().chain(cells).collect();
         match self.tables.iter_mut().find(|table| table.head.0 == head.0) {
             Some(table) => table.rows.push(row),
             None => self.tables.push(StateTable { head, rows: vec![row] }),

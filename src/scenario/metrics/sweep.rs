@@ -1,8 +1,8 @@
 //! The result of a sweep: one row per run, small enough that ten thousand fit in memory.
 //!
-//! A row holds verdicts, metrics and failures. Time series are kept only as [`SampledSeries`] values, and
-//! only for the first [`LINES_SEEDS_MAX`] seeds. Rows are sorted by combination and seed regardless
-//! of which worker ran them, so merging the shards of a sweep reproduces the whole sweep.
+//! A row holds verdicts, metrics and failures. Time series are kept only as [`SampledSeries`]
+//! values, and only for the first [`LINES_SEEDS_MAX`] seeds. Rows are sorted by combination and
+//! seed regardless of which worker ran them, so merging the shards of a sweep reproduces the whole.
 
 use super::catalogue::Catalogue;
 use super::definition::MetricDefinition;
@@ -227,39 +227,7 @@ impl Sweep {
                 (row.verdict, row.impact) = (result.verdict(), result.impact.clone());
                 (row.digest, row.events, row.lines) = (result.digest, result.events, lines);
                 self.combinations[combination].faults.add(&result.faults);
-                let titles: Vec<String> = result.expectations.iter().map(|e| e.title()).collect();
-                let names = distinct(titles.iter().map(String::as_str));
-                let place = |name: &str| self.expectations.iter().position(|n| n == name);
-                let has = |of: &MetricDefinition| {
-                    result.metrics.iter().any(|m| of.parts(&m.name).is_some())
-                };
-                let rules =
-                    self.catalogue.invariants().iter().filter(|rules| has(rules.violations));
-                let rules = Vec::from_iter(
-                    rules.filter_map(|one| Some((place(one.title)? as u32, one.names))),
-                );
-                row.verdicts.extend(rules.iter().map(|&(id, _)| (id, Verdict::Pass)));
-                for (name, e) in names.iter().zip(&result.expectations) {
-                    let rule =
-                        e.violation.as_ref().and_then(|violation| violation.invariant.as_deref());
-                    let invariants = rules
-                        .iter()
-                        .find(|(_, names)| rule.is_some_and(|rule| names.contains(&rule)));
-                    let (id, detail) = match (place(name), invariants.map(|(id, _)| *id)) {
-                        (Some(id), _) => (id as u32, e.detail.clone()),
-                        (None, Some(id)) => (id, format!("{name}: {}", e.detail)),
-                        (None, None) => continue,
-                    };
-                    match row.verdicts.iter_mut().find(|(evaluated, _)| *evaluated == id) {
-                        Some((_, verdict)) => *verdict = e.verdict.max(*verdict),
-                        None => row.verdicts.push((id, e.verdict)),
-                    }
-                    match e.verdict {
-                        Verdict::Fail => row.failures.push((Some(id), detail)),
-                        Verdict::Inconclusive => row.inconclusive.push((id, detail)),
-                        Verdict::Pass => {}
-                    }
-                }
+                self.record_verdicts(&result, &mut row);
                 row.figures.reserve_exact(result.metrics.len());
                 for m in result.metrics.into_iter().filter(|m| m.n > 0 && m.max.is_finite()) {
                     let Metric { name, unit, n, min, p50, p90, p99, max, dispersion } = m;
@@ -269,6 +237,39 @@ impl Sweep {
             }
         }
         self.rows.push(row);
+    }
+
+    /// Copies the verdicts of `result` into `row`. The built-in invariants of a protocol share one
+    /// verdict, under the title of their group.
+    fn record_verdicts(&self, result: &RunResult, row: &mut Row) {
+        let id_of = |name: &str| Some(self.expectations.iter().position(|n| n == name)? as u32);
+        let has =
+            |of: &MetricDefinition| result.metrics.iter().any(|m| of.parts(&m.name).is_some());
+        let groups = self.catalogue.invariants().iter().filter(|group| has(group.violations));
+        let groups = Vec::from_iter(groups.filter_map(|it| Some((id_of(it.title)?, it.names))));
+        row.verdicts.extend(groups.iter().map(|&(id, _)| (id, Verdict::Pass)));
+        let titles: Vec<String> = result.expectations.iter().map(|e| e.title()).collect();
+        for (name, e) in
+            distinct(titles.iter().map(String::as_str)).iter().zip(&result.expectations)
+        {
+            let rule = e.violation.as_ref().and_then(|violation| violation.invariant.as_deref());
+            let group = rule.and_then(|rule| groups.iter().find(|(_, all)| all.contains(&rule)));
+            let (id, detail) = match (id_of(name), group) {
+                (Some(id), _) => (id, e.detail.clone()),
+                (None, Some(&(id, _))) => (id, format!("{name}: {}", e.detail)),
+                // An oracle may report a violation that belongs to no group of invariants.
+                (None, None) => continue,
+            };
+            match row.verdicts.iter_mut().find(|(evaluated, _)| *evaluated == id) {
+                Some((_, verdict)) => *verdict = e.verdict.max(*verdict),
+                None => row.verdicts.push((id, e.verdict)),
+            }
+            match e.verdict {
+                Verdict::Fail => row.failures.push((Some(id), detail)),
+                Verdict::Inconclusive => row.inconclusive.push((id, detail)),
+                Verdict::Pass => {}
+            }
+        }
     }
 
     /// Returns the index of the metric `name`, adding the metric if it is new.
@@ -285,25 +286,17 @@ impl Sweep {
     /// Adds explicit zeros for counters that a run reports only when they are non-zero, such as
     /// `events.ID`. A zero is added only to runs in which the counter could have been recorded.
     fn fill_unseen_counts(&mut self) {
-        for id in 0..self.metrics.len() as u32 {
-            let name = self.metrics[id as usize].0.clone();
-            let Some(definition) = self.catalogue.find(&name).filter(|d| d.is_counted_when_seen())
-            else {
-                continue;
-            };
+        let counter = |name: &str| self.catalogue.find(name).filter(|it| it.is_counted_when_seen());
+        for (id, (name, _)) in (0u32..).zip(&self.metrics) {
+            let Some(definition) = counter(name) else { continue };
             // A collector that can record this metric always records others with the same prefix:
             // `cluster.breaches` accompanies `cluster.broken.RULE`, and any metric at all
             // accompanies `events.ID`.
             let words = definition.name.rsplit('.').nth(1).unwrap_or_default();
             let stem = name.find(&format!("{words}.")).map_or("", |at| &name[..at]);
-            let beside: Vec<u32> = (0u32..)
-                .zip(&self.metrics)
-                .filter(|(_, (other, _))| other.starts_with(stem))
-                .filter(|(_, (other, _))| {
-                    self.catalogue.find(other).is_none_or(|d| !d.is_counted_when_seen())
-                })
-                .map(|(id, _)| id)
-                .collect();
+            let is_companion = |other: &str| other.starts_with(stem) && counter(other).is_none();
+            let beside = (0u32..).zip(&self.metrics).filter(|(_, (other, _))| is_companion(other));
+            let beside: Vec<u32> = beside.map(|(id, _)| id).collect();
             for row in &mut self.rows {
                 let has = |id: &u32| row.figures.iter().any(|(own, _)| own == id);
                 if !has(&id) && beside.iter().any(has) {
@@ -434,11 +427,8 @@ impl Combination {
             };
         }
         let one = |(axis, value): (&String, &String)| {
-            let words = value.starts_with(|c: char| c.is_alphabetic())
-                && value != "true"
-                && value != "false";
-            if words {
-                return value.clone(); // it speaks for itself
+            if value.starts_with(char::is_alphabetic) && value != "true" && value != "false" {
+                return value.clone();
             }
             let last = axis.rsplit('.').next().unwrap_or(axis).replace('_', " ");
             format!("{last} {value}")
@@ -449,33 +439,25 @@ impl Combination {
 }
 
 impl CommonFaults {
-    /// Merges in the faults of one more run.
+    /// Merges in the faults of one more run, keeping only the details that all runs share. Packet
+    /// counts are cleared, as are the affected hosts if they differ.
     pub fn add(&mut self, spans: &[FaultSpan]) {
+        let is_same = |known: &[FaultSpan]| {
+            known.len() == spans.len() && known.iter().zip(spans).all(|(a, b)| a.is_like(b))
+        };
         match self {
             CommonFaults::Unknown => *self = CommonFaults::Same(spans.to_vec()),
-            CommonFaults::Same(known) => {
-                if !merge_common_faults(known, spans) {
-                    *self = CommonFaults::Different;
+            CommonFaults::Same(known) if is_same(known) => {
+                for (known, span) in known.iter_mut().zip(spans) {
+                    if known.hit != span.hit {
+                        known.hit.clear();
+                    }
+                    known.packets = None;
                 }
             }
-            CommonFaults::Different => {}
+            _ => *self = CommonFaults::Different,
         }
     }
-}
-
-/// Merges the faults of the run `second` into those of the run `first`, keeping only the details
-/// that both runs share. The packet counts are cleared, as are the affected hosts if they differ.
-///
-/// Returns `false` and changes nothing unless both runs had the same faults at the same times.
-pub(crate) fn merge_common_faults(first: &mut [FaultSpan], second: &[FaultSpan]) -> bool {
-    let same = first.len() == second.len() && first.iter().zip(second).all(|(a, b)| a.is_like(b));
-    for (mine, theirs) in first.iter_mut().zip(second).filter(|_| same) {
-        if mine.hit != theirs.hit {
-            mine.hit.clear();
-        }
-        mine.packets = None;
-    }
-    same
 }
 
 /// Makes names unique by appending a number to repeated ones, as in `a (2)`.
@@ -510,48 +492,29 @@ pub(super) mod tests {
 
     pub(in crate::metrics) fn empty() -> Sweep {
         let combinations = vec![combination("one"), combination("two")];
-        Sweep::new(
-            Default::default(),
-            "t".into(),
-            1..=10,
-            vec!["design".into()],
-            combinations,
-            vec!["it holds".into()],
-        )
+        let (axes, expectations) = (vec!["design".into()], vec!["it holds".into()]);
+        Sweep::new(Default::default(), "t".into(), 1..=10, axes, combinations, expectations)
     }
 
     pub(in crate::metrics) fn result(seed: u64, fails: bool, extra: &str) -> FinishedRun {
         let verdict = if fails { Verdict::Fail } else { Verdict::Pass };
         let detail = format!("{seed} of 812 at 09:0{seed}:00.100");
-        let measure = |name: &str, v| Metric {
-            name: name.into(),
-            unit: "s".into(),
-            n: 1,
-            min: v,
-            p50: v,
-            p90: v,
-            p99: v,
-            max: v,
-            dispersion: None,
-        };
-        let (name, kind) = ("it holds".into(), ExpectationKind::Always);
-        let expectations = vec![ExpectationResult { name, kind, verdict, detail, violation: None }];
-        let measures = vec![measure("time", seed as f64), measure(extra, 1.0)];
-        let result = RunResult { seed, expectations, metrics: measures, ..RunResult::default() };
+        let metric = |name: &str, value| Metric { name: name.into(), ..BROKEN.count(&[], value) };
+        let expectations = vec![outcome("it holds", verdict, detail)];
+        let metrics = vec![metric("time", seed as f64), metric(extra, 1.0)];
+        let result = RunResult { seed, expectations, metrics, ..RunResult::default() };
         FinishedRun::Result(Box::new(result), Vec::new())
+    }
+
+    fn outcome(name: &str, verdict: Verdict, detail: String) -> ExpectationResult {
+        let (name, kind) = (name.into(), ExpectationKind::Always);
+        ExpectationResult { name, kind, verdict, detail, violation: None }
     }
 
     #[test]
     fn a_sweep_is_conclusive_if_each_expectation_was_evaluated_at_least_once() {
         let run = |verdict| {
-            let detail = String::new();
-            let one = |name: &str, verdict| ExpectationResult {
-                violation: None,
-                name: name.into(),
-                kind: ExpectationKind::Always,
-                verdict,
-                detail: detail.clone(),
-            };
+            let one = |name, verdict| outcome(name, verdict, String::new());
             let expectations = vec![one("it holds", verdict), one("so does that", Verdict::Pass)];
             let result = RunResult { expectations, ..RunResult::default() };
             FinishedRun::Result(Box::new(result), Vec::new())
@@ -568,7 +531,7 @@ pub(super) mod tests {
         let mut silent = empty();
         silent.expectations.clear();
         silent.add(0, 1, FinishedRun::Result(Box::default(), Vec::new()));
-        assert_eq!(silent.verdict(), Verdict::Pass, "who expects nothing is not disappointed");
+        assert_eq!(silent.verdict(), Verdict::Pass, "a sweep without expectations passes");
     }
 
     crate::metrics::definition::metrics! {
