@@ -145,7 +145,7 @@ impl Driver {
             }
             kind::WORK => {
                 let workload = &self.plan.workloads[index].workload;
-                let Some(place) = host.index_in(&workload.hosts) else { return };
+                let place = host.index_in(&workload.hosts).expect("a workload's hosts are sorted");
                 let work = workload.work.as_ref().expect("only workloads with work are scheduled");
                 if let Some(drawn) = &mut context.state.drawn {
                     drawn.set_current_workload(WorkloadRef(index as u32));

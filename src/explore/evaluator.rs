@@ -364,7 +364,7 @@ impl Expectation {
                 let intervals: Vec<_> = intervals.iter().copied().filter(holds).collect();
                 evaluate_intervals(condition, self.mode, &intervals, view, end)
             }
-            _ => return (Verdict::Inconclusive, String::new()),
+            _ => unreachable!("the tracking matches the condition"),
         };
         // `never` on a counted or measured condition means that the condition must not hold.
         let verdict = match (self.mode, verdict) {

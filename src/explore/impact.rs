@@ -228,13 +228,13 @@ impl TrackedNeed {
         }
         let harm = self.harmed.values().map(|own| own.harm).min()?;
         let hosts = Vec::from_iter(self.harmed.iter().filter(|(_, own)| own.harm == harm));
-        let (_, latest) = hosts.iter().max_by_key(|(_, own)| own.last)?;
+        let (_, latest) = hosts.iter().max_by_key(|(_, own)| own.last).expect("one has this harm");
         let few = hosts.iter().filter(|_| hosts.len() <= NAMED_MAX);
         Some(AdverseEffect {
             harm,
             hosts: hosts.len() as u64,
             named: few.map(|(host, _)| plan.name_of(**host).into()).collect(),
-            first_ns: hosts.iter().map(|(_, own)| own.first.0).min()?,
+            first_ns: hosts.iter().map(|(_, own)| own.first.0).fold(u64::MAX, u64::min),
             last_ns: latest.last.0,
             way: latest.method.description().into(),
         })

@@ -212,7 +212,7 @@ impl Signal {
     /// Returns `true` if the event recorded at time `now` is the one that would be reported if the
     /// expectation fails.
     pub(super) fn may_cite(&self, now: SimTime) -> bool {
-        let Truth::Pulses(pulses) = &self.truth else { return false };
+        let Truth::Pulses(pulses) = &self.truth else { unreachable!("a level has no pulses") };
         pulses.iter().any(|pulses| pulses.violating_pulse(self.mode) == Some(now))
     }
 
@@ -223,7 +223,7 @@ impl Signal {
             Mode::Goal { stays } => stays,
             _ => SimDuration::ZERO,
         };
-        let Truth::Pulses(pulses) = &mut self.truth else { return };
+        let Truth::Pulses(pulses) = &mut self.truth else { unreachable!("a level has no pulses") };
         for (pulses, &(from, until)) in pulses.iter_mut().zip(&self.intervals) {
             if now < from || now > until + stays {
                 continue;
@@ -331,7 +331,7 @@ impl Signal {
                 let all = self.intervals.len();
                 (verdict, format!("{seen}; {n} of {all} times it could not be judged"))
             }
-            (None, _) => open.into_iter().next().unwrap_or((Inconclusive, String::new())),
+            (None, _) => open.into_iter().next().expect("there is an interval"),
         }
     }
 }
@@ -483,7 +483,7 @@ fn evaluate_pulses(mode: Mode, p: &Pulses, until: SimTime, end: SimTime) -> Verd
                 None => (Fail, format!("still not at {at}")),
             },
             (Some(at), None) => (Fail, format!("not before {at}")),
-            (None, None) => (Inconclusive, String::new()),
+            (None, None) => unreachable!("every pulse is good or bad"),
         },
     }
 }

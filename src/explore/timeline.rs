@@ -201,7 +201,7 @@ impl Timeline {
     /// Appends `outcome` to the timeline line of `step`. Use this for an outcome that becomes known
     /// some time after the step was executed.
     pub(super) fn record_step_outcome(&mut self, at: SimTime, step: StepRef, outcome: &str) {
-        let Some(&place) = self.step_indices.get(&step) else { return };
+        let place = self.step_indices[&step];
         let description = format!("of `{}`: {outcome}", self.notable[place].what);
         self.trace_text(at, self.operator, IncidentKind::Step, &description);
         let reported = &mut self.notable[place].what;

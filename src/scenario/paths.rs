@@ -63,7 +63,7 @@ pub(crate) fn remove_gaps(root: &mut Table) {
 const GAP: &str = "a gap";
 
 fn take_from(table: &mut Table, path: &[PathSegment]) -> Result<(), Diagnostic> {
-    let Some(((key, span), rest)) = path.split_first() else { return Ok(()) };
+    let ((key, span), rest) = path.split_first().expect("a path has a segment");
     let Some(i) = table.entries.iter().position(|e| &e.key == key) else {
         let error = Diagnostic::new(*span, format!("there is no `{key}` to remove"));
         return Err(with_known_keys(table, key, error));
@@ -179,7 +179,7 @@ fn set_in(
     node: Item,
     strict: usize,
 ) -> Result<(), Diagnostic> {
-    let Some(((key, span), rest)) = path.split_first() else { return Ok(()) };
+    let ((key, span), rest) = path.split_first().expect("a path has a segment");
     // Allow the first entry of its kind: `host.new` can be set even if there is no `host` table.
     let first = strict == 2 && rest.len() == 1;
     if table.get(key).is_none() && strict > 0 && !rest.is_empty() && !first {

@@ -26,7 +26,7 @@ pub struct WorkloadPlan {
 pub struct Workload {
     /// The description shown to users.
     pub description: String,
-    /// The hosts that run the workload.
+    /// The hosts that run the workload, in ascending order.
     pub hosts: Vec<HostRef>,
     /// Typed metadata that other parts of the plan can query.
     pub facts: Facts,
@@ -51,7 +51,8 @@ pub struct NextWork {
 
 impl Workload {
     /// Creates a workload in which `hosts` perform `work`, each starting at a time drawn by
-    /// `first`.
+    /// `first`. `hosts` must be in ascending order, as [`PlanBuilder`](crate::PlanBuilder) returns
+    /// them; otherwise the run may panic.
     pub fn new(
         description: String,
         hosts: Vec<HostRef>,

@@ -236,7 +236,7 @@ pub(super) fn shorter_texts(best: &Counterexample) -> Vec<Candidate> {
     let mut all = Vec::new();
     let paths = best.scenario.paths(|it| it.text().is_some_and(|text| text.contains('\n')));
     for path in paths.into_iter().filter(|path| best.scenario.section(path) != EXPECT) {
-        let text = best.scenario.at(&path).text().unwrap_or_default();
+        let text = best.scenario.at(&path).text().expect("the path leads to a text");
         for piece in pieces(&Vec::from_iter(0..text.lines().count())).into_iter().skip(1) {
             let lines = text.split_inclusive('\n').enumerate();
             let lines = lines.filter(|(number, _)| piece.binary_search(number).is_err());

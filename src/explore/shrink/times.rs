@@ -100,7 +100,7 @@ pub(super) fn shorter_pauses(best: &Counterexample) -> Vec<Candidate> {
     let scenario = &best.scenario;
     let (mut marks, mut granted) = (vec![0], Vec::new());
     for path in scenario.paths(is_moment) {
-        let ends = <[u64; 2]>::from(ends_of(scenario.at(&path)).unwrap_or_default());
+        let ends = <[u64; 2]>::from(ends_of(scenario.at(&path)).expect("a moment is a time"));
         marks.extend(ends);
         granted.extend(ends.into_iter().filter(|_| scenario.section(&path) == EXPECT));
     }

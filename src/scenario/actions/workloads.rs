@@ -192,7 +192,7 @@ fn roaming(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
             let there = elsewhere[stream.below(elsewhere.len() as u64) as usize];
             if let Some(address) = context.world.net.first_free(there) {
                 let moved = context.world.roam(host.id(), there, address, context.sched);
-                debug_assert!(moved.is_ok(), "a free address is free: {moved:?}");
+                assert!(moved.is_ok(), "a host can move to a free address: {moved:?}");
                 let to = &context.plan.subnets[there.index()].name;
                 let keys = |host: &str| format!("roam = {{ host = {host:?}, to = {to:?} }}");
                 context.record_equivalent_entry("step", context.now(), host, keys);

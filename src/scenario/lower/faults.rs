@@ -15,7 +15,7 @@ use winstorm_base::SimTime;
 impl PlanBuilder<'_> {
     pub(super) fn faults(&mut self) {
         for (node, bundle) in self.expand_bundles("fault") {
-            let Some(table) = node.table() else { continue };
+            let table = node.table().expect("bundles expand to tables");
             self.current_span = node.span;
             let what = self.read_first_keyword(table, |p| p.keywords.faults);
             let schedule = self.schedule(&node, table);

@@ -66,7 +66,7 @@ impl PlanBuilder<'_> {
             definition.parts(name).is_some_and(|parts| self.placeholders_exist(definition, &parts))
         };
         if let Some(definition) = self.plugins.catalogue().metrics().find(fits) {
-            let parts = definition.parts(name).unwrap_or_default();
+            let parts = definition.parts(name).expect("the name fits the definition");
             let faults: Vec<_> = self.faults_named(parts.first().unwrap_or(&"")).collect();
             if let Some(why) = (definition.needs)(&self.plan, &faults) {
                 let message = format!("this scenario never measures `{name}`");

@@ -27,7 +27,7 @@ impl PlanBuilder<'_> {
             let cidr = node.and_then(|node| node.parse(values::cidr));
             // An invalid network has been reported. Use a placeholder, so that the name still
             // resolves.
-            let Some(prefix) = cidr.or(Prefix::new(Ipv4Addr::UNSPECIFIED, 30)) else { continue };
+            let prefix = cidr.or(Prefix::new(Ipv4Addr::UNSPECIFIED, 30)).expect("/30 is allowed");
             let medium = medium(entry.node.keys(), SimDuration::from_micros(100));
             let subnet = SubnetPlan { name: entry.key.clone(), prefix, medium };
             let overlap = self.plan.subnets.iter().find(|other| other.prefix.overlaps(prefix));

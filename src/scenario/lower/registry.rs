@@ -151,7 +151,7 @@ impl PlanBuilder<'_> {
         while !self.names_key(origin, &key)
             && let Some(below) = registry.key(&key).and_then(|key| key.keys().next())
         {
-            key = key.join(below.0).unwrap_or(key);
+            key = key.join(below.0).expect("an existing key has a valid path");
         }
         key
     }

@@ -10,7 +10,7 @@ use crate::types::StepRef;
 impl PlanBuilder<'_> {
     pub(super) fn steps(&mut self) {
         for (node, bundle) in self.expand_bundles("step") {
-            let Some(table) = node.table() else { continue };
+            let table = node.table().expect("bundles expand to tables");
             if let (None, Some(_)) = (table.get("at"), bundle) {
                 let hint = "give `at` here, or once for all beside `each_of`";
                 self.out.refuse(node.start(), "this step has no time", hint);
