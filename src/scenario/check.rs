@@ -24,11 +24,14 @@ pub(crate) fn check_scenario(
     start: Span,
     out: &mut Diagnostics,
 ) {
-    let page = code_page(root).unwrap_or_else(|error| {
-        out.add(Diagnostic::new(root.span_or("code_page", start), error.to_string()));
-        CodePage::DEFAULT
-    });
+    let page = code_page(root).unwrap_or_default();
     Checker { vocabulary, page, out }.check_table(root, &SCENARIO, start);
+    if let Err(error) = code_page(root) {
+        // This error lists the code pages, so it replaces one that only gives their range.
+        let span = root.span_or("code_page", start);
+        out.retain(|other| other.span != span || other.basis != Basis::Value);
+        out.add(Diagnostic::new(span, error.to_string()));
+    }
 }
 
 /// Returns the code page in which the scenario's names are written.
@@ -225,6 +228,15 @@ impl Checker<'_> {
 
     /// Builds the diagnostic for a value that [`check_scalar`] rejected.
     fn value_error(&self, node: &Item, kind: &Kind, key: &str, error: ParseError) -> Diagnostic {
+        if let (Toml::Switch(on), Kind::Table(spec)) = (&node.value, kind) {
+            // Many services are installed by `true`, so users try it for the others too.
+            let has_defaults =
+                spec.choices.is_empty() && spec.required(self.vocabulary, false).next().is_none();
+            let hint = (*on && has_defaults).then(|| "write {} for its defaults".into());
+            let hint = hint.or_else(|| Some(format!("write {}", self.wrapped(node, kind)?)));
+            let message = format!("`{key}` needs {}, not `{on}`", describe(kind));
+            return Diagnostic { hint, ..Diagnostic::new(node.span, message) };
+        }
         let ParseError { why, meant } = error;
         let is_blank = node.text().is_some_and(|text| text.trim().is_empty());
         let message = match node.text() {

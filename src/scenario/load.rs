@@ -228,3 +228,53 @@ fn opening_comment(text: &str) -> Vec<String> {
     let comment = lines.map_while(|line| line.strip_prefix('#'));
     comment.map(|line| line.strip_prefix(' ').unwrap_or(line).to_string()).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Loads a scenario of one subnet and one host, to which `more` is appended.
+    fn load_with(more: &str, varied: &[String]) -> Result<SweepPlan, Diagnostics> {
+        let plugins = Plugins::new(&[&crate::actions::COMMON]).unwrap();
+        let text =
+            "title = 't'\nduration = '1h'\nsubnet.a.network = '10.1.0.0/24'\nhost.h.on = 'a'";
+        load_text(&plugins, Path::new("t.toml"), format!("{text}\n{more}"), &[], varied)
+    }
+
+    #[track_caller]
+    fn only_error(more: &str, varied: &[String]) -> Diagnostic {
+        let errors = load_with(more, varied).err().expect("the scenario is invalid");
+        assert_eq!(errors.len(), 1, "{errors}");
+        errors.sorted()[0].clone()
+    }
+
+    #[test]
+    fn an_unknown_code_page_is_reported_once() {
+        for page in [1, 932, 2000] {
+            let varied = only_error("", &[format!("code_page=850,{page}")]);
+            for error in [varied, only_error(&format!("code_page = {page}"), &[])] {
+                assert!(error.message.starts_with(&format!("`{page}` is no code page")));
+            }
+        }
+    }
+
+    #[test]
+    fn a_switch_in_place_of_a_table_is_told_what_is_needed() {
+        let error = only_error("host.h.clock = true", &[]);
+        assert_eq!(error.message, "`clock` needs a table (a clock), not `true`");
+        assert_eq!(error.hint.as_deref(), Some("write {} for its defaults"));
+        assert_eq!(only_error("host.h.clock = false", &[]).hint, None);
+        assert_eq!(only_error("impact = true", &[]).hint, None, "`since` is required");
+    }
+
+    #[test]
+    fn a_key_that_takes_effect_in_an_alternative_causes_no_warning() {
+        let warnings = |more| {
+            let loaded = load_with(&format!("subnet.a.queue = '1KB'\n{more}"), &[]);
+            loaded.unwrap_or_else(|errors| panic!("{errors}")).plan.notes.len()
+        };
+        assert_eq!(warnings(""), 1);
+        assert_eq!(warnings("vary.'subnet.a.bandwidth' = ['1Mbit/s']"), 0);
+        assert_eq!(warnings("vary.line.slow = { 'subnet.a.bandwidth' = '1Mbit/s' }"), 0);
+    }
+}

@@ -3,7 +3,7 @@
 
 use super::PlanBuilder;
 use crate::diagnose::Diagnostic;
-use crate::document::Table;
+use crate::document::{Item, Table};
 use crate::types::HostRef;
 use crate::world_plan::HostPlan;
 
@@ -59,15 +59,14 @@ impl<'a> PlanBuilder<'a> {
     /// Callers use this to suppress "no effect" warnings, because the key may have an effect in
     /// that variant.
     pub fn is_varied(&self, path: &str) -> bool {
-        let texts = |table: &Table| -> Vec<String> {
-            let inner = table.entries.iter().filter_map(|entry| entry.node.table());
-            let inner = inner.flat_map(|inner| inner.entries.iter().map(|entry| entry.key.clone()));
-            table.entries.iter().map(|entry| entry.key.clone()).chain(inner).collect()
-        };
-        let tables = ["vary", "small"].into_iter().filter_map(|key| self.root.get(key)?.table());
+        let is_within = |text: &str| text.replace('"', "").starts_with(path);
         let kb = ["cure", "harm"].into_iter().flat_map(|key| self.root.inner("kb").items(key));
-        let kb = kb.filter_map(|node| node.text().map(str::to_string));
-        let mut all = tables.flat_map(texts).chain(kb);
-        all.any(|text| text.replace('"', "").starts_with(path))
+        ["vary", "small"].iter().any(|key| has_key(self.root.inner(key), &is_within))
+            || kb.filter_map(Item::text).any(is_within)
     }
+}
+
+/// Returns `true` if `wanted` accepts a key of `table` or of any table nested in it.
+fn has_key(table: &Table, wanted: &dyn Fn(&str) -> bool) -> bool {
+    table.entries.iter().any(|entry| wanted(&entry.key) || has_key(entry.node.keys(), wanted))
 }
