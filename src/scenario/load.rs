@@ -3,13 +3,12 @@
 use super::cascading_errors::plan_of;
 use super::check::check_scenario;
 use super::diagnose::{Diagnostic, Diagnostics};
-use super::document;
-use super::document::{Span, Table};
+use super::document::{self, Span, Table};
 use super::lower::ReadFile;
 use super::overrides::{apply_override, vary_override};
 use super::plan::Plan;
 use super::required_plugins::check_required_plugins;
-use super::variants::{check_kb, check_small, check_vary};
+use super::variants::VariantChecker;
 use super::vary::{Axis, axes, base, check_options, combinations, combined, pin};
 use crate::plugins::Plugins;
 use std::cell::RefCell;
@@ -18,7 +17,8 @@ use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
 
 /// The maximum size of a scenario file in bytes. Scenarios are written by hand, so a real one is
 /// far smaller.
-pub(crate) const FILE_BYTES_MAX: u64 = 16 << 20;
+const FILE_BYTES_MAX: u64 = 16 << 20;
+
 /// Loads a scenario from its text.
 ///
 /// `path` is the name used in messages, and `overrides` are `path=value` strings. `read_file` reads
@@ -69,9 +69,10 @@ fn load_checked(
     check_scenario(plugins.vocabulary(), &root, start, &mut diagnostics);
     let mut plan = plan_of(plugins, &root, opening_comment(text), &mut diagnostics, read_file);
     (plan.notes, plan.text) = (diagnostics.notes(), text.into());
-    check_vary(plugins, &root, plan.hosts.len(), start, &mut diagnostics, read_file);
-    check_small(plugins, &root, start, &mut diagnostics, read_file);
-    check_kb(plugins, &root, start, &mut diagnostics, read_file);
+    let variants = VariantChecker { plugins, start, read_file, no_errors: diagnostics.emptied() };
+    variants.check_vary(&root, plan.hosts.len(), &mut diagnostics);
+    variants.check_small(&root, &mut diagnostics);
+    variants.check_kb(&root, &mut diagnostics);
     if diagnostics.is_empty() { Ok((plan, root)) } else { Err(diagnostics) }
 }
 
@@ -124,6 +125,10 @@ pub fn load_sweep(
 }
 
 /// Loads `text` as if it were the content of the file at `path`.
+///
+/// # Errors
+///
+/// Fails under the same conditions as [`load_sweep`].
 pub fn load_text(
     plugins: &Plugins,
     path: &Path,
@@ -165,25 +170,12 @@ impl SweepPlan {
     pub fn combination(&self, index: usize) -> Result<Plan, Diagnostics> {
         let mut diagnostics = Diagnostics::new(&self.name, &self.text, &[], &[]);
         let read_file = |file: &str| read_named(&self.folder.join(file));
-        let plan = match combined(
-            self.plan.plugins().vocabulary(),
-            &self.base,
-            &self.axes,
-            &self.combinations[index],
-        ) {
-            Ok(root) => plan_of(
-                self.plan.plugins(),
-                &root,
-                opening_comment(&self.text),
-                &mut diagnostics,
-                &read_file,
-            ),
-            Err(diagnostic) => {
-                diagnostics.add(diagnostic);
-                Plan::default()
-            }
-        };
-        if diagnostics.is_empty() { Ok(plan) } else { Err(diagnostics) }
+        let (plugins, comment) = (self.plan.plugins(), opening_comment(&self.text));
+        let plan =
+            combined(plugins.vocabulary(), &self.base, &self.axes, &self.combinations[index])
+                .map_err(|error| diagnostics.add(error))
+                .map(|root| plan_of(plugins, &root, comment, &mut diagnostics, &read_file));
+        plan.ok().filter(|_| diagnostics.is_empty()).ok_or(diagnostics)
     }
 
     /// Returns the `path=value` overrides that select the combination at `index`.
@@ -235,4 +227,54 @@ fn opening_comment(text: &str) -> Vec<String> {
     let lines = text.lines().map(str::trim).skip_while(|line| line.is_empty());
     let comment = lines.map_while(|line| line.strip_prefix('#'));
     comment.map(|line| line.strip_prefix(' ').unwrap_or(line).to_string()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Loads a scenario of one subnet and one host, to which `more` is appended.
+    fn load_with(more: &str, varied: &[String]) -> Result<SweepPlan, Diagnostics> {
+        let plugins = Plugins::new(&[&crate::actions::COMMON]).unwrap();
+        let text =
+            "title = 't'\nduration = '1h'\nsubnet.a.network = '10.1.0.0/24'\nhost.h.on = 'a'";
+        load_text(&plugins, Path::new("t.toml"), format!("{text}\n{more}"), &[], varied)
+    }
+
+    #[track_caller]
+    fn only_error(more: &str, varied: &[String]) -> Diagnostic {
+        let errors = load_with(more, varied).err().expect("the scenario is invalid");
+        assert_eq!(errors.len(), 1, "{errors}");
+        errors.sorted()[0].clone()
+    }
+
+    #[test]
+    fn an_unknown_code_page_is_reported_once() {
+        for page in [1, 932, 2000] {
+            let varied = only_error("", &[format!("code_page=850,{page}")]);
+            for error in [varied, only_error(&format!("code_page = {page}"), &[])] {
+                assert!(error.message.starts_with(&format!("`{page}` is no code page")));
+            }
+        }
+    }
+
+    #[test]
+    fn a_switch_in_place_of_a_table_is_told_what_is_needed() {
+        let error = only_error("host.h.clock = true", &[]);
+        assert_eq!(error.message, "`clock` needs a table (a clock), not `true`");
+        assert_eq!(error.hint.as_deref(), Some("write {} for its defaults"));
+        assert_eq!(only_error("host.h.clock = false", &[]).hint, None);
+        assert_eq!(only_error("impact = true", &[]).hint, None, "`since` is required");
+    }
+
+    #[test]
+    fn a_key_that_takes_effect_in_an_alternative_causes_no_warning() {
+        let warnings = |more| {
+            let loaded = load_with(&format!("subnet.a.queue = '1KB'\n{more}"), &[]);
+            loaded.unwrap_or_else(|errors| panic!("{errors}")).plan.notes.len()
+        };
+        assert_eq!(warnings(""), 1);
+        assert_eq!(warnings("vary.'subnet.a.bandwidth' = ['1Mbit/s']"), 0);
+        assert_eq!(warnings("vary.line.slow = { 'subnet.a.bandwidth' = '1Mbit/s' }"), 0);
+    }
 }

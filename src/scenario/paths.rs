@@ -41,8 +41,7 @@ pub(crate) fn put(
 ///
 /// Fails if there is no value at `path`.
 pub(crate) fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagnostic> {
-    let segments = path_at(path, span);
-    take_from(root, &segments)
+    take_from(root, &path_at(path, span))
 }
 
 /// Removes the placeholders that [`take`] left in lists.
@@ -64,13 +63,10 @@ pub(crate) fn remove_gaps(root: &mut Table) {
 const GAP: &str = "a gap";
 
 fn take_from(table: &mut Table, path: &[PathSegment]) -> Result<(), Diagnostic> {
-    let Some(((key, span), rest)) = path.split_first() else { return Ok(()) };
+    let ((key, span), rest) = path.split_first().expect("a path has a segment");
     let Some(i) = table.entries.iter().position(|e| &e.key == key) else {
-        return Err(with_known_keys(
-            table,
-            key,
-            Diagnostic::new(*span, format!("there is no `{key}` to remove")),
-        ));
+        let error = Diagnostic::new(*span, format!("there is no `{key}` to remove"));
+        return Err(with_known_keys(table, key, error));
     };
     if rest.is_empty() {
         table.entries.remove(i);
@@ -183,7 +179,7 @@ fn set_in(
     node: Item,
     strict: usize,
 ) -> Result<(), Diagnostic> {
-    let Some(((key, span), rest)) = path.split_first() else { return Ok(()) };
+    let ((key, span), rest) = path.split_first().expect("a path has a segment");
     // Allow the first entry of its kind: `host.new` can be set even if there is no `host` table.
     let first = strict == 2 && rest.len() == 1;
     if table.get(key).is_none() && strict > 0 && !rest.is_empty() && !first {
