@@ -22,11 +22,11 @@ impl Backups {
         self.schedule(core, now);
     }
 
-    /// Cancels the scheduled backups because the service is stopping. A final backup is requested
-    /// only if both the `at_stop` argument and the profile's backup settings call for one.
-    pub(super) fn stop(&mut self, at_stop: bool, ctx: &mut Ctx<'_>) {
+    /// Cancels the scheduled backups because the service is stopping. Requests a final backup if
+    /// `may_back_up` is `true` and `DoBackupOnTerm` is set.
+    pub(super) fn stop(&mut self, may_back_up: bool, ctx: &mut Ctx<'_>) {
         *self = Backups::default();
-        if at_stop && ctx.core.profile.backup.is_some_and(|backup| backup.at_stop) {
+        if may_back_up && ctx.core.profile.backup.is_some_and(|backup| backup.at_stop) {
             match ctx.core.profile.logging {
                 true => ctx.out.push(WinsOutput::Backup(BackupReason::AtStop)),
                 false => ctx.core.log(WinsEvent::BackupFailed, ctx.out),
@@ -56,6 +56,7 @@ impl Backups {
 
     /// Handles the end of a backup. `ok` is whether the files were copied.
     pub(super) fn done(&mut self, ok: bool, ctx: &mut Ctx<'_>) {
+        // The service may have been restarted since the backup began.
         if !std::mem::take(&mut self.under_way) {
             return;
         }

@@ -2,9 +2,9 @@
 //! others are queued.
 //!
 //! The caller owns the queue and consults the gate before queuing a registration or refresh. The
-//! gate counts early responses, because the ladder of short TTLs advances with every request past
-//! the threshold, whether or not it stays queued. Burst mode ends when the queue falls below the
-//! threshold.
+//! gate counts early responses, because the TTL that they grant rises in steps with every request
+//! past the threshold, whether or not it stays queued. Burst mode ends when the queue falls below
+//! the threshold.
 
 use super::profile::WinsProfile;
 
@@ -48,8 +48,8 @@ impl BurstGate {
         if !profile.burst_handling {
             return if waiting >= limit { Admission::Drop } else { Admission::Queue };
         }
-        // Before 4.0 SP4 there is no ladder: only requests that overflow the queue are answered
-        // early.
+        // Before 4.0 SP4 there are no short TTLs: only requests that overflow the queue are
+        // answered early.
         let threshold =
             if profile.burst_answers_in_full { limit } else { profile.burst_queue_size.min(limit) };
         if waiting < threshold {

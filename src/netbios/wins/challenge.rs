@@ -20,7 +20,6 @@ use winstorm_base::{Now, Outbox, SimDuration};
 use winstorm_wire::name_service::{
     NamePacket, NbFlags, NodeType, Opcode, PORT, Rcode, TYPE_NB, compose,
 };
-use winstorm_wire::{NetbiosName, ScopeId};
 
 /// Maximum number of outstanding release demands. Further demands are not sent, as they are only a
 /// courtesy.
@@ -43,20 +42,17 @@ impl WinsServer {
         out: &mut Outbox<WinsOutput>,
     ) {
         if self.challenges.len() >= self.core.profile.challenges_max {
-            return self.core.drop_request(&request, out);
+            return Ctx { core: &mut self.core, now, out }.drop_request(&request);
         }
         let stored = self.core.names.get(&request.name, &request.scope);
-        let own = self.core.own;
-        let mut addresses: Vec<Ipv4Addr> = stored
-            .map(|stored| stored.live_members(own, now.wall).map(|m| m.address).collect())
-            .unwrap_or_default();
+        let stored = stored.expect("only the holder of a stored record is challenged");
+        let holders = stored.live_members(self.core.own, now.wall);
+        let addresses: Vec<Ipv4Addr> = holders.map(|member| member.address).collect();
         // No WACK is needed if there is no address to challenge.
         if addresses.iter().any(|&address| is_host_address(address)) {
-            self.core.answer_wack(&request, addresses.len(), out);
+            Ctx { core: &mut self.core, now, out }.answer_wack(&request, addresses.len());
         }
-        addresses.reverse();
-        let (name, scope) = (request.name, request.scope.clone());
-        self.begin(Cause::Request(request), name, scope, addresses, now, out);
+        self.begin(Cause::Request(request), addresses, now, out);
     }
 
     /// Starts the challenges and release demands that replication has requested.
@@ -71,62 +67,50 @@ impl WinsServer {
         let count = room.min(self.core.challenges_wanted.len());
         let batch: Vec<ReplicaChallenge> = self.core.challenges_wanted.drain(..count).collect();
         for wanted in batch {
-            let (name, scope) = (wanted.incoming.name, wanted.incoming.scope.clone());
-            let addresses = wanted.addresses.iter().rev().copied().collect();
-            self.begin(Cause::Replica(wanted), name, scope, addresses, now, out);
+            let addresses = wanted.addresses.clone();
+            self.begin(Cause::Replica(wanted), addresses, now, out);
         }
         for demand in std::mem::take(&mut self.core.demands_wanted) {
             if self.challenges.demands < DEMANDS_MAX {
                 let (name, address) = (demand.name, demand.address);
                 self.core.observe(Observation::ReleaseDemanded { name, address }, out);
-                let (scope, addresses) = (demand.scope.clone(), vec![address]);
-                self.begin(Cause::Demand(demand), name, scope, addresses, now, out);
+                self.begin(Cause::Demand(demand), vec![address], now, out);
             }
         }
     }
 
+    /// Starts a challenge or release demand that contacts `addresses` in order.
     fn begin(
         &mut self,
         cause: Cause,
-        name: NetbiosName,
-        scope: ScopeId,
         mut addresses: Vec<Ipv4Addr>,
         now: Now,
         out: &mut Outbox<WinsOutput>,
     ) {
-        let frozen =
-            self.core.names.get(&name, &scope).map(|stored| (stored.owner, stored.version));
+        let (&name, scope) = cause.name();
+        let initial_version = self.core.names.get(&name, scope).map(|it| (it.owner, it.version));
         if !matches!(cause, Cause::Demand(_)) {
             self.core.observe(Observation::ChallengeBegan { name }, out);
         }
         // Clients also register 0.0.0.0. No host can answer there, and a packet sent to it may loop
         // back to the sender, which would then defend the name forever.
         addresses.retain(|&address| is_host_address(address));
-        let empty = addresses.is_empty();
-        let exchange = Exchange {
-            cause,
-            name,
-            scope,
-            initial_version: frozen,
-            addresses,
-            tried: Vec::new(),
-            tries: 0,
-            deadline: now.time,
-        };
+        addresses.reverse();
+        let (tried, deadline) = (Vec::new(), now.time);
+        let exchange = Exchange { cause, initial_version, addresses, tried, tries: 0, deadline };
         let id = self.challenges.insert(exchange);
-        if empty {
-            self.conclude(id, ChallengeOutcome::Free, now, out);
-        } else {
-            self.ask(id, now, out);
-        }
+        self.ask(id, now, out);
     }
 
-    /// Sends the next query or demand to the current address and sets its deadline.
+    /// Sends the next query or demand to the current address and sets its deadline. If no address
+    /// is left, ends the exchange with the name free.
     fn ask(&mut self, id: u16, now: Now, out: &mut Outbox<WinsOutput>) {
         let profile = &self.core.profile;
-        let Some(exchange) = self.challenges.by_id.get_mut(&id) else { return };
-        let Some(&address) = exchange.addresses.last() else { return };
-        let (name, scope) = (&exchange.name, &exchange.scope);
+        let exchange = self.challenges.by_id.get_mut(&id).expect("the exchange is in progress");
+        let Some(&address) = exchange.addresses.last() else {
+            return self.conclude(id, ChallengeOutcome::Free, now, out);
+        };
+        let (name, scope) = exchange.cause.name();
         let bytes = out.write(|buf| match &exchange.cause {
             Cause::Demand(demand) => {
                 let nb_flags = NbFlags::new(demand.group, NodeType::B);
@@ -164,15 +148,12 @@ impl WinsServer {
                 exchange.tried.extend(exchange.addresses.pop());
                 exchange.tries = 0;
             }
-            if exchange.addresses.is_empty() {
-                self.conclude(id, ChallengeOutcome::Free, now, out);
-            } else {
-                self.ask(id, now, out);
-            }
+            self.ask(id, now, out);
         }
     }
 
-    /// Handles a response, which may belong to a challenge or a release demand.
+    /// Handles a response, which may belong to a challenge or a release demand. A response that
+    /// matches no transaction is logged and discarded.
     pub(super) fn response(
         &mut self,
         packet: &NamePacket<'_>,
@@ -182,9 +163,11 @@ impl WinsServer {
     ) {
         let id = packet.id;
         let opcode = packet.flags.opcode();
-        let Some(exchange) = self.challenges.answered_by(id, *from.ip()) else {
-            return self.stray_answer(packet, from, out);
+        let stray = |out| {
+            let about = EventSubject::packet(packet, from);
+            self.core.log_about(WinsEvent::StrayChallengeAnswer, about, out);
         };
+        let Some(exchange) = self.challenges.answered_by(id, *from.ip()) else { return stray(out) };
         if matches!(exchange.cause, Cause::Demand(_)) {
             if opcode == Opcode::Release {
                 self.challenges.remove(id);
@@ -194,31 +177,19 @@ impl WinsServer {
         // The name and opcode must match the transaction.
         let answer = packet.answer.as_ref();
         let named = answer.and_then(|answer| answer.name.as_ref());
-        let matches = named == Some(&(exchange.name, exchange.scope.clone()));
+        let matches = named.is_some_and(|(name, scope)| (name, scope) == exchange.cause.name());
         if opcode != Opcode::Query || !matches {
-            return self.stray_answer(packet, from, out);
+            return stray(out);
         }
         let outcome = match (packet.flags.rcode(), answer) {
             (Rcode::Ok, Some(answer)) if answer.rr_type == TYPE_NB && answer.rdata.len() >= 6 => {
                 let addresses = answer.entries().map(|entry| entry.address).collect();
-                ChallengeOutcome::Held { by: *from.ip(), addresses }
+                ChallengeOutcome::Held { addresses }
             }
-            (Rcode::Ok, _) => return self.stray_answer(packet, from, out),
+            (Rcode::Ok, _) => return stray(out),
             _ => ChallengeOutcome::Free,
         };
         self.conclude(id, outcome, now, out);
-    }
-
-    /// Logs and discards a response that matches no transaction.
-    fn stray_answer(
-        &self,
-        packet: &NamePacket<'_>,
-        from: SocketAddrV4,
-        out: &mut Outbox<WinsOutput>,
-    ) {
-        let about =
-            EventSubject { name: packet.name().map(|(&name, _)| name), peer: Some(*from.ip()) };
-        self.core.log_about(WinsEvent::StrayChallengeAnswer, about, out);
     }
 
     /// Ends a challenge and passes its outcome to the registration or replica that caused it. If
@@ -230,21 +201,19 @@ impl WinsServer {
         now: Now,
         out: &mut Outbox<WinsOutput>,
     ) {
-        let Some(exchange) = self.challenges.remove(id) else { return };
-        let Exchange { cause, name, scope, initial_version: frozen, .. } = exchange;
+        let Exchange { cause, initial_version, .. } = self.challenges.remove(id);
         if matches!(cause, Cause::Demand(_)) {
             return;
         }
+        let ctx = &mut Ctx { core: &mut self.core, now, out };
+        let (&name, scope) = cause.name();
         let held = matches!(outcome, ChallengeOutcome::Held { .. });
-        self.core.observe(Observation::ChallengeEnded { name, held }, out);
-        let current = self.core.names.get(&name, &scope).map(|now| (now.owner, now.version));
-        let outcome = if current == frozen { outcome } else { ChallengeOutcome::Changed };
+        ctx.observe(Observation::ChallengeEnded { name, held });
+        let current = ctx.core.names.get(&name, scope).map(|it| (it.owner, it.version));
+        let outcome = if current == initial_version { outcome } else { ChallengeOutcome::Changed };
         match cause {
-            Cause::Request(request) => self.core.challenge_answered(&request, outcome, now, out),
-            Cause::Replica(challenge) => {
-                let ctx = &mut Ctx { core: &mut self.core, now, out };
-                self.replication.challenge_ended(challenge, outcome, ctx);
-            }
+            Cause::Request(request) => ctx.challenge_answered(&request, outcome),
+            Cause::Replica(challenge) => self.replication.challenge_ended(challenge, outcome, ctx),
             Cause::Demand(_) => {}
         }
     }

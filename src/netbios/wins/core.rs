@@ -11,7 +11,7 @@ use super::events::WinsEvent;
 use super::io::{EventSubject, Observation, StoreOp, WinsOutput};
 use super::names::NameTable;
 use super::profile::WinsProfile;
-use super::record::{NameKind, NameRecord, Owner, VersionId};
+use super::record::{NameRecord, Owner, VersionId};
 use super::versions::VersionCounter;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -109,8 +109,6 @@ pub enum ChallengeOutcome {
     Free,
     /// A holder answered that it holds the name.
     Held {
-        /// The address that responded.
-        by: Ipv4Addr,
         /// The addresses in the response.
         addresses: Vec<Ipv4Addr>,
     },
@@ -136,7 +134,7 @@ impl Core {
         Core {
             own: Owner(address),
             profile,
-            names: NameTable::new(),
+            names: NameTable::default(),
             started: SimTime::ZERO,
             paused: false,
             changes: OwnChanges::default(),
@@ -157,11 +155,9 @@ impl Core {
     pub fn put(&mut self, record: NameRecord, out: &mut Outbox<WinsOutput>) {
         let bytes = out.write(|buf| record.encode(buf));
         let (name, kind, state) = (record.name, record.kind, record.state);
-        let listed = matches!(kind, NameKind::InternetGroup | NameKind::Multihomed);
-        let members = listed.then(|| record.members.clone());
-        let key = self
-            .emits_undo
-            .then(|| out.write(|buf| NameRecord::encode_key(&name, &record.scope, buf)));
+        let members = kind.has_member_list().then(|| record.members.clone());
+        let encode_key = |buf: &mut Vec<u8>| NameRecord::encode_key(&name, &record.scope, buf);
+        let key = self.emits_undo.then(|| out.write(encode_key));
         let old = self.names.put(record);
         match (&old, key) {
             (Some(old), _) => self.emit_undo(old, out),
@@ -254,12 +250,12 @@ impl Core {
             // the stored value shows how far pulls had got.
             self.names.raise_maximum(owner, version);
             let version = self.names.maximum(owner);
-            let open = self.first_undecided(owner);
-            match open {
+            let undecided = self.first_undecided(owner);
+            match undecided {
                 Some(_) => self.held_back.insert(owner, version),
                 None => self.held_back.remove(&owner),
             };
-            let version = open.map_or(version, |first| VersionId(first.0 - 1).min(version));
+            let version = undecided.map_or(version, |first| VersionId(first.0 - 1).min(version));
             self.store(StoreOp::OwnerMaximum { owner, version }, out);
         }
     }
@@ -271,7 +267,7 @@ impl Core {
 
     /// Marks a received replica as undecided, which means that it is neither stored nor rejected
     /// yet.
-    pub(crate) fn wait_for_decision(&mut self, replica: &NameRecord) {
+    pub(crate) fn mark_undecided(&mut self, replica: &NameRecord) {
         if replica.version > VersionId::ZERO {
             self.undecided.insert((replica.owner, replica.version));
         }
@@ -281,7 +277,7 @@ impl Core {
     ///
     /// Call this just before storing, rejecting or again postponing the replica, and call
     /// `Core::settle_maximum` afterwards.
-    pub fn decide(&mut self, replica: &NameRecord) {
+    pub(crate) fn mark_decided(&mut self, replica: &NameRecord) {
         self.undecided.remove(&(replica.owner, replica.version));
     }
 
@@ -290,8 +286,8 @@ impl Core {
     pub(crate) fn settle_maximum(&mut self, owner: Owner, out: &mut Outbox<WinsOutput>) {
         if self.first_undecided(owner).is_none()
             && let Some(version) = self.held_back.remove(&owner)
+            // A lower maximum means that the owner was deleted in the meantime.
             && version <= self.names.maximum(owner)
-        // A lower maximum means that the owner was deleted in the meantime.
         {
             self.store(StoreOp::OwnerMaximum { owner, version }, out);
         }
@@ -357,7 +353,7 @@ impl Core {
         self.store_ops
     }
 
-    /// Emits an observation.
+    /// Reports `observation` to the metrics and logs.
     pub fn observe(&self, observation: Observation, out: &mut Outbox<WinsOutput>) {
         out.push(WinsOutput::Observe(observation));
     }

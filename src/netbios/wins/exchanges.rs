@@ -16,18 +16,28 @@ pub(super) enum Cause {
     Demand(ReleaseDemand),
 }
 
+impl Cause {
+    /// Returns the name and scope about which the holder is contacted.
+    pub(super) fn name(&self) -> (&NetbiosName, &ScopeId) {
+        match self {
+            Cause::Request(request) => (&request.name, &request.scope),
+            Cause::Replica(challenge) => (&challenge.incoming.name, &challenge.incoming.scope),
+            Cause::Demand(demand) => (&demand.name, &demand.scope),
+        }
+    }
+}
+
 /// A challenge or release demand in progress.
 #[derive(Clone, Debug)]
 pub(super) struct Exchange {
     pub(super) cause: Cause,
-    pub(super) name: NetbiosName,
-    pub(super) scope: ScopeId,
     /// The record's owner and version when the challenge began.
     pub(super) initial_version: Option<(Owner, VersionId)>,
     /// The addresses still to be tried, with the current one last.
     pub(super) addresses: Vec<Ipv4Addr>,
     /// The addresses that were tried before the current one.
     pub(super) tried: Vec<Ipv4Addr>,
+    /// The number of packets sent to the current address.
     pub(super) tries: u8,
     pub(super) deadline: SimTime,
 }
@@ -39,6 +49,7 @@ pub(super) struct Challenges {
     pub(super) by_deadline: BTreeSet<(SimTime, u16)>,
     /// The requests that wait for an outcome, as `(source, transaction ID, opcode)`.
     waiting: BTreeSet<(SocketAddrV4, u16, u8)>,
+    /// The number of entries in `by_id` that are release demands.
     pub(super) demands: usize,
     last_id: u16,
     /// The source of transaction IDs in a hardened server. Without it, IDs count up as in Windows.
@@ -96,9 +107,7 @@ impl Challenges {
             }
         }
         match &exchange.cause {
-            Cause::Request(request) => {
-                self.waiting.insert(waiting_key(request));
-            }
+            Cause::Request(request) => _ = self.waiting.insert(waiting_key(request)),
             Cause::Demand(_) => self.demands += 1,
             Cause::Replica(_) => {}
         }
@@ -107,16 +116,14 @@ impl Challenges {
         self.last_id
     }
 
-    pub(super) fn remove(&mut self, id: u16) -> Option<Exchange> {
-        let exchange = self.by_id.remove(&id)?;
+    pub(super) fn remove(&mut self, id: u16) -> Exchange {
+        let exchange = self.by_id.remove(&id).expect("the exchange is in progress");
         self.by_deadline.remove(&(exchange.deadline, id));
         match &exchange.cause {
-            Cause::Request(request) => {
-                self.waiting.remove(&waiting_key(request));
-            }
+            Cause::Request(request) => _ = self.waiting.remove(&waiting_key(request)),
             Cause::Demand(_) => self.demands -= 1,
             Cause::Replica(_) => {}
         }
-        Some(exchange)
+        exchange
     }
 }

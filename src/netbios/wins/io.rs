@@ -3,7 +3,7 @@
 pub(super) use super::events::WinsEvent;
 use super::mapping::{StaticError, StaticMapping};
 use super::partners::Partner;
-use super::record::{NameKind, Owner, RecordState, VersionId};
+use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, Outbox};
 use winstorm_wire::name_service::NamePacket;
@@ -235,7 +235,7 @@ pub enum WinsOutput {
 /// A write to the database.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum StoreOp {
-    /// Store a record, encoded by [`super::NameRecord::encode`], under its key.
+    /// Store a record, encoded by [`NameRecord::encode`], under its key.
     Put {
         /// The encoded record, key first.
         record: ByteRange,
@@ -288,6 +288,16 @@ impl EventSubject {
     /// Creates the subject of an entry about a peer.
     pub const fn peer(peer: Ipv4Addr) -> EventSubject {
         EventSubject { name: None, peer: Some(peer) }
+    }
+
+    /// Creates the subject of an entry about a record: its name and its owner.
+    pub(super) fn record(record: &NameRecord) -> EventSubject {
+        EventSubject::name(record.name, record.owner.address())
+    }
+
+    /// Creates the subject of an entry about a packet: the name in the packet, and its sender.
+    pub(super) fn packet(packet: &NamePacket<'_>, from: SocketAddrV4) -> EventSubject {
+        EventSubject { name: packet.name().map(|(&name, _)| name), peer: Some(*from.ip()) }
     }
 
     /// Creates the subject of an event log entry that concerns both a name and a peer. `peer` is
@@ -442,7 +452,7 @@ pub enum Observation {
         /// Number of replicas submitted for verification with their owners.
         verified: u32,
     },
-    /// An entry with this subject was written to the event log.
+    /// The server wrote an entry to the event log.
     Logged(WinsEvent, EventSubject),
 }
 

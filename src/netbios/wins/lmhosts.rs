@@ -54,8 +54,10 @@ pub fn parse_lmhosts(
     for (line, read) in read_lines(text, page)? {
         match read {
             Ok(LmhostsLine::Mapping(mapping)) => add_entries(line, mapping, &mut entries),
-            Ok(LmhostsLine::Include(_)) => skips
-                .push(LmhostsSkip::Other(LmhostsError { line, kind: LmhostsErrorKind::Include })),
+            Ok(LmhostsLine::Include(_)) => {
+                let kind = LmhostsErrorKind::Include;
+                skips.push(LmhostsSkip::Other(LmhostsError { line, kind }));
+            }
             Ok(LmhostsLine::BeginAlternate | LmhostsLine::EndAlternate) => {}
             Err(skip) => skips.push(skip),
         }

@@ -5,7 +5,7 @@
 //! that long.
 
 use super::core::Core;
-use super::record::RecordState;
+
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_base::{Now, SimDuration, SimTime};
@@ -30,19 +30,12 @@ impl DomainMasters {
         scope: &ScopeId,
         now: Now,
     ) -> &[(NetbiosName, Ipv4Addr)] {
-        let fresh = self.built_at.is_some_and(|made| now.time.since(made) < CACHE_LIFETIME);
-        if !fresh {
-            let own = core.own;
-            let held = core.names.iter().filter(|record| {
-                record.name.suffix() == Suffix::DOMAIN_MASTER
-                    && record.kind.has_single_holder()
-                    && record.effective_state(own, now.wall) == RecordState::Active
-            });
+        if self.built_at.is_none_or(|built| now.time.since(built) >= CACHE_LIFETIME) {
             *self = DomainMasters { built_at: Some(now.time), by_scope: BTreeMap::new() };
-            for record in held {
-                let first = record.live_members(own, now.wall).next();
+            for record in core.names.iter().filter(|it| it.name.suffix() == Suffix::DOMAIN_MASTER) {
+                let holder = record.holder(core.own, now.wall);
                 let list = self.by_scope.entry(record.scope.clone()).or_default();
-                list.extend(first.map(|member| (record.name, member.address)));
+                list.extend(holder.map(|address| (record.name, address)));
             }
         }
         self.by_scope.get(scope).map_or(&[], Vec::as_slice)

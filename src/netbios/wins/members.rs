@@ -40,35 +40,23 @@ impl Members {
         }
     }
 
-    /// Returns the members in order, as a mutable slice.
-    pub(crate) fn as_mut_slice(&mut self) -> &mut [Member] {
-        match &mut self.0 {
-            Repr::None => &mut [],
-            Repr::One(member) => std::slice::from_mut(member),
-            Repr::Many(list) => list,
-        }
-    }
-
     /// Returns the member with `address`.
     pub fn find(&self, address: Ipv4Addr) -> Option<&Member> {
-        self.as_slice().iter().find(|member| member.address == address)
+        self.iter().find(|member| member.address == address)
     }
 
     /// Returns a mutable reference to the member with `address`.
     pub(crate) fn find_mut(&mut self, address: Ipv4Addr) -> Option<&mut Member> {
-        self.as_mut_slice().iter_mut().find(|member| member.address == address)
+        self.iter_mut().find(|member| member.address == address)
     }
 
     /// Appends a member. The caller must not exceed [`MEMBERS_MAX`].
     pub fn push(&mut self, member: Member) {
-        self.0 = match std::mem::take(&mut self.0) {
-            Repr::None => Repr::One(member),
-            Repr::One(first) => Repr::Many(Box::new(vec![first, member])),
-            Repr::Many(mut list) => {
-                list.push(member);
-                Repr::Many(list)
-            }
-        };
+        match &mut self.0 {
+            Repr::None => self.0 = Repr::One(member),
+            Repr::One(first) => self.0 = Repr::Many(Box::new(vec![*first, member])),
+            Repr::Many(list) => list.push(member),
+        }
     }
 
     /// Appends the members of `other` whose addresses are missing, until the list is full.
@@ -81,20 +69,8 @@ impl Members {
     }
 
     /// Keeps only the members for which `keep` returns `true`.
-    pub fn retain(&mut self, mut keep: impl FnMut(&Member) -> bool) {
-        self.0 = match std::mem::take(&mut self.0) {
-            Repr::None => Repr::None,
-            Repr::One(member) if keep(&member) => Repr::One(member),
-            Repr::One(_) => Repr::None,
-            Repr::Many(mut list) => {
-                list.retain(keep);
-                match list.len() {
-                    0 => Repr::None,
-                    1 => Repr::One(list[0]),
-                    _ => Repr::Many(list),
-                }
-            }
-        };
+    pub fn retain(&mut self, keep: impl FnMut(&Member) -> bool) {
+        *self = self.iter().copied().filter(keep).collect();
     }
 
     /// Removes the member with `address`.
@@ -113,13 +89,8 @@ impl Members {
         own: Owner,
         keep: impl Fn(&Member) -> bool,
     ) -> Option<Member> {
-        let victim = self
-            .as_slice()
-            .iter()
-            .enumerate()
-            .filter(|(_, member)| !keep(member))
-            .min_by_key(|(index, member)| (member.owner == own, member.stamp, *index))
-            .map(|(_, member)| *member)?;
+        let candidates = self.iter().filter(|member| !keep(member));
+        let victim = *candidates.min_by_key(|member| (member.owner == own, member.stamp))?;
         self.remove(victim.address);
         Some(victim)
     }
@@ -129,6 +100,16 @@ impl std::ops::Deref for Members {
     type Target = [Member];
     fn deref(&self) -> &[Member] {
         self.as_slice()
+    }
+}
+
+impl std::ops::DerefMut for Members {
+    fn deref_mut(&mut self) -> &mut [Member] {
+        match &mut self.0 {
+            Repr::None => &mut [],
+            Repr::One(member) => std::slice::from_mut(member),
+            Repr::Many(list) => list,
+        }
     }
 }
 
@@ -185,9 +166,6 @@ mod tests {
         let gone = |members: &mut Members| {
             members.evict_for_local(own, |_| false).map(|m| m.address.octets()[3])
         };
-        assert_eq!(gone(&mut members), Some(3));
-        assert_eq!(gone(&mut members), Some(2));
-        assert_eq!(gone(&mut members), Some(1));
-        assert_eq!(gone(&mut members), None);
+        assert_eq!([(); 4].map(|()| gone(&mut members)), [Some(3), Some(2), Some(1), None]);
     }
 }

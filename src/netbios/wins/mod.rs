@@ -30,6 +30,8 @@ mod lmhosts;
 mod mapping;
 mod masters;
 mod members;
+#[cfg(feature = "model")]
+pub mod model;
 mod names;
 mod operator;
 mod partners;
@@ -39,9 +41,6 @@ mod record;
 mod record_bytes;
 mod registration;
 mod release;
-// Replication with partners: associations, pulls, push triggers and the conflict rules.
-#[cfg(feature = "model")]
-pub mod model;
 pub mod replication;
 mod reply;
 mod scavenge;

@@ -48,10 +48,10 @@ struct VersionKey {
     slot: u32,
 }
 
-/// A 12-byte key for the index that orders name records by timestamp. Ties are broken by the
-/// record's slot number.
+/// A 12-byte index key that sorts by timestamp and slot. The key also serves as the cursor of
+/// [`NameTable::expired`].
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-struct StampKey {
+pub struct StampKey {
     stamp: (u32, u32),
     slot: u32,
 }
@@ -72,19 +72,9 @@ impl StampKey {
     fn new(stamp: WallTime, slot: u32) -> StampKey {
         StampKey { stamp: halves(stamp.0), slot }
     }
-
-    fn parts(self) -> (WallTime, u32) {
-        let (high, low) = self.stamp;
-        (WallTime(u64::from(high) << 32 | u64::from(low)), self.slot)
-    }
 }
 
 impl NameTable {
-    /// Creates an empty table.
-    pub fn new() -> NameTable {
-        NameTable::default()
-    }
-
     /// Creates an empty table with a keyed name hash, so that clients cannot choose colliding
     /// names. The table behaves identically for every key.
     pub(crate) fn keyed(key: u64) -> NameTable {
@@ -114,7 +104,8 @@ impl NameTable {
     /// Returns the record for `name` in `scope`.
     pub fn get(&self, name: &NetbiosName, scope: &ScopeId) -> Option<Cow<'_, NameRecord>> {
         let hash = self.hash(name, scope);
-        self.by_name.find(hash, |slot| self.is_named(slot, name, scope)).map(|s| self.slots.get(s))
+        let slot = self.by_name.find(hash, |slot| self.slots.is_named(slot, name, scope))?;
+        Some(self.slots.get(slot))
     }
 
     /// Returns the records for `name` in all non-empty scopes.
@@ -127,10 +118,10 @@ impl NameTable {
     /// Stores `record` and returns the record that it replaced. Also raises the owner's maximum
     /// version.
     pub fn put(&mut self, record: NameRecord) -> Option<NameRecord> {
-        let maximum = self.maxima.entry(record.owner).or_default();
-        *maximum = record.version.max(*maximum);
+        self.raise_maximum(record.owner, record.version);
         let hash = self.hash(&record.name, &record.scope);
-        let found = self.by_name.find(hash, |s| self.is_named(s, &record.name, &record.scope));
+        let found =
+            self.by_name.find(hash, |s| self.slots.is_named(s, &record.name, &record.scope));
         let slot = found.unwrap_or_else(|| {
             let slot = self.free.pop().unwrap_or(self.by_name.len() as u32);
             self.by_name.insert(hash, slot);
@@ -139,9 +130,12 @@ impl NameTable {
             }
             slot
         });
-        let (version, stamp) = keys(slot, &record);
+        let new_keys = IndexKeys::of(slot, &record);
         let old = self.slots.replace(slot, Some(record));
-        self.reindex(old.as_ref().map(|old| keys(slot, old)), Some((version, stamp)));
+        self.reindex(
+            old.as_ref().map(|old| IndexKeys::of(slot, old)).unwrap_or_default(),
+            new_keys,
+        );
         old
     }
 
@@ -149,10 +143,9 @@ impl NameTable {
     /// unchanged.
     pub fn remove(&mut self, name: &NetbiosName, scope: &ScopeId) -> Option<NameRecord> {
         let hash = self.hash(name, scope);
-        let slots = &self.slots;
-        let slot = self.by_name.remove(hash, |slot| is_named(slots, slot, name, scope))?;
+        let slot = self.by_name.remove(hash, |slot| self.slots.is_named(slot, name, scope))?;
         let old = self.slots.replace(slot, None).expect("an indexed slot is filled");
-        self.reindex(Some(keys(slot, &old)), None);
+        self.reindex(IndexKeys::of(slot, &old), IndexKeys::default());
         self.free.push(slot);
         self.scoped.remove(&(*name, scope.clone()));
         Some(old)
@@ -196,17 +189,17 @@ impl NameTable {
 
     /// Returns the records that have expired by the time `wall`, oldest first.
     ///
-    /// Each record comes with a cursor, which consists of the record's timestamp and its slot in
-    /// the table. To resume an earlier iteration, pass the last cursor that it returned as
-    /// `cursor`.
+    /// Each record comes with a cursor. To resume an earlier iteration, pass the last cursor that
+    /// it returned as `after`.
     pub fn expired(
         &self,
-        cursor: Option<(WallTime, u32)>,
+        after: Option<StampKey>,
         wall: WallTime,
-    ) -> impl Iterator<Item = ((WallTime, u32), Cow<'_, NameRecord>)> + '_ {
-        let (stamp, slot) = cursor.map_or((WallTime(0), 0), |(stamp, slot)| (stamp, slot + 1));
-        let range = self.by_stamp.range(StampKey::new(stamp, slot), StampKey::new(wall, u32::MAX));
-        range.map(|key| (key.parts(), self.slots.get(key.slot)))
+    ) -> impl Iterator<Item = (StampKey, Cow<'_, NameRecord>)> + '_ {
+        let first = StampKey::new(WallTime(0), 0);
+        let first = after.map_or(first, |key| StampKey { slot: key.slot + 1, ..key });
+        let range = self.by_stamp.range(first, StampKey::new(wall, u32::MAX));
+        range.map(|key| (key, self.slots.get(key.slot)))
     }
 
     /// Returns the highest version seen from `owner`, or zero if the owner is unknown.
@@ -214,12 +207,10 @@ impl NameTable {
         self.maxima.get(&owner).copied().unwrap_or_default()
     }
 
-    /// Raises the highest version seen from `owner` to `version`. Returns whether it increased.
-    pub(crate) fn raise_maximum(&mut self, owner: Owner, version: VersionId) -> bool {
+    /// Raises the highest version seen from `owner` to `version`. An unknown owner is added.
+    pub(crate) fn raise_maximum(&mut self, owner: Owner, version: VersionId) {
         let maximum = self.maxima.entry(owner).or_default();
-        let event = version > *maximum;
         *maximum = version.max(*maximum);
-        event
     }
 
     /// Sets the highest known version of each owner to the value given in `maxima`, or to zero if
@@ -230,9 +221,7 @@ impl NameTable {
                 *maximum = VersionId::ZERO;
             }
         }
-        for &(owner, version) in maxima.iter().filter(|&&(owner, _)| owner != own) {
-            self.maxima.insert(owner, version);
-        }
+        self.maxima.extend(maxima.iter().copied().filter(|&(owner, _)| owner != own));
     }
 
     /// Returns the owner-version map: every known owner with its maximum version, in address order.
@@ -242,7 +231,7 @@ impl NameTable {
 
     /// Drops an owner from the map, if it has no records left. Returns whether it was dropped.
     pub(crate) fn forget_owner(&mut self, owner: Owner) -> bool {
-        let used = self.of_owner(owner, VersionId::ZERO..=VersionId(u64::MAX)).next().is_some();
+        let used = self.of_owner(owner, VersionId::ALL).next().is_some();
         !used && self.maxima.remove(&owner).is_some()
     }
 
@@ -250,44 +239,24 @@ impl NameTable {
         self.by_name.hash(name.as_bytes(), scope.as_bytes())
     }
 
-    fn is_named(&self, slot: u32, name: &NetbiosName, scope: &ScopeId) -> bool {
-        is_named(&self.slots, slot, name, scope)
-    }
-
     /// Replaces a slot's `old` index entries with the `new` ones.
-    fn reindex(
-        &mut self,
-        old: Option<(VersionKey, Option<StampKey>)>,
-        new: Option<(VersionKey, Option<StampKey>)>,
-    ) {
-        let (old_version, new_version) = (old.map(|old| old.0), new.map(|new| new.0));
-        if old_version != new_version {
-            if let Some(key) = old_version {
-                self.by_version.remove(&key);
-            }
-            if let Some(key) = new_version {
-                self.by_version.insert(key);
-            }
-        }
-        let (old_stamp, new_stamp) = (old.and_then(|old| old.1), new.and_then(|new| new.1));
-        if old_stamp != new_stamp {
-            if let Some(key) = old_stamp {
-                self.by_stamp.remove(&key);
-            }
-            if let Some(key) = new_stamp {
-                self.by_stamp.insert(key);
-            }
-        }
+    fn reindex(&mut self, old: IndexKeys, new: IndexKeys) {
+        self.by_version.replace(old.version, new.version);
+        self.by_stamp.replace(old.stamp, new.stamp);
     }
 }
 
-fn is_named(slots: &RecordSlots, slot: u32, name: &NetbiosName, scope: &ScopeId) -> bool {
-    let record = slots.unstamped(slot);
-    record.name == *name && record.scope == *scope
+/// The entries of a slot in the sorted indexes. An empty slot has none, and a record that never
+/// expires has no timestamp key.
+#[derive(Default)]
+struct IndexKeys {
+    version: Option<VersionKey>,
+    stamp: Option<StampKey>,
 }
 
-/// Returns a record's index keys: its version key and, if it can expire, its timestamp key.
-fn keys(slot: u32, record: &NameRecord) -> (VersionKey, Option<StampKey>) {
-    let stamp = (record.stamp != WallTime::NEVER).then(|| StampKey::new(record.stamp, slot));
-    (VersionKey::new(record.owner, record.version, slot), stamp)
+impl IndexKeys {
+    fn of(slot: u32, record: &NameRecord) -> IndexKeys {
+        let stamp = (record.stamp != WallTime::NEVER).then(|| StampKey::new(record.stamp, slot));
+        IndexKeys { version: Some(VersionKey::new(record.owner, record.version, slot)), stamp }
+    }
 }

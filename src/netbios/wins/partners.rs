@@ -2,6 +2,8 @@
 
 use super::profile::WinsProfile;
 use super::record::Owner;
+use std::cmp::Ordering;
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 
@@ -67,6 +69,13 @@ pub enum ReplicationScope {
     DomainNames,
 }
 
+impl PullPartner {
+    /// Returns the time between periodic pulls, or `None` if the interval is missing or zero.
+    pub(super) fn period(&self) -> Option<SimDuration> {
+        self.interval.filter(|interval| !interval.is_zero())
+    }
+}
+
 impl Partner {
     /// Creates a push and pull partner with the usual settings: pull at start and every `interval`,
     /// notify after 20 changes (Q147356), and keep the association open.
@@ -105,27 +114,26 @@ pub(super) fn owner_wanted(profile: &WinsProfile, owner: Owner) -> bool {
 /// versions, it also happens if the list has more than 99 entries and contains a duplicate.
 pub(super) fn list_prevents_start(profile: &WinsProfile) -> bool {
     let list = &profile.persona_non_grata;
-    let twice = || {
-        let distinct: std::collections::BTreeSet<_> = list.iter().collect();
-        distinct.len() < list.len()
-    };
+    let has_duplicate = || BTreeSet::from_iter(list).len() < list.len();
     list.len() > profile.persona_max
-        || (profile.persona_twice_fails && list.len() > PERSONA_BUFFER && twice())
+        || (profile.persona_twice_fails && list.len() > PERSONA_BUFFER && has_duplicate())
 }
 
-/// Returns `true` if `address` is found in `list`. If `by_halves` is set, uses a binary search,
+/// Returns `true` if `address` is found in `list`. If `binary_search` is set, uses a binary search,
 /// which misses entries when the list is unsorted. This reproduces the bug in Q281445.
-fn is_listed(list: &[Ipv4Addr], address: Ipv4Addr, by_halves: bool) -> bool {
-    if !by_halves {
+fn is_listed(list: &[Ipv4Addr], address: Ipv4Addr, binary_search: bool) -> bool {
+    if !binary_search {
         return list.contains(&address);
     }
+    // The order of the probes decides which entries are missed, and `slice::binary_search` does not
+    // specify its order.
     let mut rest = list;
     while !rest.is_empty() {
         let middle = rest.len() / 2;
         match rest[middle].cmp(&address) {
-            std::cmp::Ordering::Equal => return true,
-            std::cmp::Ordering::Less => rest = &rest[middle + 1..],
-            std::cmp::Ordering::Greater => rest = &rest[..middle],
+            Ordering::Equal => return true,
+            Ordering::Less => rest = &rest[middle + 1..],
+            Ordering::Greater => rest = &rest[..middle],
         }
     }
     false

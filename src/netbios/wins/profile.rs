@@ -69,16 +69,9 @@ pub struct GroupMask(pub [u8; 16]);
 impl GroupMask {
     /// Parses exactly 32 hexadecimal digits. Returns `None` for any other text.
     pub fn parse(text: &str) -> Option<GroupMask> {
-        let digits: Vec<u8> =
-            text.chars().map(|c| c.to_digit(16).map(|d| d as u8)).collect::<Option<_>>()?;
-        let mut mask = [0; 16];
-        if digits.len() != 2 * mask.len() {
-            return None;
-        }
-        for (byte, pair) in mask.iter_mut().zip(digits.chunks(2)) {
-            *byte = pair[0] << 4 | pair[1];
-        }
-        Some(GroupMask(mask))
+        let valid = text.len() == 32 && text.bytes().all(|digit| digit.is_ascii_hexdigit());
+        let mask = u128::from_str_radix(text, 16).ok().filter(|_| valid)?;
+        Some(GroupMask(mask.to_be_bytes()))
     }
 
     /// Returns `true` if the 16-byte `name` matches this mask, so that WINS treats the name as a
@@ -322,8 +315,8 @@ profile! {
     /// `<8>`).
     long_names_refused: bool = from(W2k, 0);
     /// Whether the server responds to a replication message whose header lacks the bits that
-    /// identify WINS messages. The response is the same as to an empty name query (observed on
-    /// W2K). Earlier versions log the message and drop it (event 4196 in 3.5).
+    /// identify WINS messages. Windows 2000 was observed to answer as if to a query for an empty
+    /// name. Earlier versions log the message and drop it (event 4196 in 3.5).
     answers_strange_messages: bool = from(W2k, 0);
     /// `PersonaNonGrata`: owners whose records are never pulled (Q135922).
     persona_non_grata: Vec<Ipv4Addr> = Vec::new();
@@ -590,15 +583,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_row_is_within_its_own_limits() {
+    fn every_default_profile_is_valid() {
         use WinsVersion::*;
         for version in [Nt35, Nt351, Nt40, W2k, W2k3] {
             for pack in 0..=6 {
-                assert_eq!(
-                    WinsProfile::new(version, pack).validate(),
-                    Ok(()),
-                    "{version:?} {pack}"
-                );
+                let profile = WinsProfile::new(version, pack);
+                assert_eq!(profile.validate(), Ok(()), "{version:?} {pack}");
             }
         }
     }
@@ -692,10 +682,8 @@ mod tests {
                 p.renewal_interval = value;
             })
         };
-        assert_eq!(
-            [2399, 2400, 0x7FFF_FFFF, 0x8000_0000].map(|s| renewal(secs(s))),
-            [false, true, true, false]
-        );
+        let accepted = [2399, 2400, 0x7FFF_FFFF, 0x8000_0000].map(|s| renewal(secs(s)));
+        assert_eq!(accepted, [false, true, true, false]);
         let interval = |renewal, value| {
             valid(|p| {
                 p.renewal_interval = renewal;
@@ -770,22 +758,10 @@ mod tests {
         let errors = profile.validate().unwrap_err();
         let fields: Vec<String> =
             errors.iter().map(|e| e.to_string().split(' ').next().unwrap().to_string()).collect();
-        assert_eq!(
-            fields,
-            [
-                "renewal_interval",
-                "extinction_interval",
-                "extinction_timeout",
-                "verification_interval",
-                "scavenge_every",
-                "scavenge_pause",
-                "challenge_interval",
-                "consistency_check",
-                "burst_rung",
-                "challenge_tries",
-                "scavenge_chunk",
-            ]
-        );
+        let expected = "renewal_interval extinction_interval extinction_timeout \
+                        verification_interval scavenge_every scavenge_pause challenge_interval \
+                        consistency_check burst_rung challenge_tries scavenge_chunk";
+        assert_eq!(fields.join(" "), expected);
     }
 
     // rule: version/owner-limit

@@ -19,7 +19,7 @@ use winstorm_wire::name_service::compose::Responder;
 use winstorm_wire::name_service::{
     NamePacket, NbEntry, NbFlags, NodeType, Question, Rcode, TYPE_NB, compose,
 };
-use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// Maximum number of addresses in a query response, which is 25. In a `<1C>` response, this
 /// includes the prepended address of the domain's `<1B>` holder (Q140064).
@@ -124,17 +124,11 @@ impl WinsServer {
                     answer.add(primary);
                 }
                 let list = self.ordered_members(&stored, primary, now);
-                let turn = if is_1c && self.core.profile.randomize_1c {
-                    self.rng.below(list.len() as u64) as usize
-                } else {
-                    0
-                };
-                list.iter().cycle().skip(turn).take(list.len()).for_each(|&a| answer.add(a));
+                let rotates = is_1c && self.core.profile.randomize_1c;
+                let start = if rotates { self.rng.below(list.len() as u64) as usize } else { 0 };
+                list.iter().cycle().skip(start).take(list.len()).for_each(|&a| answer.add(a));
             }
-            _ => {
-                let live = stored.live_members(own, now.wall);
-                live.for_each(|member| answer.add(member.address));
-            }
+            _ => stored.live_members(own, now.wall).for_each(|member| answer.add(member.address)),
         }
         (answer.len > 0).then_some(answer)
     }
@@ -142,13 +136,7 @@ impl WinsServer {
     /// Returns the holder of the domain's `<1B>` name, if that name is active.
     fn domain_master(&self, question: &Question, now: Now) -> Option<Ipv4Addr> {
         let name = question.name.with_suffix(Suffix::DOMAIN_MASTER);
-        let scope: &ScopeId = &question.scope;
-        let record = self.core.names.get(&name, scope)?;
-        let own = self.core.own;
-        let held = record.kind.has_single_holder()
-            && record.effective_state(own, now.wall) == RecordState::Active;
-        let member = held.then(|| record.live_members(own, now.wall).next()).flatten()?;
-        Some(member.address)
+        self.core.names.get(&name, &question.scope)?.holder(self.core.own, now.wall)
     }
 
     /// Returns the addresses of a group's unexpired members, in the order used in query responses.
@@ -163,20 +151,12 @@ impl WinsServer {
         now: Now,
     ) -> Vec<Ipv4Addr> {
         let own = self.core.own;
-        let mut ranked: Vec<(u8, Ipv4Addr)> = stored
-            .live_members(own, now.wall)
-            .map(|member| {
-                let rank = if member.owner == own {
-                    u8::from(primary != Some(member.address))
-                } else if self.replication.members_first(member.owner.address()) {
-                    2
-                } else {
-                    3
-                };
-                (rank, member.address)
-            })
-            .collect();
-        ranked.sort_by_key(|&(rank, _)| rank);
-        ranked.into_iter().map(|(_, address)| address).collect()
+        let mut members: Vec<_> = stored.live_members(own, now.wall).collect();
+        members.sort_by_key(|member| match member.owner {
+            owner if owner == own => u8::from(primary != Some(member.address)),
+            owner if self.replication.members_first(owner.address()) => 2,
+            _ => 3,
+        });
+        members.iter().map(|member| member.address).collect()
     }
 }

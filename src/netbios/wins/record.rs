@@ -6,6 +6,7 @@
 use super::members::Members;
 use std::fmt;
 use std::net::Ipv4Addr;
+use std::ops::RangeInclusive;
 use winstorm_base::WallTime;
 pub use winstorm_wire::is_host_address;
 use winstorm_wire::name_service::NodeType;
@@ -104,6 +105,9 @@ impl VersionId {
     /// The first version in use. Requests for all records start here (MS-WINSRA 3.2.5.3).
     pub const FIRST: VersionId = VersionId(1);
 
+    /// The range that contains every version.
+    pub(crate) const ALL: RangeInclusive<VersionId> = VersionId::ZERO..=VersionId(u64::MAX);
+
     /// Returns the next version, saturating at `u64::MAX`.
     pub const fn next(self) -> VersionId {
         VersionId(self.0.saturating_add(1))
@@ -127,6 +131,10 @@ impl NameKind {
     /// Returns `true` if requests and responses for this kind of name carry the group bit.
     pub const fn is_group(self) -> bool {
         matches!(self, NameKind::Group | NameKind::InternetGroup)
+    }
+    /// Returns `true` for internet groups and multihomed names, whose records list several members.
+    pub(crate) const fn has_member_list(self) -> bool {
+        matches!(self, NameKind::InternetGroup | NameKind::Multihomed)
     }
     /// Returns `true` for unique and multihomed names, which belong to a single host.
     pub const fn has_single_holder(self) -> bool {
@@ -179,8 +187,10 @@ impl NameRecord {
     /// at the server where they registered. Other servers keep treating them as valid, because
     /// refreshes are not replicated. Static members never expire.
     pub fn is_live(&self, member: &Member, own: Owner, wall: WallTime) -> bool {
-        let listed = matches!(self.kind, NameKind::InternetGroup | NameKind::Multihomed);
-        !listed || !self.is_active() || member.owner != own || member.stamp > wall
+        !self.kind.has_member_list()
+            || !self.is_active()
+            || member.owner != own
+            || member.stamp > wall
     }
     /// Returns the state that the server `own` uses when it handles a request at time `wall`. An
     /// active record whose members have all expired counts as released.
@@ -189,6 +199,12 @@ impl NameRecord {
             && !self.members.is_empty()
             && self.live_members(own, wall).next().is_none();
         if hidden { RecordState::Released } else { self.state }
+    }
+    /// Returns the first valid address of an active unique or multihomed record, as the server
+    /// `own` sees it at time `wall`. Returns `None` for any other record.
+    pub(crate) fn holder(&self, own: Owner, wall: WallTime) -> Option<Ipv4Addr> {
+        let first = self.live_members(own, wall).next()?;
+        (self.kind.has_single_holder() && self.is_active()).then_some(first.address)
     }
     /// Returns the members that the server `own` treats as valid at time `wall`; see
     /// [`NameRecord::is_live`].
@@ -231,10 +247,8 @@ mod tests {
     fn codes_round_trip() {
         for code in 0..4 {
             assert_eq!(NameKind::from_code(code).code(), code);
-            assert_eq!(
-                RecordState::from_code(code).map(RecordState::code),
-                (code < 3).then_some(code)
-            );
+            let state = RecordState::from_code(code);
+            assert_eq!(state.map(RecordState::code), (code < 3).then_some(code));
         }
     }
 }

@@ -75,7 +75,7 @@ impl NameRecord {
         buf.extend_from_slice(&self.owner.0.octets());
         buf.extend_from_slice(&self.version.0.to_be_bytes());
         buf.extend_from_slice(&self.stamp.0.to_be_bytes());
-        let members = &self.members.as_slice()[..self.members.len().min(MEMBERS_MAX)];
+        let members = &self.members[..self.members.len().min(MEMBERS_MAX)];
         buf.push(members.len() as u8);
         for member in members {
             buf.extend_from_slice(&member.address.octets());

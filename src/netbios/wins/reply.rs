@@ -1,12 +1,12 @@
 //! Parsed registration, refresh and release requests, and the responses to them.
 
-use super::core::Core;
+use super::core::Ctx;
 use super::injected_bugs::WinsInjectedBug;
 use super::io::{Observation, RequestKind, WinsOutput};
 use super::profile::{CommitMode, WinsProfile};
 use super::record::NameKind;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::Outbox;
+
 use winstorm_wire::name_service::{
     CLASS_IN, Flags, NamePacket, NbEntry, NbFlags, Opcode, Rcode, TYPE_NB, compose,
 };
@@ -36,9 +36,9 @@ pub(super) fn too_many_addresses(packet: &NamePacket<'_>) -> bool {
 
 impl NameRequest {
     /// Extracts the request from `packet`. Returns `None` if parts required by RFC 1002 section
-    /// 4.2.2 are missing.
+    /// 4.2.2 are missing. Addresses after the first are ignored.
     pub(super) fn from_packet(packet: &NamePacket<'_>, from: SocketAddrV4) -> Option<NameRequest> {
-        let what = match packet.flags.opcode() {
+        let request_kind = match packet.flags.opcode() {
             Opcode::Registration | Opcode::MultihomedRegistration => RequestKind::Registration,
             Opcode::Refresh | Opcode::RefreshAlternate => RequestKind::Refresh,
             Opcode::Release => RequestKind::Release,
@@ -55,16 +55,12 @@ impl NameRequest {
             return None;
         }
         // Microsoft clients claim one address per packet, even when they are multihomed (Q150144).
-        let mut entries = record.entries();
-        if entries.len() > REQUEST_ADDRESSES_MAX {
-            return None;
-        }
-        let entry = entries.next()?;
+        let entry = record.entries().next()?;
         Some(NameRequest {
             from,
             id: packet.id,
             flags: packet.flags,
-            request_kind: what,
+            request_kind,
             name: question.name,
             scope: question.scope.clone(),
             nb_flags: entry.flags,
@@ -95,30 +91,19 @@ impl NameRequest {
     }
 }
 
-impl Core {
+impl Ctx<'_> {
     /// Responds to a registration, refresh or release. The TTL of a positive response is the
     /// renewal interval (Q154409).
-    pub(super) fn answer(
-        &mut self,
-        request: &NameRequest,
-        code: Rcode,
-        out: &mut Outbox<WinsOutput>,
-    ) {
-        let renewal = self.profile.renewal_interval.secs();
+    pub(super) fn answer(&mut self, request: &NameRequest, code: Rcode) {
+        let renewal = self.core.profile.renewal_interval.secs();
         let ttl = if code == Rcode::Ok { renewal.min(u64::from(u32::MAX)) as u32 } else { 0 };
-        self.answer_with_ttl(request, code, ttl, out);
+        self.answer_with_ttl(request, code, ttl);
     }
 
     /// Responds to a registration, refresh or release with the given TTL, in seconds.
-    pub(super) fn answer_with_ttl(
-        &mut self,
-        request: &NameRequest,
-        code: Rcode,
-        ttl: u32,
-        out: &mut Outbox<WinsOutput>,
-    ) {
+    pub(super) fn answer_with_ttl(&mut self, request: &NameRequest, code: Rcode, ttl: u32) {
         let NameRequest { id, name, scope, .. } = request;
-        let bytes = out.write(|buf| match request.request_kind {
+        let bytes = self.out.write(|buf| match request.request_kind {
             RequestKind::Release => {
                 compose::release_response(*id, code, name, scope, request.entry(), buf);
             }
@@ -127,36 +112,31 @@ impl Core {
         });
         let positive = code == Rcode::Ok;
         let after_commit = positive
-            && self.profile.commit == CommitMode::Strict
-            && !self.profile.planted.contains(&WinsInjectedBug::AnswersBeforeCommit);
-        out.push(WinsOutput::Send { to: request.from, bytes, after_commit });
+            && self.core.profile.commit == CommitMode::Strict
+            && !self.core.profile.planted.contains(&WinsInjectedBug::AnswersBeforeCommit);
+        self.out.push(WinsOutput::Send { to: request.from, bytes, after_commit });
         let group = request.nb_flags.is_group();
-        self.counters.answered(request.request_kind, group, positive);
+        self.core.counters.answered(request.request_kind, group, positive);
         let (request, name) = (request.request_kind, request.name);
-        self.observe(Observation::Answered { request, name, positive }, out);
+        self.observe(Observation::Answered { request, name, positive });
     }
 
     /// Sends a WACK, which asks the client to wait while the server challenges the name's current
     /// holder (RFC 1002 4.2.16). `addresses` is the number of addresses to challenge, which
     /// determines the waiting time.
-    pub(super) fn answer_wack(
-        &self,
-        request: &NameRequest,
-        addresses: usize,
-        out: &mut Outbox<WinsOutput>,
-    ) {
-        let profile = &self.profile;
+    pub(super) fn answer_wack(&mut self, request: &NameRequest, addresses: usize) {
+        let profile = &self.core.profile;
         let per_address = profile.wack_ttl_per_address.saturating_mul(addresses as u32);
         let seconds = profile.wack_ttl.saturating_add(per_address);
         let NameRequest { id, name, scope, flags, .. } = request;
-        let bytes = out.write(|buf| compose::wack(*id, name, scope, seconds, *flags, buf));
-        out.push(WinsOutput::Send { to: request.from, bytes, after_commit: false });
+        let bytes = self.out.write(|buf| compose::wack(*id, name, scope, seconds, *flags, buf));
+        self.out.push(WinsOutput::Send { to: request.from, bytes, after_commit: false });
     }
 
     /// Drops a request without responding. The client will retransmit it.
-    pub(super) fn drop_request(&mut self, request: &NameRequest, out: &mut Outbox<WinsOutput>) {
-        self.counters.dropped += 1;
+    pub(super) fn drop_request(&mut self, request: &NameRequest) {
+        self.core.counters.dropped += 1;
         let (request, name) = (request.request_kind, request.name);
-        self.observe(Observation::Dropped { request, name }, out);
+        self.observe(Observation::Dropped { request, name });
     }
 }

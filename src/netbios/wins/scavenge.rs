@@ -14,6 +14,7 @@
 
 use super::core::{Core, Ctx};
 use super::io::{Observation, WinsEvent};
+use super::names::StampKey;
 use super::record::{NameRecord, Owner, RecordState, VersionId};
 use std::collections::{BTreeMap, VecDeque};
 use winstorm_base::{Now, SimTime, WallTime, earliest};
@@ -35,15 +36,15 @@ struct PassRequest {
 }
 
 /// A scavenging pass in progress.
-#[derive(Clone, Debug)]
-pub(super) struct Pass {
+#[derive(Clone, Debug, Default)]
+struct Pass {
     request: PassRequest,
     /// The latest time stamp that counts as expired in this pass.
     cutoff: WallTime,
     /// The expired owned records still to be processed, in ascending version order.
     own: VecDeque<VersionId>,
     /// The last entry of the time stamp index that the replica scan has visited.
-    cursor: Option<(WallTime, u32)>,
+    cursor: Option<StampKey>,
     next_chunk: SimTime,
     released: u32,
     tombstoned: u32,
@@ -78,16 +79,12 @@ enum Expiry {
 }
 
 impl Scavenger {
-    /// Schedules the first scavenging pass at `first`, and the first removal of owners without
-    /// records at `cleaning`. The first pass runs only after a full scavenging period of uptime
-    /// (Q138272).
-    pub(super) fn start(&mut self, first: SimTime, cleaning: SimTime) {
-        let (next_pass, next_cleaning) = (Some(first), Some(cleaning));
-        *self = Scavenger { next_pass, next_owner_cleanup: next_cleaning, ..Scavenger::default() };
-    }
-
-    pub(super) fn stop(&mut self) {
-        *self = Scavenger::default();
+    /// Schedules the first scavenging pass and the first removal of owners without records. The
+    /// first pass runs only after a full scavenging period of uptime (Q138272).
+    pub(super) fn start(&mut self, core: &Core, now: Now) {
+        let next_pass = Some(now.time + core.profile.scavenge_period());
+        let next_owner_cleanup = Some(now.time + core.profile.verification_interval);
+        *self = Scavenger { next_pass, next_owner_cleanup, ..Scavenger::default() };
     }
 
     #[inline]
@@ -134,8 +131,8 @@ impl Scavenger {
         {
             self.begin_pass(wanted, ctx);
         }
-        if self.pass.as_ref().is_some_and(|pass| pass.next_chunk <= ctx.now.time) {
-            self.scavenge_chunk(ctx);
+        if let Some(pass) = self.pass.take_if(|pass| pass.next_chunk <= ctx.now.time) {
+            self.scavenge_chunk(pass, ctx);
         }
     }
 
@@ -164,29 +161,16 @@ impl Scavenger {
             request: wanted,
             cutoff: ctx.now.wall,
             own: versions.into(),
-            cursor: None,
             next_chunk: ctx.now.time,
-            released: 0,
-            tombstoned: 0,
-            deleted_own: 0,
-            deleted_replicas: 0,
-            to_verify: BTreeMap::new(),
+            ..Pass::default()
         });
     }
 
-    fn scavenge_chunk(&mut self, ctx: &mut Ctx<'_>) {
-        let Some(mut pass) = self.pass.take() else { return };
-        let more = match pass.own.is_empty() {
-            false => {
-                pass.scavenge_own(ctx);
-                true
-            }
-            true => pass.scavenge_replicas(ctx),
-        };
+    fn scavenge_chunk(&mut self, mut pass: Pass, ctx: &mut Ctx<'_>) {
+        pass.scavenge_own(ctx);
         // After the last chunk of owned records, the first chunk of replicas follows without a
         // pause.
-        let few = more && pass.own.is_empty() && pass.cursor.is_none();
-        if few && !pass.scavenge_replicas(ctx) || !more {
+        if pass.own.is_empty() && !pass.scavenge_replicas(ctx) {
             return self.end_scavenging(pass, ctx);
         }
         pass.next_chunk = ctx.now.time + ctx.core.profile.scavenge_pause;
@@ -261,16 +245,9 @@ impl Pass {
     fn scavenge_replicas(&mut self, ctx: &mut Ctx<'_>) -> bool {
         let chunk = ctx.core.profile.scavenge_chunk.max(1) as usize;
         let own = ctx.core.own;
-        type Due = ((WallTime, u32), Option<(NetbiosName, ScopeId)>);
-        let due: Vec<Due> = ctx
-            .core
-            .names
-            .expired(self.cursor, self.cutoff)
-            .take(chunk)
-            .map(|(entry, record)| {
-                let replica = record.owner != own;
-                (entry, replica.then(|| (record.name, record.scope.clone())))
-            })
+        let expired = ctx.core.names.expired(self.cursor, self.cutoff).take(chunk);
+        let due: Vec<_> = expired
+            .map(|(key, it)| (key, (it.owner != own).then(|| (it.name, it.scope.clone()))))
             .collect();
         let mut replicas = false;
         let more = due.len() == chunk;
@@ -290,7 +267,7 @@ impl Pass {
     /// Scavenges one expired record. Returns `false` if the record needs a new version and none is
     /// available.
     fn scavenge_record(&mut self, name: &NetbiosName, scope: &ScopeId, ctx: &mut Ctx<'_>) -> bool {
-        let Some(stored) = ctx.core.names.get(name, scope) else { return true };
+        let stored = ctx.core.names.get(name, scope).expect("the expired record was just found");
         let step = self.step_for(ctx.core, &stored, ctx.now);
         let own = stored.owner == ctx.core.own;
         match step {
@@ -360,11 +337,8 @@ fn drop_statics(ctx: &mut Ctx<'_>) -> u32 {
     let own = ctx.core.own;
     let keep = ctx.core.profile.statics_dropped_above as usize;
     let statics = ctx.core.names.iter().filter(|r| r.is_static() && r.owner != own);
-    let mut lost: Vec<(NetbiosName, ScopeId)> =
-        statics.map(|record| (record.name, record.scope.clone())).collect();
-    lost.sort_unstable();
-    let lost = lost.get(keep..).unwrap_or_default();
-    for (name, scope) in lost {
+    let lost: Vec<_> = statics.skip(keep).map(|it| (it.name, it.scope.clone())).collect();
+    for (name, scope) in &lost {
         ctx.core.delete(name, scope, ctx.out);
     }
     lost.len() as u32

@@ -113,8 +113,7 @@ impl WinsServer {
         }
         // Take the maxima from the store rather than from the records: a power cut during a pull
         // leaves records whose predecessors never arrived, and those must be requested again.
-        let own = self.core.own;
-        self.core.names.set_maxima(own, &loaded.maxima);
+        self.core.names.set_maxima(self.core.own, &loaded.maxima);
         let own = self.core.names.maximum(self.core.own);
         let start = VersionId(self.core.profile.version_start);
         let forgets = self.core.profile.planted.contains(&WinsInjectedBug::ForgetsVersionCounter);
@@ -166,9 +165,7 @@ impl WinsServer {
         self.core.paused = self.core.profile.pause_until_replicated && pulls;
         self.core.start_store();
         self.core.purge_static_only(out);
-        let profile = &self.core.profile;
-        let (pass, cleaning) = (profile.scavenge_period(), profile.verification_interval);
-        self.scavenger.start(now.time + pass, now.time + cleaning);
+        self.scavenger.start(&self.core, now);
         self.backups.start(&self.core, now);
         self.check_own_address(out);
         self.replication.start(&mut Ctx { core: &mut self.core, now, out });
@@ -200,12 +197,13 @@ impl WinsServer {
         }
     }
 
-    fn stop(&mut self, at_stop: bool, now: Now, out: &mut Outbox<WinsOutput>) {
+    /// Stops the service. A final backup is made only if `may_back_up` is `true`.
+    fn stop(&mut self, may_back_up: bool, now: Now, out: &mut Outbox<WinsOutput>) {
         let ctx = &mut Ctx { core: &mut self.core, now, out };
         self.replication.stop(ctx);
-        self.backups.stop(at_stop, ctx);
+        self.backups.stop(may_back_up, ctx);
         self.challenges.clear();
-        self.scavenger.stop();
+        self.scavenger = Scavenger::default();
         self.statics.clear();
         self.core.challenges_wanted.clear();
         self.core.demands_wanted.clear();
@@ -214,8 +212,7 @@ impl WinsServer {
         self.running = false;
     }
 
-    /// Handles a datagram received on port 137. A name server ignores broadcasts (NG40, "Microsoft
-    /// WINS Proxy").
+    /// Handles a datagram received on port 137.
     fn on_datagram(
         &mut self,
         from: SocketAddrV4,
@@ -230,6 +227,9 @@ impl WinsServer {
         }
     }
 
+    /// Handles a decoded packet. `queued` is the number of requests ahead of it if the packet
+    /// bypassed the queue for burst handling. A name server ignores broadcasts (NG40, "Microsoft
+    /// WINS Proxy").
     fn on_packet(
         &mut self,
         from: SocketAddrV4,
@@ -245,25 +245,23 @@ impl WinsServer {
             return;
         }
         let opcode = packet.flags.opcode();
+        let ctx = &mut Ctx { core: &mut self.core, now, out };
         match (opcode, &packet.question) {
             (Opcode::Query, Some(question)) => self.query(packet, question, from, now, out),
             (Opcode::Unknown(_) | Opcode::Wack, _) => {}
             _ if too_many_addresses(packet) => {
-                let (name, peer) = (packet.name().map(|(&name, _)| name), Some(*from.ip()));
-                self.core.log_about(WinsEvent::TooManyAddresses, EventSubject { name, peer }, out);
+                ctx.log_about(WinsEvent::TooManyAddresses, EventSubject::packet(packet, from));
             }
-            _ => match NameRequest::from_packet(packet, from) {
-                None => self.on_malformed_packet(from, out),
-                Some(request) if opcode == Opcode::Release => self.core.release(request, now, out),
-                Some(request) => match queued {
-                    Some(queued) => self.core.handle_burst_request(request, queued, out),
-                    None => {
-                        let waits = self.challenges.is_waiting(&request);
-                        if let Some(request) = self.core.register(request, waits, now, out) {
-                            self.challenge_for(request, now, out);
-                        }
+            _ => match (NameRequest::from_packet(packet, from), queued) {
+                (None, _) => self.on_malformed_packet(from, out),
+                (Some(request), _) if opcode == Opcode::Release => ctx.release(request),
+                (Some(request), Some(queued)) => ctx.handle_burst_request(request, queued),
+                (Some(request), None) => {
+                    let is_waiting = self.challenges.is_waiting(&request);
+                    if let Some(request) = ctx.register(request, is_waiting) {
+                        self.challenge_for(request, now, out);
                     }
-                },
+                }
             },
         }
     }
@@ -278,12 +276,7 @@ impl WinsServer {
         }
     }
 
-    fn on_operator_action(
-        &mut self,
-        action: OperatorAction,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
+    fn operate(&mut self, action: OperatorAction, now: Now, out: &mut Outbox<WinsOutput>) {
         let replication = &mut self.replication;
         let ctx = &mut Ctx { core: &mut self.core, now, out };
         match action {
@@ -291,11 +284,9 @@ impl WinsServer {
             OperatorAction::DeleteRecord { name, scope } => {
                 self.core.delete(&name, &scope, out);
             }
-            OperatorAction::TombstoneRecord { name, scope } => {
-                self.tombstone(&name, &scope, now, out);
-            }
-            OperatorAction::DeleteOwner { owner } => self.core.delete_owner(Owner(owner), out),
-            OperatorAction::PutRecord(record) => self.core.put_record(record, now, out),
+            OperatorAction::TombstoneRecord { name, scope } => ctx.tombstone(&name, &scope),
+            OperatorAction::DeleteOwner { owner } => ctx.delete_owner(Owner(owner)),
+            OperatorAction::PutRecord(record) => ctx.put_record(record),
             OperatorAction::ImportLmhosts { text } => self.import_lmhosts(&text, out),
             OperatorAction::PullNow { partner } => replication.pull_now(partner, ctx),
             OperatorAction::PushNow { partner, propagate } => {
@@ -305,8 +296,8 @@ impl WinsServer {
             OperatorAction::VerifyNow => self.scavenger.verify_now(ctx),
             OperatorAction::Backup => self.backups.begin(BackupReason::Operator, ctx),
             OperatorAction::DeleteStaticMember { name, scope, address } => {
-                if let Err(error) = self.delete_static_member(&name, &scope, address, out) {
-                    self.core.observe(Observation::StaticRefused { error }, out);
+                if let Err(error) = ctx.delete_static_member(&name, &scope, address) {
+                    ctx.observe(Observation::StaticRefused { error });
                 }
             }
             OperatorAction::CheckConsistency => replication.check_now(ctx),
@@ -361,7 +352,7 @@ impl Machine for WinsServer {
             WinsInput::Discovery { bytes, .. } => replication.on_discovery_datagram(bytes, ctx),
             WinsInput::Durable { ticket } => self.core.durable(ticket),
             WinsInput::BackupDone { ok } => self.backups.done(ok, ctx),
-            WinsInput::Operator(action) => self.on_operator_action(action, now, out),
+            WinsInput::Operator(action) => self.operate(action, now, out),
         }
         if self.running {
             self.run_deferred_work(now, out);

@@ -4,14 +4,15 @@
 //! replicates like any other. A mapping is entered or refused as a whole. While no version is
 //! available, mappings wait in a queue.
 
+use super::core::Ctx;
 use super::io::{EventSubject, Observation, WinsOutput};
 use super::lmhosts::{LmhostsEntry, parse_lmhosts};
-use super::mapping::{StaticError, StaticMapping, StaticType};
+use super::mapping::{StaticError, StaticMapping};
 use super::members::Members;
 use super::record::{Member, NameKind, NameRecord, Origin, RecordState, VersionId};
 use super::registration::{GROUP_ADDRESS, list_full, remove_expired_members};
 use super::server::WinsServer;
-use crate::wire::lmhosts::LmhostsSkip;
+
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -29,20 +30,43 @@ impl WinsServer {
                 return;
             }
             let mapping = self.statics.pop_front().expect("the queue has a front element");
-            if let Err(error) = self.enter_static(&mapping, now, out) {
+            let ctx = &mut Ctx { core: &mut self.core, now, out };
+            if let Err(error) = ctx.enter_static(&mapping) {
                 self.core.observe(Observation::StaticRefused { error }, out);
             }
             self.core.reserve_versions(out);
         }
     }
 
-    /// Enters all names of `mapping`, or none of them.
-    fn enter_static(
-        &mut self,
-        mapping: &StaticMapping,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) -> Result<(), StaticError> {
+    /// Returns the static records that this server owns, as shown in the list of static mappings
+    /// (Q139541). Static records of other owners appear only in the database.
+    pub fn static_records(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
+        let own = self.core.own;
+        self.core.names.iter().filter(move |record| record.owner == own && record.is_static())
+    }
+
+    /// Reads an LMHOSTS file and queues its mappings. Lines that are skipped are logged.
+    pub(super) fn import_lmhosts(&mut self, text: &[u8], out: &mut Outbox<WinsOutput>) {
+        let (entries, skips) = match parse_lmhosts(text, self.code_page) {
+            Ok(parsed) => parsed,
+            Err(error) => {
+                let line = error.line;
+                return self.core.observe(Observation::LmhostsLine { line, fatal: true }, out);
+            }
+        };
+        for skip in skips {
+            self.core.log(skip.event(), out);
+            self.core.observe(Observation::LmhostsLine { line: skip.line(), fatal: false }, out);
+        }
+        let mappings = mappings_from_lmhosts(&entries).into_iter();
+        self.statics.extend(mappings.flat_map(StaticMapping::split_to_fit));
+    }
+}
+
+impl Ctx<'_> {
+    /// Enters all names of `mapping`, or none of them. The caller must ensure that a version ID is
+    /// available for each name.
+    fn enter_static(&mut self, mapping: &StaticMapping) -> Result<(), StaticError> {
         let (low, high) = mapping.kind.address_count();
         let count = mapping.addresses.len().min(usize::from(u16::MAX)) as u16;
         if !(u16::from(low)..=u16::from(high)).contains(&count) {
@@ -54,7 +78,7 @@ impl WinsServer {
             // An active record of another type makes the entry fail (Q146053); an inactive one does
             // not.
             if let Some(stored) = self.core.names.get(&name, &mapping.scope)
-                && stored.effective_state(self.core.own, now.wall) == RecordState::Active
+                && stored.effective_state(self.core.own, self.now.wall) == RecordState::Active
                 && stored.kind != wanted
             {
                 let stored = stored.kind;
@@ -62,9 +86,9 @@ impl WinsServer {
             }
         }
         for name in mapping.names(version) {
-            let Some(version) = self.core.assign_version(name, out) else { return Ok(()) };
-            let record = self.static_record(name, mapping, version, now, out);
-            self.core.put(record, out);
+            let version = self.core.assign_version(name, self.out).expect("a version is available");
+            let record = self.static_record(name, mapping, version);
+            self.core.put(record, self.out);
         }
         Ok(())
     }
@@ -72,29 +96,27 @@ impl WinsServer {
     /// Builds the record for one name of `mapping`. For types with a member list, existing members
     /// are kept.
     fn static_record(
-        &self,
+        &mut self,
         name: NetbiosName,
         mapping: &StaticMapping,
         version: VersionId,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
     ) -> NameRecord {
         let own = self.core.own;
         let kind = mapping.kind.kind();
         let stored = self.core.names.get(&name, &mapping.scope);
-        let listed = matches!(kind, NameKind::InternetGroup | NameKind::Multihomed);
+
         let mut members = Members::none();
         if let Some(stored) = stored
-            && listed
-            && stored.effective_state(own, now.wall) == RecordState::Active
+            && kind.has_member_list()
+            && stored.effective_state(own, self.now.wall) == RecordState::Active
         {
             let mut stored = stored.into_owned();
-            remove_expired_members(&mut stored, own, now.wall);
+            remove_expired_members(&mut stored, own, self.now.wall);
             members = stored.members;
             // A single static member makes the whole `<1C>` or multihomed list static (Q146052).
             // The dynamic members of a user-defined group continue to age.
             if kind == NameKind::Multihomed || name.suffix() == Suffix::DOMAIN_CONTROLLERS {
-                members.as_mut_slice().iter_mut().for_each(|m| m.stamp = WallTime::NEVER);
+                members.iter_mut().for_each(|m| m.stamp = WallTime::NEVER);
             }
         }
         let group = [GROUP_ADDRESS];
@@ -103,7 +125,7 @@ impl WinsServer {
             members.remove(address);
             while members.len() >= self.core.profile.members_max.max(1) {
                 let about = EventSubject::name(name, address);
-                self.core.log_about(list_full(kind), about, out);
+                self.log_about(list_full(kind), about);
                 members.evict_for_local(own, |_| false);
             }
             members.push(Member { address, owner: own, stamp: WallTime::NEVER });
@@ -122,23 +144,14 @@ impl WinsServer {
         }
     }
 
-    /// Returns the static records that this server owns, as shown in the list of static mappings
-    /// (Q139541).
-    ///
-    /// Static records of other owners appear only in the database.
-    pub fn static_records(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
-        let own = self.core.own;
-        self.core.names.iter().filter(move |record| record.owner == own && record.is_static())
-    }
-
     /// Removes `address` from a static record. The record stays static for the remaining members
-    /// (Q146052), and is deleted if none remain.
+    /// (Q146052), and is deleted if none remain. Nothing changes if the record needs a new version
+    /// ID and none is available.
     pub(super) fn delete_static_member(
         &mut self,
         name: &NetbiosName,
         scope: &ScopeId,
         address: Ipv4Addr,
-        out: &mut Outbox<WinsOutput>,
     ) -> Result<(), StaticError> {
         let stored = self.core.names.get(name, scope);
         let found = stored.filter(|record| record.is_static() && record.has_address(address));
@@ -150,60 +163,30 @@ impl WinsServer {
             return Err(StaticError::NotOneByOne { name });
         }
         if record.members.len() <= 1 {
-            self.core.delete(&name, scope, out);
+            self.core.delete(&name, scope, self.out);
             return Ok(());
         }
-        let Some(version) = self.core.assign_version(name, out) else { return Ok(()) };
+        let Some(version) = self.core.assign_version(name, self.out) else { return Ok(()) };
         record.members.remove(address);
         (record.owner, record.version) = (self.core.own, version);
-        self.core.put(record, out);
+        self.core.put(record, self.out);
         Ok(())
     }
 
     /// Turns a record into a locally owned tombstone with a new version, so that all partners
     /// delete it (Q184693).
     ///
-    /// Does nothing if no version is available.
-    pub(super) fn tombstone(
-        &mut self,
-        name: &NetbiosName,
-        scope: &ScopeId,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
-        let Some(mut record) = self.core.names.get(name, scope).map(Cow::into_owned) else {
-            return;
-        };
-        let Some(version) = self.core.assign_version(*name, out) else { return };
+    /// Does nothing if there is no such record or no version ID is available.
+    pub(super) fn tombstone(&mut self, name: &NetbiosName, scope: &ScopeId) {
+        let stored = self.core.names.get(name, scope);
+        let Some(mut record) = stored.map(Cow::into_owned) else { return };
+        let Some(version) = self.core.assign_version(*name, self.out) else { return };
         record.state = RecordState::Tombstone;
         record.origin = Origin::Dynamic;
         record.owner = self.core.own;
         record.version = version;
-        record.stamp = now.wall + self.core.profile.extinction_timeout;
-        self.core.put(record, out);
-    }
-
-    /// Reads an LMHOSTS file and queues its mappings. Lines that are skipped are logged.
-    pub(super) fn import_lmhosts(&mut self, text: &[u8], out: &mut Outbox<WinsOutput>) {
-        let skipped = |server: &WinsServer, skip: &LmhostsSkip, out: &mut Outbox<WinsOutput>| {
-            server.core.log(skip.event(), out);
-            let line = skip.line();
-            server.core.observe(Observation::LmhostsLine { line, fatal: false }, out);
-        };
-        match parse_lmhosts(text, self.code_page) {
-            Err(error) => {
-                let line = error.line;
-                self.core.observe(Observation::LmhostsLine { line, fatal: true }, out);
-            }
-            Ok((entries, skips)) => {
-                skips.iter().for_each(|skip| skipped(self, skip, out));
-                self.statics.extend(
-                    mappings_from_lmhosts(&entries)
-                        .into_iter()
-                        .flat_map(StaticMapping::split_to_fit),
-                );
-            }
-        }
+        record.stamp = self.now.wall + self.core.profile.extinction_timeout;
+        self.core.put(record, self.out);
     }
 }
 
@@ -215,10 +198,7 @@ pub fn mappings_from_lmhosts(entries: &[LmhostsEntry]) -> Vec<StaticMapping> {
     let mut list: Vec<StaticMapping> = Vec::new();
     let mut places = BTreeMap::new();
     for entry in entries {
-        let joins = matches!(
-            entry.kind,
-            StaticType::Multihomed | StaticType::DomainName | StaticType::InternetGroup
-        );
+        let joins = entry.kind.kind().has_member_list();
         let place = *places.entry((entry.name, entry.kind, entry.exact)).or_insert(list.len());
         let Some(known) = list.get_mut(place) else {
             let mapping = StaticMapping::new(entry.name, entry.kind, vec![entry.address]);

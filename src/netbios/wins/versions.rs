@@ -19,9 +19,16 @@ pub const VERSION_RESERVE: u64 = 65_536;
 pub(super) struct VersionCounter {
     last: VersionId,
     durable_reserve: VersionId,
-    /// The block of version IDs whose reservation is still being written to disk, if any. The pair
-    /// holds the last version in the block and the ticket (sequence number) of the write.
-    pending_reserve: Option<(VersionId, u64)>,
+    pending_reserve: Option<PendingReserve>,
+}
+
+/// A reservation of version IDs that is still being written to disk.
+#[derive(Copy, Clone, Debug)]
+struct PendingReserve {
+    /// The last version in the reserved block.
+    upto: VersionId,
+    /// The sequence number of the write.
+    ticket: u64,
 }
 
 impl VersionCounter {
@@ -66,16 +73,13 @@ impl VersionCounter {
     /// Records that a reservation of the versions up to `reserve` was submitted to the database.
     /// `ticket` is the sequence number of that write.
     pub(crate) fn reservation_requested(&mut self, reserve: VersionId, ticket: u64) {
-        self.pending_reserve = Some((reserve, ticket));
+        self.pending_reserve = Some(PendingReserve { upto: reserve, ticket });
     }
 
     /// Records that all writes up to `ticket` are durable.
     pub(crate) fn on_durable(&mut self, ticket: u64) {
-        if let Some((reserve, needed)) = self.pending_reserve
-            && ticket >= needed
-        {
-            self.durable_reserve = reserve.max(self.durable_reserve);
-            self.pending_reserve = None;
+        if let Some(pending) = self.pending_reserve.take_if(|pending| ticket >= pending.ticket) {
+            self.durable_reserve = pending.upto.max(self.durable_reserve);
         }
     }
 
@@ -86,9 +90,7 @@ impl VersionCounter {
     /// itself does (event 4295).
     pub(crate) fn raise(&mut self, seen: VersionId) -> bool {
         let raised = seen > self.last;
-        if raised {
-            self.last = seen;
-        }
+        self.last = self.last.max(seen);
         raised
     }
 }
@@ -127,10 +129,8 @@ mod tests {
         let mut counter = VersionCounter::after(VersionId(0));
         counter.reservation_requested(counter.next_reservation(0).unwrap(), 1);
         counter.on_durable(1);
-        assert_eq!(
-            (counter.next_reservation(65_535), counter.next_reservation(65_536)),
-            (None, Some(VersionId(131_072)))
-        );
+        assert_eq!(counter.next_reservation(65_535), None);
+        assert_eq!(counter.next_reservation(65_536), Some(VersionId(131_072)));
     }
 
     #[test]

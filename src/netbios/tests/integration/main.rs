@@ -8,6 +8,7 @@ mod power_cut_served;
 mod replication;
 mod several_adapters;
 mod wins_model;
+mod wins_support;
 
 winstorm_test_support::lab!(
     Plugins::new(&[

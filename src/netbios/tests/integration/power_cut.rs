@@ -1,16 +1,17 @@
 //! Cuts the power at every disk write and sync of a short registration run. After each cut, the
 //! database must open, contain exactly a prefix of the commits, and never reuse a version ID.
 
-use std::net::{Ipv4Addr, SocketAddrV4};
+use crate::wins_support::{name, new_server, request};
+use std::net::Ipv4Addr;
 use winstorm_base::{Machine, Now, Outbox, RngFactory, SimTime, WallTime};
 use winstorm_netbios::wins::{
     CommitMode, Member, Members, NameKind, NameRecord, Origin, Owner, RecordState, StoreOp,
-    VersionId, WinsConfig, WinsInput, WinsOutput, WinsProfile, WinsServer, WinsStore,
+    VersionId, WinsInput, WinsOutput, WinsProfile, WinsServer, WinsStore,
 };
 use winstorm_sim::disk::{Disk, DiskLoss, DiskParams};
-use winstorm_wire::name_service::compose::Claim;
-use winstorm_wire::name_service::{NamePacket, NbFlags, NodeType, Rcode, compose};
-use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+
+use winstorm_wire::name_service::{NamePacket, NodeType, Rcode, compose};
+use winstorm_wire::{NetbiosName, ScopeId};
 
 const FILE: &str = "wins.db";
 const TEAR_SEEDS: u64 = 4;
@@ -19,7 +20,7 @@ fn record(n: u32, version: u64) -> NameRecord {
     let owner = Owner(Ipv4Addr::new(10, 0, 0, 1));
     let address = Ipv4Addr::from_bits(0x0A01_0000 + n);
     NameRecord {
-        name: NetbiosName::new(&format!("HOST-{n}"), Suffix::SERVER).unwrap(),
+        name: name(&format!("HOST-{n}")),
         scope: ScopeId::none(),
         kind: NameKind::Unique,
         state: RecordState::Active,
@@ -97,10 +98,8 @@ fn every_write_and_sync_of_a_scripted_run() {
     assert!(operations > 50, "{counters:?}");
     let (mut ahead, mut torn) = (0, 0);
     for stop in 0..=operations {
-        for (seed, how) in (0..TEAR_SEEDS)
-            .map(|seed| (seed, DiskLoss::PowerCut))
-            .chain([(9, DiskLoss::Crash), (10, DiskLoss::Crash)])
-        {
+        let cuts = (0..TEAR_SEEDS).map(|seed| (seed, DiskLoss::PowerCut));
+        for (seed, how) in cuts.chain([(9, DiskLoss::Crash), (10, DiskLoss::Crash)]) {
             let disk = Disk::new(DiskParams::default());
             disk.stop_after(stop);
             let (models, acknowledged, now) = run(&disk, COMMITS);
@@ -144,21 +143,14 @@ fn a_full_disk_is_an_error_value_and_the_database_survives_it() {
     let disk = Disk::new(DiskParams::default());
     let mut store = WinsStore::open(disk.open(FILE)).unwrap();
     let mut model = Model::default();
-    let mut failed = false;
     disk.set_full(true);
-    for i in 0..4000 {
+    let error = (0..4000).find_map(|i| {
         let mut out = Outbox::default();
         commit(i, &mut model, &mut out);
         store.apply_all(&out);
-        if i % 100 == 0
-            && let Err(error) = store.commit()
-        {
-            assert_eq!(error.to_string(), "the disk is full");
-            failed = true;
-            break;
-        }
-    }
-    assert!(failed, "the file had to grow");
+        if i % 100 == 0 { store.commit().err() } else { None }
+    });
+    assert_eq!(error.expect("the file had to grow").to_string(), "the disk is full");
     drop(store);
     disk.set_full(false);
     WinsStore::open(disk.open(FILE)).unwrap().load().unwrap();
@@ -197,20 +189,14 @@ struct Host {
     answered: Vec<NetbiosName>,
 }
 
-fn configured(commit: CommitMode) -> WinsServer {
-    let address = Ipv4Addr::new(10, 0, 0, 1);
-    let profile = WinsProfile { commit, ..WinsProfile::default() };
-    let config = WinsConfig { address, profile, partners: Vec::new() };
-    WinsServer::new(config, RngFactory::new(1).stream("host/wins/wins"))
-}
-
 impl Host {
     /// Opens the database and starts the service. Returns `None` if the disk stops first.
     fn boot(disk: &Disk, commit: CommitMode, now: SimTime) -> Option<Host> {
         let store = WinsStore::open(disk.open(FILE)).ok()?;
         let loaded = store.load().expect("a database that opens can be read");
         let now = disk.submit(now).unwrap_or(now);
-        let mut server = configured(commit);
+        let profile = WinsProfile { commit, ..WinsProfile::default() };
+        let mut server = new_server(Ipv4Addr::new(10, 0, 0, 1), profile, Vec::new());
         server.load(loaded);
         let (held, answered) = (Vec::new(), Vec::new());
         let mut host = Host { disk: disk.clone(), store, server, now, held, answered };
@@ -246,20 +232,8 @@ impl Host {
     }
 
     fn register(&mut self, n: u8) {
-        let name = NetbiosName::new(&format!("PC-{n}"), Suffix::SERVER).unwrap();
-        let claim = Claim {
-            id: u16::from(n),
-            name: &name,
-            scope: &ScopeId::none(),
-            nb_flags: NbFlags::new(false, NodeType::H),
-            address: Ipv4Addr::new(10, 2, 0, n),
-            ttl: 0,
-            broadcast: false,
-        };
-        let mut bytes = Vec::new();
-        compose::registration(&claim, &mut bytes);
-        let from = SocketAddrV4::new(claim.address, 137);
-        self.input(WinsInput::Datagram { from, bytes: &bytes });
+        let (name, address) = (name(&format!("PC-{n}")), Ipv4Addr::new(10, 2, 0, n));
+        self.input(request(compose::registration, name, false, address).input());
     }
 }
 
@@ -296,17 +270,15 @@ fn every_write_and_sync_of_a_real_server() {
                 disk.apply_loss(DiskLoss::PowerCut, now, &mut rng);
                 let mut host = Host::boot(&disk, mode, now).expect("the database opens");
                 let names = &host.server.core().names;
-                let missing = answered
-                    .iter()
-                    .filter(|name| names.get(name, &ScopeId::none()).is_none())
-                    .count();
+                let is_missing = |name: &&NetbiosName| names.get(name, &ScopeId::none()).is_none();
+                let missing = answered.iter().filter(is_missing).count();
                 assert!(mode == CommitMode::Lazy || missing == 0, "{stop}/{seed}: broken promise");
                 assert!(missing <= 3, "{stop}/{seed}: more lost than one lazy commit");
                 lost += missing;
                 assert!(names.iter().all(|record| record.version <= last));
                 assert!(host.server.core().own_maximum() >= last, "{stop}/{seed}: went back");
                 host.register(99);
-                let fresh = NetbiosName::new("PC-99", Suffix::SERVER).unwrap();
+                let fresh = name("PC-99");
                 let record = host.server.core().names.get(&fresh, &ScopeId::none()).unwrap();
                 assert!(record.version > last, "{stop}/{seed}: {} used again", record.version);
             }

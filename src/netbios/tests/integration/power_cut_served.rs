@@ -16,21 +16,20 @@
 mod checks;
 mod short_journal;
 
+use crate::wins_support::{Compose, Delivery, Streams, name, new_server, request};
 use checks::{check_power_cut, check_recovery};
-use winstorm_test_support::FULL_SIZE;
-
 use std::collections::{BTreeMap, VecDeque};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::Ipv4Addr;
 use winstorm_base::{Machine, Now, Outbox, RngFactory, SimDuration, SimTime, WallTime};
 use winstorm_netbios::wins::{
     CommitMode, LoadedStore, NameRecord, OperatorAction, Partner, PullPartner, PushPartner,
     RecordState, StoreCheckpoint, StoreError, StoreOp, StoreOptions, StreamId, VersionId,
-    WinsConfig, WinsInput, WinsOutput, WinsProfile, WinsServer, WinsStore,
+    WinsInput, WinsOutput, WinsProfile, WinsServer, WinsStore,
 };
 use winstorm_sim::disk::{Disk, DiskFile, DiskLoss, DiskParams};
-use winstorm_wire::name_service::compose::Claim;
-use winstorm_wire::name_service::{NamePacket, NbFlags, NodeType, Opcode, Rcode, compose};
-use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_test_support::FULL_SIZE;
+use winstorm_wire::name_service::{NamePacket, Opcode, Rcode, compose};
+use winstorm_wire::{NetbiosName, ScopeId};
 
 const SUBJECT: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 const PARTNER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
@@ -61,17 +60,9 @@ struct Setup {
 
 impl Setup {
     fn served(commit: CommitMode) -> Setup {
-        let options = StoreOptions {
-            address: Some(SUBJECT),
-            cache_bytes: 1 << 16,
-            ..StoreOptions::default()
-        };
-        Setup {
-            commit,
-            journal: Some(options),
-            injected_bug: InjectedBug::Nothing,
-            full_after: None,
-        }
+        let address = Some(SUBJECT);
+        let journal = Some(StoreOptions { address, cache_bytes: 1 << 16, ..Default::default() });
+        Setup { commit, journal, injected_bug: InjectedBug::Nothing, full_after: None }
     }
 }
 
@@ -85,10 +76,6 @@ struct History {
     promised: usize,
 }
 
-/// A positive response that is held back until the database commits. The fields are the name and
-/// the index in its `History` of the state being acknowledged.
-type HeldResponse = (NetbiosName, usize);
-
 struct World {
     setup: Setup,
     disk: Disk,
@@ -99,10 +86,9 @@ struct World {
     partner_tickets: u64,
     /// Stream data and closures in flight, each with its destination server.
     in_flight: VecDeque<(usize, Delivery)>,
-    ends: BTreeMap<(usize, StreamId), (usize, StreamId)>,
-    accepted: u32,
+    streams: Streams,
     histories: BTreeMap<NetbiosName, History>,
-    held: Vec<HeldResponse>,
+
     /// The highest version assigned so far.
     highest_version: VersionId,
     backups: usize,
@@ -111,14 +97,8 @@ struct World {
     running_checkpoint: Option<StoreCheckpoint>,
 }
 
-enum Delivery {
-    Opened(StreamId, Ipv4Addr),
-    Connected(StreamId),
-    Data(StreamId, Vec<u8>),
-    Closed(StreamId),
-}
-
-fn config(address: Ipv4Addr, commit: CommitMode) -> WinsConfig {
+/// Creates one of the two servers, which replicate only when the script requests it.
+fn server(address: Ipv4Addr, commit: CommitMode) -> WinsServer {
     let other = if address == SUBJECT { PARTNER } else { SUBJECT };
     let pull =
         PullPartner { interval: None, first_at: None, at_start: false, members_first: false };
@@ -137,7 +117,7 @@ fn config(address: Ipv4Addr, commit: CommitMode) -> WinsConfig {
         verification_interval: SimDuration::from_days(300),
         ..WinsProfile::default()
     };
-    WinsConfig { address, profile, partners: vec![partner] }
+    new_server(address, profile, vec![partner])
 }
 
 fn open(disk: &Disk, setup: Setup) -> Result<WinsStore, StoreError> {
@@ -145,40 +125,38 @@ fn open(disk: &Disk, setup: Setup) -> Result<WinsStore, StoreError> {
     WinsStore::open_journaled(disk.open("wins.db"), disk.open("wins.db.journal"), &options)
 }
 
-fn name(text: &str) -> NetbiosName {
-    NetbiosName::new(text, Suffix::SERVER).unwrap()
-}
-
 impl World {
     fn new(setup: Setup, disk: &Disk) -> Option<World> {
-        let partner = WinsServer::new(config(PARTNER, setup.commit), rng(PARTNER));
-        let mut world = World {
+        let mut world = World::stopped(setup, disk, open(disk, setup).ok()?);
+        world.input(1, WinsInput::Start);
+        world.start_subject()?;
+        Some(world)
+    }
+
+    /// Creates a world in which neither server has started.
+    fn stopped(setup: Setup, disk: &Disk, store: WinsStore) -> World {
+        World {
             setup,
             disk: disk.clone(),
-            store: open(disk, setup).ok()?,
-            servers: [WinsServer::new(config(SUBJECT, setup.commit), rng(SUBJECT)), partner],
+            store,
+            servers: [SUBJECT, PARTNER].map(|address| server(address, setup.commit)),
             now: SimTime::ZERO + SimDuration::from_secs(1),
             partner_tickets: 0,
             in_flight: VecDeque::new(),
-            ends: BTreeMap::new(),
-            accepted: 0,
+            streams: Streams::default(),
             histories: BTreeMap::new(),
-            held: Vec::new(),
             highest_version: VersionId::ZERO,
             backups: 0,
             commits: 0,
             running_checkpoint: None,
-        };
-        world.input(1, WinsInput::Start);
-        world.start_subject()?;
-        Some(world)
+        }
     }
 
     /// Loads the store into the server under test and starts it.
     fn start_subject(&mut self) -> Option<()> {
         let loaded = self.store.load().ok()?;
         self.submit();
-        self.servers[0] = WinsServer::new(config(SUBJECT, self.setup.commit), rng(SUBJECT));
+        self.servers[0] = server(SUBJECT, self.setup.commit);
         self.servers[0].load(loaded);
         self.input(0, WinsInput::Start);
         self.commit()
@@ -226,33 +204,26 @@ impl World {
                 WinsOutput::Send { bytes, after_commit, .. } if server == 0 => {
                     self.answer(out.bytes(bytes), after_commit);
                 }
-                WinsOutput::Send { .. }
-                | WinsOutput::Multicast { .. }
-                | WinsOutput::Undo(_)
-                | WinsOutput::Backup(_)
-                | WinsOutput::Failed
-                | WinsOutput::Observe(_) => {}
+
                 WinsOutput::Connect { stream, .. } => {
-                    self.accepted += 1;
-                    let (peer, end) = (1 - server, StreamId(self.accepted));
-                    self.ends.insert((server, stream), (peer, end));
-                    self.ends.insert((peer, end), (server, stream));
+                    let peer = 1 - server;
+                    let end = self.streams.connect(server, stream, peer);
                     let from = if server == 0 { SUBJECT } else { PARTNER };
                     self.in_flight.push_back((peer, Delivery::Opened(end, from)));
                     self.in_flight.push_back((server, Delivery::Connected(stream)));
                 }
                 WinsOutput::StreamSend { stream, bytes } => {
-                    if let Some(&(peer, end)) = self.ends.get(&(server, stream)) {
+                    if let Some(&(peer, end)) = self.streams.ends.get(&(server, stream)) {
                         let bytes = out.bytes(bytes).to_vec();
                         self.in_flight.push_back((peer, Delivery::Data(end, bytes)));
                     }
                 }
                 WinsOutput::StreamClose { stream } => {
-                    if let Some((peer, end)) = self.ends.remove(&(server, stream)) {
-                        self.ends.remove(&(peer, end));
+                    if let Some((peer, end)) = self.streams.close(server, stream) {
                         self.in_flight.push_back((peer, Delivery::Closed(end)));
                     }
                 }
+                _ => {}
             }
         }
         if server == 1 && stored > 0 {
@@ -270,9 +241,8 @@ impl World {
         self.highest_version = self.highest_version.max(self.servers[0].core().own_maximum());
         let table = &self.servers[0].core().names;
         for record in table.iter() {
-            self.histories
-                .entry(record.name)
-                .or_insert_with(|| History { states: vec![None], promised: 0 });
+            let unregistered = || History { states: vec![None], promised: 0 };
+            self.histories.entry(record.name).or_insert_with(unregistered);
         }
         for (name, history) in &mut self.histories {
             let state = table.get(name, &ScopeId::none()).map(|record| record.into_owned());
@@ -282,30 +252,22 @@ impl World {
         }
     }
 
+    /// Handles a response of the server under test. In strict mode, a positive response that does
+    /// not wait for the commit acknowledges the record's current state at once.
     fn answer(&mut self, bytes: &[u8], after_commit: bool) {
-        let Ok(packet) = NamePacket::decode(bytes) else { return };
-        if !packet.flags.is_response() || packet.flags.rcode() != Rcode::Ok {
-            return;
+        let packet = NamePacket::decode(bytes).expect("a server sends valid packets");
+        let (opcode, rcode) = (packet.flags.opcode(), packet.flags.rcode());
+        let changes = matches!(opcode, Opcode::Registration | Opcode::Refresh | Opcode::Release);
+        let positive = changes && packet.flags.is_response() && rcode == Rcode::Ok;
+        let waits = after_commit && self.setup.injected_bug != InjectedBug::AnswerFirst;
+        if positive
+            && !waits
+            && self.setup.commit == CommitMode::Strict
+            && let Some((name, _)) = packet.answer.and_then(|answer| answer.name)
+            && let Some(history) = self.histories.get_mut(&name)
+        {
+            history.promised = history.states.len() - 1;
         }
-        if !matches!(
-            packet.flags.opcode(),
-            Opcode::Registration | Opcode::Refresh | Opcode::Release
-        ) {
-            return;
-        }
-        let Some((name, _)) = packet.answer.and_then(|answer| answer.name) else { return };
-        let state = self.histories.get(&name).map_or(0, |history| history.states.len() - 1);
-        let strict = self.setup.commit == CommitMode::Strict;
-        if after_commit && self.setup.injected_bug != InjectedBug::AnswerFirst {
-            self.held.push((name, state));
-        } else if strict {
-            self.promise(name, state);
-        }
-    }
-
-    fn promise(&mut self, name: NetbiosName, state: usize) {
-        let history = self.histories.entry(name).or_default();
-        history.promised = history.promised.max(state);
     }
 
     /// Notifies the partner that its connections are broken.
@@ -315,7 +277,7 @@ impl World {
             self.input(1, WinsInput::StreamClosed { stream: StreamId(StreamId::OUTGOING.0 + n) });
         });
         self.in_flight.clear();
-        self.ends.clear();
+        self.streams.ends.clear();
     }
 
     /// Kills and restarts the server process, while the host keeps running.
@@ -332,9 +294,7 @@ impl World {
     fn commit(&mut self) -> Option<()> {
         let committed = self.store.commit().ok()?;
         self.submit();
-        for (name, state) in std::mem::take(&mut self.held) {
-            self.promise(name, state);
-        }
+
         for history in self.histories.values_mut() {
             history.promised = history.states.len() - 1;
         }
@@ -369,18 +329,7 @@ impl World {
     fn settle(&mut self, each: usize) -> Option<()> {
         for round in 0.. {
             let Some((server, what)) = self.in_flight.pop_front() else { break };
-            match what {
-                Delivery::Opened(stream, peer) => {
-                    self.input(server, WinsInput::StreamOpened { stream, peer });
-                }
-                Delivery::Connected(stream) => {
-                    self.input(server, WinsInput::StreamConnected { stream });
-                }
-                Delivery::Data(stream, bytes) => {
-                    self.input(server, WinsInput::StreamData { stream, bytes: &bytes });
-                }
-                Delivery::Closed(stream) => self.input(server, WinsInput::StreamClosed { stream }),
-            }
+            self.input(server, what.input());
             if round % each == 0 {
                 self.commit()?;
             }
@@ -389,31 +338,14 @@ impl World {
         self.commit()
     }
 
-    fn request(&mut self, server: usize, what: Opcode, text: &str, address: Ipv4Addr) {
-        let name = name(text);
-        let claim = Claim {
-            id: 7,
-            name: &name,
-            scope: &ScopeId::none(),
-            nb_flags: NbFlags::new(false, NodeType::H),
-            address,
-            ttl: 0,
-            broadcast: false,
-        };
-        let mut bytes = Vec::new();
-        match what {
-            Opcode::Release => compose::release(&claim, &mut bytes),
-            Opcode::Refresh => compose::refresh(&claim, &mut bytes),
-            _ => compose::registration(&claim, &mut bytes),
-        };
-        let from = SocketAddrV4::new(address, 137);
-        self.input(server, WinsInput::Datagram { from, bytes: &bytes });
+    fn request(&mut self, server: usize, compose: Compose, text: &str, address: Ipv4Addr) {
+        self.input(server, request(compose, name(text), false, address).input());
     }
 
     fn register(&mut self, server: usize, n: u8) {
         let text = format!("PC-{server}-{n}");
         let address = Ipv4Addr::new(10, 2 + server as u8, 0, n + 1);
-        self.request(server, Opcode::Registration, &text, address);
+        self.request(server, compose::registration, &text, address);
     }
 
     fn pull(&mut self, server: usize) {
@@ -457,8 +389,8 @@ impl World {
         self.pull(0);
         self.settle(2)?;
         self.checkpoint()?;
-        self.request(0, Opcode::Release, "PC-0-1", Ipv4Addr::new(10, 2, 0, 2));
-        self.request(0, Opcode::Refresh, "PC-0-2", Ipv4Addr::new(10, 2, 0, 3));
+        self.request(0, compose::release, "PC-0-1", Ipv4Addr::new(10, 2, 0, 2));
+        self.request(0, compose::refresh, "PC-0-2", Ipv4Addr::new(10, 2, 0, 3));
         self.commit()?;
         self.pull(1);
         self.settle(3)?;
@@ -473,8 +405,8 @@ impl World {
         self.pull(0);
         self.settle(1)?;
         // Change an address, which assigns a new version.
-        self.request(0, Opcode::Release, "PC-0-3", Ipv4Addr::new(10, 2, 0, 4));
-        self.request(0, Opcode::Registration, "PC-0-3", Ipv4Addr::new(10, 2, 9, 9));
+        self.request(0, compose::release, "PC-0-3", Ipv4Addr::new(10, 2, 0, 4));
+        self.request(0, compose::registration, "PC-0-3", Ipv4Addr::new(10, 2, 9, 9));
         self.commit()?;
         for _ in 0..3 {
             self.scavenge(SimDuration::from_hours(145))?;
@@ -486,10 +418,6 @@ impl World {
         self.pull(1);
         self.settle(1)
     }
-}
-
-fn rng(address: Ipv4Addr) -> winstorm_base::RngStream {
-    RngFactory::new(1).stream(&format!("host/{address}/wins"))
 }
 
 /// The state needed to continue a run after the power cut.
@@ -511,21 +439,12 @@ struct RunState {
 fn run(setup: Setup, disk: &Disk) -> Option<(RunState, bool)> {
     let mut world = World::new(setup, disk)?;
     let whole = world.day().is_some();
-    let World {
-        histories, highest_version: given_out, backups, now, partner_tickets, commits, ..
-    } = world;
+    let World { histories, highest_version, backups, now, partner_tickets, commits, .. } = world;
     let [_, partner] = world.servers;
     drop(world.running_checkpoint);
     let closed = world.store.close().is_ok();
-    let left = RunState {
-        histories,
-        highest_version: given_out,
-        backups,
-        now,
-        partner,
-        partner_tickets,
-        commits,
-    };
+    let left =
+        RunState { histories, highest_version, backups, now, partner, partner_tickets, commits };
     Some((left, whole && closed))
 }
 
@@ -541,10 +460,11 @@ fn operations(setup: Setup) -> u64 {
     counters.writes + counters.syncs
 }
 
-fn every_cut(setup: Setup, seeds: std::ops::Range<u64>) {
+/// Cuts the power after every `stride`-th write or sync of a day, once for each seed.
+fn every_cut(setup: Setup, stride: usize, seeds: std::ops::Range<u64>) {
     let operations = operations(setup);
     assert!(operations > 150, "{operations}");
-    for stop in 0..=operations {
+    for stop in (0..=operations).step_by(stride) {
         for seed in seeds.clone() {
             let verdict = check_power_cut(setup, stop, seed);
             assert_eq!(verdict, Ok(()), "{setup:?}, stopped after {stop}, seed {seed}");
@@ -554,19 +474,19 @@ fn every_cut(setup: Setup, seeds: std::ops::Range<u64>) {
 
 #[test]
 fn every_write_and_sync_of_a_strict_day() {
-    every_cut(Setup::served(CommitMode::Strict), 0..if FULL_SIZE { 2 } else { 1 });
+    every_cut(Setup::served(CommitMode::Strict), 1, 0..if FULL_SIZE { 2 } else { 1 });
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn every_write_and_sync_of_a_lazy_day() {
-    every_cut(Setup::served(CommitMode::Lazy), 3..5);
+    let (stride, seeds) = if FULL_SIZE { (1, 3..5) } else { (7, 3..4) };
+    every_cut(Setup::served(CommitMode::Lazy), stride, seeds);
 }
 
 #[test]
 fn every_write_and_sync_of_a_simulated_servers_day() {
     let setup = Setup { journal: None, ..Setup::served(CommitMode::Strict) };
-    every_cut(setup, 5..6);
+    every_cut(setup, 1, 5..6);
 }
 
 #[test]
@@ -576,10 +496,9 @@ fn injected_bugs_are_found() {
         (InjectedBug::ReserveForgotten, "is used again"),
     ] {
         let setup = Setup { injected_bug: injected, ..Setup::served(CommitMode::Strict) };
-        let found = (0..operations(setup))
-            .step_by(3)
-            .find_map(|stop| check_power_cut(setup, stop, 1).err());
-        let found = found.unwrap_or_default();
+        let mut stops = (0..operations(setup)).step_by(3);
+        let found =
+            stops.find_map(|stop| check_power_cut(setup, stop, 1).err()).unwrap_or_default();
         assert!(found.contains(complaint), "{injected:?}: {found:?}");
     }
 }

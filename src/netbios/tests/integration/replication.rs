@@ -1,31 +1,22 @@
 //! Tests replication among two or more WINS servers connected by lossless in-memory streams.
 
-use std::cell::RefCell;
+use crate::wins_support::{
+    Compose, Delivery, Streams, challenge_response, name, new_server, request,
+};
 use std::collections::BTreeMap;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::Ipv4Addr;
 use winstorm_base::{Machine, Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, WallTime};
 use winstorm_netbios::wins::{
-    NameKind, NameRecord, Observation, OperatorAction, Owner, Partner, RecordState, StreamId,
-    VersionId, WinsConfig, WinsInput, WinsOutput, WinsProfile, WinsServer, WinsVersion,
+    NameKind, NameRecord, OperatorAction, Owner, Partner, RecordState, VersionId, WinsInput,
+    WinsOutput, WinsProfile, WinsServer, WinsVersion,
 };
-use winstorm_wire::name_service::compose::Claim;
-use winstorm_wire::name_service::{NamePacket, NbFlags, NodeType, Opcode, compose};
+
+use winstorm_wire::name_service::{NamePacket, Opcode, compose};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 const DELAY: SimDuration = SimDuration::from_millis(10);
 const START_APART: SimDuration = SimDuration::from_secs(7);
 const INTERVAL: SimDuration = SimDuration::from_mins(30);
-
-/// A message in flight to a server.
-#[derive(Clone, Debug)]
-enum Delivery {
-    Opened(StreamId, Ipv4Addr),
-    Connected(StreamId),
-    Refused(StreamId),
-    Data(StreamId, Vec<u8>),
-    Closed(StreamId),
-    Datagram(SocketAddrV4, Vec<u8>),
-}
 
 /// A network of servers with fixed delays, and clients that answer challenges for the names they
 /// hold.
@@ -37,34 +28,19 @@ struct Lan {
     /// Messages in flight, keyed by due time and send order.
     in_flight: BTreeMap<(SimTime, u64), (usize, Delivery)>,
     sent: u64,
-    /// Maps each end of a stream to its other end, both as (server, stream ID).
-    ends: BTreeMap<(usize, StreamId), (usize, StreamId)>,
-    accepted: u32,
+    streams: Streams,
     /// Addresses at which each name is held.
     holders: BTreeMap<NetbiosName, Vec<Ipv4Addr>>,
-    observed: RefCell<Vec<(usize, Observation)>>,
 }
 
 fn address(server: usize) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, server as u8, 1)
 }
 
-fn name(text: &str) -> NetbiosName {
-    NetbiosName::new(text, Suffix::SERVER).unwrap()
-}
-
 impl Lan {
-    /// Creates `count` servers. The servers in each of `pairs` are partners in both directions.
+    /// Creates `count` servers and lets them run for a minute. The servers in each of `pairs` are
+    /// partners in both directions.
     fn new(count: usize, pairs: &[(usize, usize)], profile: &WinsProfile) -> Lan {
-        Lan::with(count, pairs, profile, |_| {})
-    }
-
-    fn with(
-        count: usize,
-        pairs: &[(usize, usize)],
-        profile: &WinsProfile,
-        adjust: impl Fn(&mut Partner),
-    ) -> Lan {
         let mut lan = Lan {
             now: SimTime::ZERO,
             servers: Vec::new(),
@@ -72,25 +48,14 @@ impl Lan {
             durable: vec![0; count],
             in_flight: BTreeMap::new(),
             sent: 0,
-            ends: BTreeMap::new(),
-            accepted: 0,
+            streams: Streams::default(),
             holders: BTreeMap::new(),
-            observed: RefCell::default(),
         };
         for server in 0..count {
             let ends = pairs.iter().flat_map(|&(a, b)| [(a, b), (b, a)]);
-            let partners = ends.filter(|&(a, _)| a == server).map(|(_, b)| {
-                let mut partner = Partner::both_ways(address(b), INTERVAL);
-                adjust(&mut partner);
-                partner
-            });
-            let config = WinsConfig {
-                address: address(server),
-                profile: profile.clone(),
-                partners: partners.collect(),
-            };
-            let rng = RngFactory::new(1).stream(&format!("host/{server}/wins"));
-            lan.servers.push(WinsServer::new(config, rng));
+            let peers = ends.filter(|&(a, _)| a == server).map(|(_, b)| address(b));
+            let partners = peers.map(|peer| Partner::both_ways(peer, INTERVAL)).collect();
+            lan.servers.push(new_server(address(server), profile.clone(), partners));
         }
         // Stagger the starts, as in reality: servers that pull in lockstep would exchange lists
         // forever.
@@ -98,6 +63,7 @@ impl Lan {
             lan.input(server, WinsInput::Start);
             lan.run_for(START_APART);
         }
+        lan.run_for(SimDuration::from_mins(1));
         lan
     }
 
@@ -122,25 +88,23 @@ impl Lan {
         for item in &out.items {
             match *item {
                 WinsOutput::Store(_) => stored += 1,
-                WinsOutput::Undo(_) | WinsOutput::Backup(_) | WinsOutput::Failed => {}
-                WinsOutput::Observe(what) => self.observed.borrow_mut().push((server, what)),
-                WinsOutput::Send { to, bytes, .. } => self.client(server, to, out.bytes(bytes)),
+
+                WinsOutput::Send { to, bytes, .. } => {
+                    self.client(server, *to.ip(), out.bytes(bytes))
+                }
                 WinsOutput::Connect { stream, to } => {
                     let peer = (0..self.servers.len()).find(|&s| address(s) == *to.ip());
                     match peer.filter(|&peer| !self.down[peer]) {
                         None => self.send(server, Delivery::Refused(stream)),
                         Some(peer) => {
-                            self.accepted += 1;
-                            let accepted = StreamId(self.accepted);
-                            self.ends.insert((server, stream), (peer, accepted));
-                            self.ends.insert((peer, accepted), (server, stream));
+                            let accepted = self.streams.connect(server, stream, peer);
                             self.send(peer, Delivery::Opened(accepted, address(server)));
                             self.send(server, Delivery::Connected(stream));
                         }
                     }
                 }
                 WinsOutput::StreamSend { stream, bytes } => {
-                    if let Some(&(peer, end)) = self.ends.get(&(server, stream)) {
+                    if let Some(&(peer, end)) = self.streams.ends.get(&(server, stream)) {
                         // Split at arbitrary points, so that the receiver must reassemble the
                         // message.
                         for piece in out.bytes(bytes).chunks(1000) {
@@ -148,13 +112,12 @@ impl Lan {
                         }
                     }
                 }
-                WinsOutput::Multicast { .. } => {}
                 WinsOutput::StreamClose { stream } => {
-                    if let Some((peer, end)) = self.ends.remove(&(server, stream)) {
-                        self.ends.remove(&(peer, end));
+                    if let Some((peer, end)) = self.streams.close(server, stream) {
                         self.send(peer, Delivery::Closed(end));
                     }
                 }
+                _ => {}
             }
         }
         if stored > 0 {
@@ -166,29 +129,18 @@ impl Lan {
 
     /// Simulates the client at address `to` receiving a datagram from `server`. The client responds
     /// only to a query for a name that it holds.
-    fn client(&mut self, server: usize, to: SocketAddrV4, bytes: &[u8]) {
+    fn client(&mut self, server: usize, to: Ipv4Addr, bytes: &[u8]) {
         let Ok(packet) = NamePacket::decode(bytes) else { return };
-        let Some(question) = packet.question.filter(|_| !packet.flags.is_response()) else {
-            return;
-        };
+        let Some(question) = packet.question else { return };
         let held = self.holders.get(&question.name).cloned().unwrap_or_default();
-        if packet.flags.opcode() == Opcode::Query && held.contains(to.ip()) {
-            let mut answer = Vec::new();
-            let entries: Vec<_> = held.iter().map(|&a| entry(a)).collect();
-            compose::positive_query_response(
-                packet.id,
-                compose::Responder::EndNode,
-                &question.name,
-                &question.scope,
-                0,
-                &entries,
-                &mut answer,
-            );
-            self.send(server, Delivery::Datagram(to, answer));
+        let is_query = !packet.flags.is_response() && packet.flags.opcode() == Opcode::Query;
+        if is_query && held.contains(&to) {
+            self.send(server, challenge_response(to, packet.id, &question.name, &held));
         }
     }
 
-    fn run_until(&mut self, end: SimTime) {
+    fn run_for(&mut self, time: SimDuration) {
+        let end = self.now + time;
         loop {
             let carried = self.in_flight.keys().next().map(|&(at, _)| at);
             let deadlines = (0..self.servers.len()).filter(|&s| !self.down[s]);
@@ -199,7 +151,7 @@ impl Lan {
             if carried == Some(next) {
                 let (_, (server, what)) = self.in_flight.pop_first().unwrap();
                 if !self.down[server] {
-                    self.deliver(server, what);
+                    self.input(server, what.input());
                 }
                 continue;
             }
@@ -215,70 +167,22 @@ impl Lan {
         self.now = end;
     }
 
-    fn deliver(&mut self, server: usize, what: Delivery) {
-        match what {
-            Delivery::Opened(stream, peer) => {
-                self.input(server, WinsInput::StreamOpened { stream, peer });
-            }
-            Delivery::Connected(stream) => {
-                self.input(server, WinsInput::StreamConnected { stream })
-            }
-            Delivery::Refused(stream) => self.input(server, WinsInput::StreamRefused { stream }),
-            Delivery::Data(stream, bytes) => {
-                self.input(server, WinsInput::StreamData { stream, bytes: &bytes });
-            }
-            Delivery::Closed(stream) => self.input(server, WinsInput::StreamClosed { stream }),
-            Delivery::Datagram(from, bytes) => {
-                self.input(server, WinsInput::Datagram { from, bytes: &bytes });
-            }
-        }
-    }
-
-    fn run_for(&mut self, time: SimDuration) {
-        self.run_until(self.now + time);
-    }
-
-    fn claim(
-        &mut self,
-        server: usize,
-        name: NetbiosName,
-        from: Ipv4Addr,
-        group: bool,
-        write: fn(&Claim<'_>, &mut Vec<u8>),
-    ) {
-        let scope = ScopeId::none();
-        let nb_flags = NbFlags::new(group, NodeType::H);
-        let claim = Claim {
-            id: 1,
-            name: &name,
-            scope: &scope,
-            nb_flags,
-            address: from,
-            ttl: 0,
-            broadcast: false,
-        };
-        let mut bytes = Vec::new();
-        write(&claim, &mut bytes);
-        self.input(
-            server,
-            WinsInput::Datagram { from: SocketAddrV4::new(from, 137), bytes: &bytes },
-        );
+    /// Sends a registration or release of `name` from the client `host`.
+    fn claim(&mut self, server: usize, name: NetbiosName, host: u8, compose: Compose) {
+        let group = name.suffix() == Suffix::DOMAIN_CONTROLLERS;
+        self.input(server, request(compose, name, group, client(host)).input());
     }
 
     fn register(&mut self, server: usize, name: NetbiosName, host: u8) {
-        let group = name.suffix() == Suffix::DOMAIN_CONTROLLERS;
-        self.claim(server, name, client(host), group, compose::registration);
-        if !group {
+        self.claim(server, name, host, compose::registration);
+        if name.suffix() != Suffix::DOMAIN_CONTROLLERS {
             self.holders.insert(name, vec![client(host)]);
         }
     }
 
     fn release(&mut self, server: usize, name: NetbiosName, host: u8) {
-        let group = name.suffix() == Suffix::DOMAIN_CONTROLLERS;
-        self.claim(server, name, client(host), group, compose::release);
-        if !group {
-            self.holders.remove(&name);
-        }
+        self.claim(server, name, host, compose::release);
+        self.holders.remove(&name);
     }
 
     fn record(&self, server: usize, name: NetbiosName) -> Option<NameRecord> {
@@ -306,10 +210,6 @@ fn client(host: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 9, 0, host)
 }
 
-fn entry(address: Ipv4Addr) -> winstorm_wire::name_service::NbEntry {
-    winstorm_wire::name_service::NbEntry { flags: NbFlags::new(false, NodeType::H), address }
-}
-
 fn w2k() -> WinsProfile {
     WinsProfile::new(WinsVersion::W2k, 4)
 }
@@ -325,7 +225,6 @@ fn nt40() -> WinsProfile {
 fn a_name_reaches_the_partner_within_the_interval_and_not_before() {
     for profile in [w2k(), nt40()] {
         let mut lan = Lan::new(2, &[(0, 1)], &profile);
-        lan.run_for(SimDuration::from_mins(1));
         lan.register(0, name("ALPHA"), 7);
         lan.run_for(SimDuration::from_mins(28));
         assert!(lan.holds(1, name("ALPHA")).is_empty());
@@ -344,7 +243,6 @@ fn a_name_reaches_the_partner_within_the_interval_and_not_before() {
 fn twenty_changes_notify_at_once() {
     for profile in [w2k(), nt40()] {
         let mut lan = Lan::new(2, &[(0, 1)], &profile);
-        lan.run_for(SimDuration::from_mins(1));
         for host in 0..19 {
             lan.register(0, name(&format!("HOST-{host}")), host);
         }
@@ -365,7 +263,6 @@ fn names_travel_through_a_chain_and_a_hub() {
     let hub: Vec<_> = (1..5).map(|n| (0, n)).collect();
     for (pairs, hops) in [(chain, 4), (hub, 2)] {
         let mut lan = Lan::new(5, &pairs, &w2k());
-        lan.run_for(SimDuration::from_mins(1));
         lan.register(4, name("FAR"), 1);
         lan.run_for(INTERVAL * hops);
         assert!(lan.everywhere(name("FAR")));
@@ -377,7 +274,6 @@ fn names_travel_through_a_chain_and_a_hub() {
 fn a_propagated_notification_runs_through_a_ring_and_stops() {
     let ring = [(0, 1), (1, 2), (2, 3), (3, 0)];
     let mut lan = Lan::new(4, &ring, &w2k());
-    lan.run_for(SimDuration::from_mins(1));
     lan.register(0, name("RUSH"), 1);
     lan.input(0, WinsInput::Operator(OperatorAction::PushNow { partner: None, propagate: true }));
     lan.run_for(SimDuration::from_secs(20));
@@ -394,7 +290,6 @@ fn a_release_is_seen_by_partners_only_when_it_has_become_a_tombstone() {
     profile.extinction_interval = SimDuration::from_hours(2);
     profile.scavenge_every = Some(SimDuration::from_hours(1));
     let mut lan = Lan::new(2, &[(0, 1)], &profile);
-    lan.run_for(SimDuration::from_mins(1));
     lan.register(0, name("GONE"), 7);
     lan.run_for(INTERVAL);
     lan.release(0, name("GONE"), 7);
@@ -409,7 +304,6 @@ fn a_release_is_seen_by_partners_only_when_it_has_become_a_tombstone() {
 #[test]
 fn a_name_claimed_twice_stays_with_the_responding_holder() {
     let mut lan = Lan::new(2, &[(0, 1)], &w2k());
-    lan.run_for(SimDuration::from_mins(1));
     lan.register(0, name("TWICE"), 1);
     lan.register(1, name("TWICE"), 2);
     // The second registration replaced the first holder in the harness, so only host 2 answers.
@@ -421,9 +315,8 @@ fn a_name_claimed_twice_stays_with_the_responding_holder() {
 // rule: conflict/merge/sp4, conflict/merge/only-additions
 #[test]
 fn domain_controllers_of_all_sites_are_joined() {
-    let controllers = NetbiosName::new("DOM", Suffix::DOMAIN_CONTROLLERS).unwrap();
+    let controllers = name("DOM#1C");
     let mut lan = Lan::new(3, &[(0, 1), (1, 2), (0, 2)], &w2k());
-    lan.run_for(SimDuration::from_mins(1));
     for server in 0..3u8 {
         lan.register(usize::from(server), controllers, server + 1);
     }
@@ -444,9 +337,8 @@ fn domain_controllers_of_all_sites_are_joined() {
 /// Returns the group's addresses at the third server, and the amount by which the middle server's
 /// version rose in the following hours.
 fn chain_of_controllers(profile: &WinsProfile) -> (Vec<Ipv4Addr>, u64) {
-    let controllers = NetbiosName::new("DOM", Suffix::DOMAIN_CONTROLLERS).unwrap();
+    let controllers = name("DOM#1C");
     let mut lan = Lan::new(3, &[(0, 1), (1, 2)], profile);
-    lan.run_for(SimDuration::from_mins(1));
     lan.register(1, controllers, 2);
     lan.run_for(INTERVAL * 2);
     lan.register(0, controllers, 1);
@@ -486,14 +378,11 @@ fn strangers_are_refused_and_a_dead_partner_is_retried() {
     assert!(lan.holds(0, name("SECRET")).is_empty(), "server 1 does not know server 0");
 
     let mut lan = Lan::new(2, &[(0, 1)], &w2k());
-    lan.run_for(SimDuration::from_mins(1));
     lan.down[1] = true;
     lan.register(0, name("LATE"), 1);
     lan.run_for(INTERVAL * 2);
     lan.down[1] = false;
-    let ends: Vec<_> = lan.ends.keys().copied().collect();
-    for (server, stream) in ends {
-        lan.ends.remove(&(server, stream));
+    for (server, stream) in std::mem::take(&mut lan.streams.ends).into_keys() {
         lan.send(server, Delivery::Closed(stream));
     }
     lan.run_for(INTERVAL * 2);
@@ -504,13 +393,11 @@ fn strangers_are_refused_and_a_dead_partner_is_retried() {
 #[test]
 fn an_emptied_server_gets_its_own_records_back_and_counts_on() {
     let mut lan = Lan::new(2, &[(0, 1)], &w2k());
-    lan.run_for(SimDuration::from_mins(1));
     lan.register(0, name("OLD"), 1);
     lan.run_for(INTERVAL);
     let version = lan.record(1, name("OLD")).unwrap().version;
     let partners = lan.servers[0].replication().partners().to_vec();
-    let config = WinsConfig { address: address(0), profile: w2k(), partners };
-    lan.servers[0] = WinsServer::new(config, RngFactory::new(2).stream("again"));
+    lan.servers[0] = new_server(address(0), w2k(), partners);
     lan.durable[0] = 0;
     lan.input(0, WinsInput::Start);
     lan.run_for(SimDuration::from_mins(2));
@@ -527,13 +414,12 @@ fn databases_converge() {
         let mut rng = RngFactory::new(seed).stream("work");
         // A departing controller does not raise the version, so the lists are not guaranteed to
         // agree in that case.
-        let leavers = seed % 4 < 2;
+        let controllers_leave = seed % 4 < 2;
         let profile = if seed % 2 == 0 { w2k() } else { nt40() };
         let mut lan = Lan::new(3, &[(0, 1), (1, 2), (0, 2)], &profile);
-        lan.run_for(SimDuration::from_mins(1));
-        let controllers = NetbiosName::new("DOM", Suffix::DOMAIN_CONTROLLERS).unwrap();
+        let controllers = name("DOM#1C");
         for _ in 0..60 {
-            work(&mut lan, controllers, leavers, &mut rng);
+            work(&mut lan, controllers, controllers_leave, &mut rng);
             lan.run_for(rng.duration(SimDuration::from_secs(1), INTERVAL));
         }
         // Register every name once more, because a released record is invisible to partners.
@@ -544,7 +430,7 @@ fn databases_converge() {
         lan.run_for(INTERVAL * 8);
         for server in 1..3 {
             let list = lan.holds(server, controllers);
-            assert!(leavers || lan.holds(0, controllers) == list, "seed {seed}: members");
+            assert!(controllers_leave || lan.holds(0, controllers) == list, "seed {seed}: members");
             assert_eq!(lan.maxima(0), lan.maxima(server), "seed {seed}: maps of 0 and {server}");
             for n in 0..6 {
                 let name = name(&format!("N{n}"));
@@ -555,13 +441,12 @@ fn databases_converge() {
     }
 }
 
-fn work(lan: &mut Lan, controllers: NetbiosName, leavers: bool, rng: &mut RngStream) {
+fn work(lan: &mut Lan, controllers: NetbiosName, controllers_leave: bool, rng: &mut RngStream) {
     let (server, n) = (rng.below(3) as usize, rng.below(6) as u8);
     match rng.below(6) {
         0..=2 => lan.register(server, name(&format!("N{n}")), n),
         3 => lan.release(server, name(&format!("N{n}")), n),
-        4 => lan.register(server, controllers, n + 50),
-        _ if leavers => lan.release(server, controllers, n + 50),
+        5 if controllers_leave => lan.release(server, controllers, n + 50),
         _ => lan.register(server, controllers, n + 50),
     }
 }

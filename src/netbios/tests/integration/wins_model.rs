@@ -5,15 +5,13 @@
 //! refreshes, releases, queries and time steps must produce the same responses and states in both.
 //! Whenever the server sends a WACK, the test answers the challenge for the holder.
 
+use crate::wins_support::{Compose, Delivery, challenge_response, new_server, request};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
-use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Now, Outbox, RngFactory, SimDuration, SimTime, WallTime};
+use std::net::Ipv4Addr;
+use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, WallTime};
 use winstorm_netbios::wins::*;
-use winstorm_wire::name_service::compose::{Claim, Responder};
-use winstorm_wire::name_service::{
-    Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, PORT, Rcode, compose, peek,
-};
+use winstorm_wire::name_service::{NamePacket, Opcode, Rcode, compose, peek};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 const OWN: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 1);
@@ -23,36 +21,35 @@ fn host(n: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, 0, n)
 }
 
-/// An action of a client.
+fn netbios_name(index: usize) -> NetbiosName {
+    NAMES[index].parse().unwrap()
+}
+
+/// An action of a client. Each `name` is an index into `NAMES`.
 #[derive(Clone, Debug)]
 enum Action {
-    /// Registers or refreshes a name from an address, possibly as a group or multihomed name.
-    /// `alive` determines whether a challenged holder responds.
-    Claim {
-        name: usize,
-        from: u8,
-        group: bool,
-        multihomed: bool,
-        refresh: bool,
-        alive: bool,
-    },
-    Release {
-        name: usize,
-        from: u8,
-        group: bool,
-    },
-    Query {
-        name: usize,
-    },
-    Wait {
-        hours: u64,
-    },
+    Claim(Claim),
+    Release { name: usize, from: u8, group: bool },
+    Query { name: usize },
+    Wait { hours: u64 },
+}
+
+/// A registration or refresh of a name by the host `from`.
+#[derive(Copy, Clone, Debug)]
+struct Claim {
+    name: usize,
+    from: u8,
+    group: bool,
+    multihomed: bool,
+    refresh: bool,
+    /// Whether a challenged holder defends the name.
+    alive: bool,
 }
 
 fn actions() -> impl Strategy<Value = Vec<Action>> {
     let claim = (0..NAMES.len(), 1u8..30, any::<[bool; 4]>()).prop_map(|(name, from, bits)| {
         let [group, multihomed, refresh, alive] = bits;
-        Action::Claim { name, from, group, multihomed, refresh, alive }
+        Action::Claim(Claim { name, from, group, multihomed, refresh, alive })
     });
     let release = (0..NAMES.len(), 1u8..30, any::<bool>())
         .prop_map(|(name, from, group)| Action::Release { name, from, group });
@@ -75,8 +72,6 @@ struct Entry {
     until: u64,
     /// Each holder's address and the hour at which it expires.
     holders: Vec<(u8, u64)>,
-    /// The value of the server's version counter when this version was assigned.
-    version: u64,
 }
 
 #[derive(Default)]
@@ -115,9 +110,8 @@ impl Model {
         self.versions += 1;
         let until = self.hour + RENEWAL;
         let address = if kind == NameKind::Group { 255 } else { from };
-        let (state, version) = (RecordState::Active, self.versions);
-        let holders = vec![(address, until)];
-        self.names.insert(name, Entry { kind, state, until, holders, version });
+        let (state, holders) = (RecordState::Active, vec![(address, until)]);
+        self.names.insert(name, Entry { kind, state, until, holders });
     }
 
     fn claim(&mut self, name: usize, from: u8, group: bool, multihomed: bool) -> Verdict {
@@ -156,7 +150,6 @@ impl Model {
                 }
                 entry.holders.push((from, until));
                 self.versions += 1;
-                entry.version = self.versions;
             }
             _ if entry.kind == NameKind::InternetGroup || live.contains(&from) && !group => {
                 entry.holders.iter_mut().filter(|h| h.0 == from).for_each(|h| h.1 = until);
@@ -216,25 +209,14 @@ impl Model {
             return;
         }
         let hour = self.hour;
-        let mut due: Vec<(u64, usize)> = Vec::new();
-        for (&name, entry) in &self.names {
-            if entry.until <= hour {
-                due.push((entry.until, name));
-            }
-        }
-        for (_, name) in due {
-            let entry = self.names.get_mut(&name).unwrap();
+        self.names.retain(|_, entry| entry.until > hour || entry.state != RecordState::Tombstone);
+        for entry in self.names.values_mut().filter(|entry| entry.until <= hour) {
             entry.until = hour + 144;
-            match entry.state {
-                RecordState::Active => entry.state = RecordState::Released,
-                RecordState::Released => {
-                    entry.state = RecordState::Tombstone;
-                    self.versions += 1;
-                    entry.version = 0; // which of several gets which is not the model's business
-                }
-                RecordState::Tombstone => {
-                    self.names.remove(&name);
-                }
+            if entry.state == RecordState::Active {
+                entry.state = RecordState::Released;
+            } else {
+                entry.state = RecordState::Tombstone;
+                self.versions += 1;
             }
         }
     }
@@ -248,20 +230,16 @@ struct Driver {
     out: Outbox<WinsOutput>,
     sent: Vec<(Ipv4Addr, Vec<u8>)>,
     tickets: u64,
-    id: u16,
 }
 
 impl Driver {
     fn new() -> Driver {
-        let profile = WinsProfile::new(WinsVersion::Nt40, 6);
-        let config = WinsConfig { address: OWN, profile, partners: vec![] };
         let mut driver = Driver {
-            server: WinsServer::new(config, RngFactory::new(3).stream("wins")),
+            server: new_server(OWN, WinsProfile::new(WinsVersion::Nt40, 6), Vec::new()),
             now: Now { time: SimTime::ZERO, wall: WallTime(77) },
             out: Outbox::default(),
             sent: vec![],
             tickets: 0,
-            id: 0,
         };
         driver.give(WinsInput::Start);
         driver
@@ -308,45 +286,25 @@ impl Driver {
     }
 
     /// Sends a message and returns the datagrams that the server sent as a result.
-    fn send(&mut self, from: Ipv4Addr, bytes: &[u8]) -> Vec<(Ipv4Addr, Vec<u8>)> {
+    fn send(&mut self, datagram: Delivery) -> Vec<(Ipv4Addr, Vec<u8>)> {
         self.sent.clear();
-        self.give(WinsInput::Datagram { from: SocketAddrV4::new(from, PORT), bytes });
+        self.give(datagram.input());
         std::mem::take(&mut self.sent)
     }
 
-    fn claim_bytes(&mut self, name: usize, from: u8, group: bool) -> (u16, NetbiosName, NbFlags) {
-        self.id = self.id.wrapping_add(1);
-        let _ = from;
-        (self.id, NAMES[name].parse().unwrap(), NbFlags::new(group, NodeType::H))
-    }
-
-    /// Sends the registration described by `action`, and returns the server's initial verdict and
+    /// Sends the registration described by `claim`, and returns the server's initial verdict and
     /// final response code.
     ///
-    /// If the server challenges the name's holders and the action has `alive` set, the holders
+    /// If the server challenges the name's holders and `claim.alive` is set, the holders
     /// respond with their stored addresses.
-    fn claim(&mut self, action: &Action) -> (Verdict, Rcode) {
-        let &Action::Claim { name, from, group, multihomed, refresh, alive } = action else {
-            unreachable!()
+    fn claim(&mut self, claim: Claim) -> (Verdict, Rcode) {
+        let (name, scope) = (netbios_name(claim.name), ScopeId::none());
+        let compose: Compose = match (claim.multihomed && !claim.group, claim.refresh) {
+            (true, _) => compose::multihomed_registration,
+            (false, true) => compose::refresh,
+            (false, false) => compose::registration,
         };
-        let (id, netbios, nb_flags) = self.claim_bytes(name, from, group);
-        let (scope, address) = (ScopeId::none(), host(from));
-        let claim = Claim {
-            id,
-            name: &netbios,
-            scope: &scope,
-            nb_flags,
-            address,
-            ttl: 0,
-            broadcast: false,
-        };
-        let mut bytes = vec![];
-        match (multihomed && !group, refresh) {
-            (true, _) => compose::multihomed_registration(&claim, &mut bytes),
-            (false, true) => compose::refresh(&claim, &mut bytes),
-            (false, false) => compose::registration(&claim, &mut bytes),
-        }
-        let sent = self.send(address, &bytes);
+        let sent = self.send(request(compose, name, claim.group, host(claim.from)));
         let (_, flags) = peek(&sent[0].1).unwrap();
         if flags.opcode() != Opcode::Wack {
             let verdict = match flags.rcode() {
@@ -355,59 +313,27 @@ impl Driver {
             };
             return (verdict, flags.rcode());
         }
-        let stored = self.server.core().names.get(&netbios, &scope).unwrap();
+        let stored = self.server.core().names.get(&name, &scope).unwrap();
         let (own, wall) = (self.server.core().own, self.now.wall);
         let live: Vec<Ipv4Addr> = stored.live_members(own, wall).map(|m| m.address).collect();
         let (holder, query) = &sent[1];
         assert_eq!(*holder, live[0]);
         let (query_id, _) = peek(query).unwrap();
-        let mut answer = vec![];
-        let node = Responder::EndNode;
-        if alive {
-            let flags = NbFlags::new(false, NodeType::H);
-            let entries: Vec<NbEntry> =
-                live.iter().map(|&address| NbEntry { flags, address }).collect();
-            compose::positive_query_response(
-                query_id,
-                node,
-                &netbios,
-                &scope,
-                0,
-                &entries,
-                &mut answer,
-            );
-        } else {
-            let request = Flags::request(Opcode::Query);
-            compose::negative_query_response(
-                query_id,
-                node,
-                Rcode::NameError,
-                &netbios,
-                &scope,
-                request,
-                &mut answer,
-            );
-        }
-        let sent = self.send(*holder, &answer);
+        let held = if claim.alive { &live[..] } else { &[] };
+        let sent = self.send(challenge_response(*holder, query_id, &name, held));
         let (_, flags) = peek(&sent[0].1).unwrap();
         (Verdict::Ask(live.iter().map(|a| a.octets()[3]).collect()), flags.rcode())
     }
 
     fn release(&mut self, name: usize, from: u8, group: bool) -> Rcode {
-        let (id, netbios, nb_flags) = self.claim_bytes(name, from, group);
-        let (scope, address) = (ScopeId::none(), host(from));
-        let (name, scope) = (&netbios, &scope);
-        let mut bytes = vec![];
-        let claim = Claim { id, name, scope, nb_flags, address, ttl: 0, broadcast: false };
-        compose::release(&claim, &mut bytes);
-        peek(&self.send(address, &bytes)[0].1).unwrap().1.rcode()
+        let sent = self.send(request(compose::release, netbios_name(name), group, host(from)));
+        peek(&sent[0].1).unwrap().1.rcode()
     }
 
     fn query(&mut self, name: usize) -> Option<Vec<u8>> {
-        let (id, netbios, _) = self.claim_bytes(name, 0, false);
         let mut bytes = vec![];
-        compose::query(id, &netbios, &ScopeId::none(), false, &mut bytes);
-        let sent = self.send(host(99), &bytes);
+        compose::query(1, &netbios_name(name), &ScopeId::none(), false, &mut bytes);
+        let sent = self.send(Delivery::Datagram(host(99), bytes));
         let packet = NamePacket::decode(&sent[0].1).unwrap();
         let found = packet.flags.rcode() == Rcode::Ok;
         found.then(|| packet.answer.unwrap().entries().map(|e| e.address.octets()[3]).collect())
@@ -446,9 +372,9 @@ proptest! {
         let (mut driver, mut model) = (Driver::new(), Model::default());
         for action in &actions {
             match *action {
-                Action::Claim { name, from, group, multihomed, alive, .. } => {
+                Action::Claim(claim @ Claim { name, from, group, multihomed, alive, .. }) => {
                     let expected = model.claim(name, from, group, multihomed);
-                    let (verdict, code) = driver.claim(action);
+                    let (verdict, code) = driver.claim(claim);
                     prop_assert_eq!(&verdict, &expected, "{:?}", action);
                     if let Verdict::Ask(live) = expected {
                         // A holder that responds keeps the name. If it is challenged about its own

@@ -20,17 +20,14 @@ pub struct LmhostsWarning {
 
 /// Returns warnings for lines that a later line overrides and for comments that resemble keywords.
 pub fn lmhosts_warnings(text: &[u8], page: CodePage) -> Vec<LmhostsWarning> {
+    // The caller reports a file that cannot be parsed.
     let Ok((entries, _)) = parse_lmhosts(text, page) else { return Vec::new() };
-    let replaced = replaced(&entries);
+    let mut replaced = replaced(&entries);
     let mut found = Vec::new();
     for (line, text) in (1u32..).zip(decode_text(text, page).split('\n')) {
         let text = text.trim();
-        let what = replaced.get(&line).cloned().into_iter().chain(lint_line(text, false, page));
-        found.extend(what.map(|what| LmhostsWarning {
-            line,
-            text: text.to_string(),
-            message: what,
-        }));
+        let messages = replaced.remove(&line).into_iter().chain(lint_line(text, false, page));
+        found.extend(messages.map(|message| LmhostsWarning { line, text: text.into(), message }));
     }
     found
 }

@@ -10,7 +10,7 @@ use super::server_config::{wins_host, wins_hosts};
 use crate::nbt::model::client_config::scope_of_name;
 use crate::nbt::model::keywords::{NAME_SCOPE, QUERIED_NAME, in_scope};
 use crate::nbt::model::targets::lookup_target;
-use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState, StaticType};
+use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState, StaticType, WinsServer};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -24,7 +24,7 @@ use winstorm_scenario::{
     Condition, CountRange, HostRef, Keyword, Plan, PlanBuilder, View, amounts, first_mismatch,
     keyword, table_keyword,
 };
-use winstorm_sim::{HostEventKind, World};
+use winstorm_sim::HostEventKind;
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The WINS condition keywords, most frequently used first.
@@ -74,13 +74,10 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let name = table.get("name").and_then(|n| lookup_target(builder, n))?.name;
             let servers = servers?;
             let (scope, in_scope) = scope_of_name(builder, table);
-            let description = format!(
-                "{} would not answer for {name}{in_scope}",
-                describe_servers(&builder.describer(), &servers)
-            );
-            let lacks =
-                |own: Option<&NameRecord>| own.is_none_or(|r| r.state != RecordState::Active);
-            Some(record_condition(builder, description, servers, (name, scope, false), lacks))
+            let who = describe_servers(&builder.describer(), &servers);
+            let description = format!("{who} would not answer for {name}{in_scope}");
+            let lacks = |record: Option<&NameRecord>| record.is_none_or(|it| !it.is_active());
+            Some(record_condition(builder, description, servers, (name, scope), false, lacks))
         },
     ),
     table_keyword(
@@ -93,15 +90,13 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let (servers, owner, state) = (servers?, owner?, table.value("state"));
             let have = if servers.len() == 1 { "has" } else { "have" };
             let adjective = table.text("state").map_or(String::new(), |s| format!(" {s}"));
-            let whose = owner.map_or(String::new(), |o| {
-                format!(" of {}", name_of_address(&builder.describer(), o))
-            });
+            let describer = builder.describer();
+            let whose =
+                owner.map_or(String::new(), |o| format!(" of {}", name_of_address(&describer, o)));
             let (who, range) =
-                (describe_servers(&builder.describer(), &servers), amounts::count_range(&within));
+                (describe_servers(&describer, &servers), amounts::count_range(&within));
             let description = format!("{who} {have} {range}{adjective} records{whose}");
-            let count = move |server, view: &View<'_>| {
-                record_count(server, (owner, state), view.plan, view.world)
-            };
+            let count = move |wins: &WinsServer| record_count(wins, owner, state);
             let what = if owner.is_none() && state.is_none() { "record" } else { "such record" };
             Some(count_condition(builder, description, servers, within, count, move |server, n| {
                 format!("{server} has {}", pluralize(n, what))
@@ -117,18 +112,13 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let within = builder.count_range(table, ["at_least", "at_most"], true);
             let (servers, owner) = (servers?, owner?);
             let know = if servers.len() == 1 { "knows" } else { "know" };
-            let (who, whom) = (
-                describe_servers(&builder.describer(), &servers),
-                name_of_address(&builder.describer(), owner),
-            );
+            let who = describe_servers(&builder.describer(), &servers);
+            let whom = name_of_address(&builder.describer(), owner);
             let range = amounts::count_range(&within);
             let description = format!("{who} {know} {whom} up to version {range}");
-            let known = move |server, view: &View<'_>| {
-                let core = wins_at(server, view.plan, view.world).map(|wins| wins.core());
-                core.map_or(0, |core| match core.own.address() == owner {
-                    true => core.own_maximum().0,
-                    false => core.names.maximum(Owner(owner)).0,
-                })
+            let known = move |wins: &WinsServer| match wins.core() {
+                core if core.own == Owner(owner) => core.own_maximum().0,
+                core => core.names.maximum(Owner(owner)).0,
             };
             Some(count_condition(builder, description, servers, within, known, |server, n| {
                 format!("{server} knows it up to version {n}")
@@ -197,14 +187,10 @@ fn affects_name(name: NetbiosName) -> impl Fn(&HostEventKind) -> bool + Send + S
 
 /// Returns the hosts that can run `servers`. A clustered server can run on any of its nodes.
 fn hosts_of(servers: &[HostRef], plan: &Plan) -> Vec<HostRef> {
-    let hosts = |server: &HostRef| match plan.wins_cluster(*server) {
-        Some(cluster) => cluster.hosts.clone(),
-        None => vec![*server],
-    };
-    servers.iter().flat_map(hosts).collect()
+    servers.iter().flat_map(|server| plan.server_hosts(server)).copied().collect()
 }
 
-/// Builds a condition that holds if the record for `name` satisfies `fits` on every server.
+/// Builds a condition that holds if the record for `key` satisfies `fits` on every server.
 ///
 /// Set `put` to `true` if the record is expected to exist, or to `false` if it is expected to be
 /// absent.
@@ -212,28 +198,21 @@ fn record_condition(
     builder: &PlanBuilder<'_>,
     description: String,
     servers: Vec<HostRef>,
-    (name, scope, put): (NetbiosName, ScopeId, bool),
+    key: (NetbiosName, ScopeId),
+    put: bool,
     fits: impl Fn(Option<&NameRecord>) -> bool + Clone + Send + Sync + 'static,
 ) -> Condition {
-    let [sought, shown] = [(name, scope.clone()), (name, scope)];
-    let holds =
-        move |at, view: &View<'_>| fits(record_at(at, &sought, view.plan, view.world).as_deref());
+    let (name, sought) = (key.0, key.clone());
+    let holds = move |at, view: &View<'_>| fits(record_at(at, &sought, view).as_deref());
     let (all, same, fits) = (servers.clone(), servers.clone(), holds.clone());
     let now = move |view: &View<'_>| Some(all.iter().all(|server| holds(*server, view)));
     let found = move |view: &View<'_>| {
-        Some(describe_record(
-            first_mismatch(&same, |server| fits(server, view))?,
-            &shown,
-            view.plan,
-            view.world,
-        ))
+        Some(describe_record(first_mismatch(&same, |server| fits(server, view))?, &key, view))
     };
     let about = hosts_of(&servers, &builder.plan);
-    Condition::level(description, about, affects_name(name), now, found).echoes(move |step| {
-        step.facts
-            .of::<RecordChanged>()
-            .any(|c| c.put == put && servers == [c.server] && c.name == name)
-    })
+    let causes = move |c: &RecordChanged| c.put == put && servers == [c.server] && c.name == name;
+    Condition::level(description, about, affects_name(name), now, found)
+        .echoes(move |step| step.facts.of::<RecordChanged>().any(&causes))
 }
 
 /// Builds a condition that holds if, for every server, the number that `count` returns is in the
@@ -245,17 +224,19 @@ fn count_condition(
     description: String,
     servers: Vec<HostRef>,
     within: CountRange,
-    count: impl Fn(HostRef, &View<'_>) -> u64 + Clone + Send + Sync + 'static,
+    count: impl Fn(&WinsServer) -> u64 + Copy + Send + Sync + 'static,
     found: impl Fn(String, u64) -> String + Send + Sync + 'static,
 ) -> Condition {
-    let (about, all, same) = (hosts_of(&servers, &builder.plan), servers.clone(), count.clone());
+    let (about, all) = (hosts_of(&servers, &builder.plan), servers.clone());
+    let count = move |server, view: &View<'_>| wins_at(server, view.plan, view.world).map(count);
     let now = move |view: &View<'_>| {
-        let runs = |server: &HostRef| wins_at(*server, view.plan, view.world).is_some();
-        all.iter().all(runs).then(|| all.iter().all(|server| within.holds(count(*server, view))))
+        all.iter()
+            .try_fold(true, |holds, &server| Some(within.holds(count(server, view)?) && holds))
     };
     Condition::level(description, about, affects_records, now, move |view| {
-        let server = first_mismatch(&servers, |server| within.holds(same(server, view)))?;
-        Some(found(view.plan.server_name(server), same(server, view)))
+        let count = |server| count(server, view).unwrap_or(0);
+        let server = first_mismatch(&servers, |server| within.holds(count(server)))?;
+        Some(found(view.plan.server_name(server), count(server)))
     })
 }
 
@@ -301,7 +282,7 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
             && kind.is_none_or(|kind| record.kind == kind)
             && is_static.is_none_or(|is_static| record.is_static() == is_static)
     };
-    Some(record_condition(builder, description, servers, (name, scope, true), move |record| {
+    Some(record_condition(builder, description, servers, (name, scope), true, move |record| {
         record.is_some_and(&fits)
     }))
 }
@@ -309,10 +290,9 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
 fn record_at<'a>(
     server: HostRef,
     (name, scope): &(NetbiosName, ScopeId),
-    plan: &Plan,
-    world: &'a World,
+    view: &View<'a>,
 ) -> Option<Cow<'a, NameRecord>> {
-    wins_at(server, plan, world)?.core().names.get(name, scope)
+    wins_at(server, view.plan, view.world)?.core().names.get(name, scope)
 }
 
 /// Compares the database of the first server in `servers` with each other server's database, and
@@ -320,45 +300,38 @@ fn record_at<'a>(
 /// agree.
 fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
     // A released record is compared in its active form, which is what partners still see.
-    let looks = |server: HostRef| -> BTreeMap<(NetbiosName, ScopeId), u64> {
+    let fingerprints = |server: HostRef| -> BTreeMap<(NetbiosName, ScopeId), u64> {
         let names = wins_at(server, view.plan, view.world).map(|wins| wins.core().names.iter());
-        let look = |record: Cow<'_, NameRecord>| {
-            Some((
-                (record.name, record.scope.clone()),
-                RecordView::of(Some(&record)).fingerprint()?,
-            ))
+        let entry = |record: Cow<'_, NameRecord>| {
+            let fingerprint = RecordView::of(&record).fingerprint()?;
+            Some(((record.name, record.scope.clone()), fingerprint))
         };
-        names.into_iter().flatten().filter_map(look).collect()
+        names.into_iter().flatten().filter_map(entry).collect()
     };
     let (&first, others) = servers.split_first()?;
-    let mine = looks(first);
+    let mine = fingerprints(first);
     others.iter().find_map(|&other| {
-        let theirs = looks(other);
+        let theirs = fingerprints(other);
         let differs = |name: &&(NetbiosName, ScopeId)| mine.get(name) != theirs.get(name);
         let name = mine.keys().chain(theirs.keys()).filter(differs).min()?;
-        let [a, b] =
-            [first, other].map(|server| describe_record(server, name, view.plan, view.world));
+        let [a, b] = [first, other].map(|server| describe_record(server, name, view));
         Some(format!("{}{} keeps them apart: {a}, {b}", name.0, in_scope(&name.1)))
     })
 }
 
 /// Describes a server's record for a name, as in `wins-a has 10.1.0.5 (active, version 12 of
 /// wins-a)`.
-fn describe_record(
-    server: HostRef,
-    name: &(NetbiosName, ScopeId),
-    plan: &Plan,
-    world: &World,
-) -> String {
+fn describe_record(server: HostRef, name: &(NetbiosName, ScopeId), view: &View<'_>) -> String {
+    let View { plan, world, .. } = view;
     let own = plan.server_name(server);
     if wins_at(server, plan, world).is_none() {
         return format!("WINS does not run on {own}");
     }
-    let Some(record) = record_at(server, name, plan, world) else {
+    let Some(record) = record_at(server, name, view) else {
         return format!("{own} has no such record");
     };
     let NameRecord { state, version, owner, .. } = &*record;
-    let addresses: Vec<String> = record.addresses().map(|a: Ipv4Addr| a.to_string()).collect();
+    let addresses: Vec<String> = record.addresses().map(|a| a.to_string()).collect();
     let owner = owner.address();
     let owner = plan.server_at(owner).map_or(owner.to_string(), |s| plan.server_name(s));
     let state = format!("{state:?}").to_lowercase();

@@ -26,15 +26,12 @@ pub(crate) fn wins_at<'a>(
     world.host(current_host(server, plan, world)).wins()
 }
 
-/// Counts a server's records, optionally only those with the given owner and state. Returns 0 if
-/// the server is not running.
-pub fn record_count(
-    server: HostRef,
-    (owner, state): (Option<Ipv4Addr>, Option<RecordState>),
-    plan: &WorldPlan,
-    world: &World,
+/// Counts a server's records, optionally only those with the given owner and state.
+pub(super) fn record_count(
+    wins: &WinsServer,
+    owner: Option<Ipv4Addr>,
+    state: Option<RecordState>,
 ) -> u64 {
-    let Some(wins) = wins_at(server, plan, world) else { return 0 };
     let fits = |record: &NameRecord| {
         owner.is_none_or(|owner| record.owner.address() == owner)
             && state.is_none_or(|state| record.state == state)

@@ -1,6 +1,6 @@
 //! Text descriptions of WINS servers and their configuration.
 
-use super::plan::{WinsPlan, WinsPlanExt};
+use super::plan::{PullPlan, PushPlan, WinsPlan, WinsPlanExt};
 use crate::nbt::model::keywords::in_scope;
 use crate::wins::{PullPartner, PushPartner, StaticMapping};
 use std::net::Ipv4Addr;
@@ -15,29 +15,22 @@ pub fn describe_server(describer: &Describer<'_>, server: HostRef) -> String {
 
 /// Returns the names of several WINS servers as a list.
 pub(crate) fn describe_servers(describer: &Describer<'_>, servers: &[HostRef]) -> String {
-    match servers.iter().any(|server| describer.plan.wins_cluster(*server).is_some()) {
-        true => {
-            servers.iter().map(|s| describe_server(describer, *s)).collect::<Vec<_>>().join(", ")
-        }
-        false => describer.hosts(servers),
+    if servers.iter().all(|server| describer.plan.wins_cluster(*server).is_none()) {
+        return describer.hosts(servers);
     }
+    Vec::from_iter(servers.iter().map(|server| describer.plan.server_name(*server))).join(", ")
 }
 
 /// Returns the name of the host or server at `address`, or else the address itself.
 pub(crate) fn name_of_address(describer: &Describer<'_>, address: Ipv4Addr) -> String {
     let host = describer.plan.hosts.iter().find(|host| host.address == address);
     let name = host.map(|host| host.name.clone());
-    name.or_else(|| {
-        describer.plan.server_at(address).map(|server| describe_server(describer, server))
-    })
-    .unwrap_or_else(|| address.to_string())
+    let server = || describer.plan.server_at(address).map(|it| describer.plan.server_name(it));
+    name.or_else(server).unwrap_or_else(|| address.to_string())
 }
 
 pub(crate) fn describe_mapping(describer: &Describer<'_>, mapping: &StaticMapping) -> String {
-    let name = match mapping.exact {
-        true => mapping.name.to_string(),
-        false => mapping.name.text(),
-    };
+    let name = if mapping.exact { mapping.name.to_string() } else { mapping.name.text() };
     let name = name + &in_scope(&mapping.scope);
     let addresses = describer.addresses(&mapping.addresses);
     format!("{} {name} {addresses}", keyword_of(mapping.kind)).trim_end().to_string()
@@ -45,30 +38,13 @@ pub(crate) fn describe_mapping(describer: &Describer<'_>, mapping: &StaticMappin
 
 /// Describes a server's configuration, one line per setting.
 pub fn server_lines(describer: &Describer<'_>, wins: &WinsPlan) -> Vec<String> {
-    let mut lines = Vec::new();
-    if wins.pull_from.is_empty() && wins.push_to.is_empty() {
-        lines.push("has no partners".to_string());
-    }
-    lines.extend(
-        wins.pull_from
-            .iter()
-            .map(|pull| describe_pull(&pull.settings, &describe_server(describer, pull.host))),
-    );
-    lines.extend(
-        wins.push_to
-            .iter()
-            .map(|push| describe_push(&push.settings, &describe_server(describer, push.host))),
-    );
+    let mut lines = describe_partners(describer, &wins.pull_from, &wins.push_to);
     for mapping in &wins.statics {
         lines.push(format!("static {}", describe_mapping(describer, mapping)));
     }
     if !wins.profile.persona_non_grata.is_empty() {
-        let owners: Vec<String> = wins
-            .profile
-            .persona_non_grata
-            .iter()
-            .map(|owner| name_of_address(describer, *owner))
-            .collect();
+        let owners = wins.profile.persona_non_grata.iter();
+        let owners: Vec<_> = owners.map(|owner| name_of_address(describer, *owner)).collect();
         lines.push(format!("never pulls records of {}", owners.join(", ")));
     }
     lines.extend(wins.static_files.iter().map(|file| format!("imports {}", file.path)));
@@ -80,8 +56,21 @@ pub fn server_lines(describer: &Describer<'_>, wins: &WinsPlan) -> Vec<String> {
     lines
 }
 
+/// Describes a server's replication, one line per partner and direction.
+pub(super) fn describe_partners(
+    describer: &Describer<'_>,
+    pull_from: &[PullPlan],
+    push_to: &[PushPlan],
+) -> Vec<String> {
+    let name = |host| describer.plan.server_name(host);
+    let pulls = pull_from.iter().map(|pull| describe_pull(&pull.settings, &name(pull.host)));
+    let pushes = push_to.iter().map(|push| describe_push(&push.settings, &name(push.host)));
+    let lines: Vec<String> = pulls.chain(pushes).collect();
+    if lines.is_empty() { vec!["has no partners".to_string()] } else { lines }
+}
+
 /// Describes how a server pulls from the partner `host`.
-pub(crate) fn describe_pull(pull: &PullPartner, host: &str) -> String {
+fn describe_pull(pull: &PullPartner, host: &str) -> String {
     let mut text = format!("pulls from {host}");
     match pull.interval {
         Some(interval) => text.push_str(&format!(" every {}", time(interval))),
@@ -96,7 +85,7 @@ pub(crate) fn describe_pull(pull: &PullPartner, host: &str) -> String {
 }
 
 /// Describes how a server notifies the partner `host`.
-pub(crate) fn describe_push(push: &PushPartner, host: &str) -> String {
+fn describe_push(push: &PushPartner, host: &str) -> String {
     let mut text = format!("notifies {host}");
     match push.update_count {
         Some(count) => text.push_str(&format!(" after {}", plural(count as usize, "change"))),

@@ -70,9 +70,8 @@ impl RecordView {
         }
     }
 
-    /// Returns `record` as a client would see it. A missing record or a tombstone gives `Gone`.
-    pub(super) fn of(record: Option<&NameRecord>) -> RecordView {
-        let Some(record) = record else { return RecordView::Gone };
+    /// Returns `record` as a client would see it.
+    pub(super) fn of(record: &NameRecord) -> RecordView {
         match record.state {
             RecordState::Released => RecordView::Released(fingerprint(record)),
             RecordState::Tombstone => RecordView::Gone,
@@ -95,9 +94,9 @@ impl DatabaseFingerprint {
     /// Computes the fingerprint of `table`.
     pub fn of(table: &NameTable) -> DatabaseFingerprint {
         let mut all = DatabaseFingerprint::default();
-        table
-            .unsorted()
-            .for_each(|record| all.replace(None, RecordView::of(Some(&record)).fingerprint()));
+        for record in table.unsorted() {
+            all.replace(None, RecordView::of(&record).fingerprint());
+        }
         all
     }
 
@@ -127,32 +126,33 @@ impl FingerprintTracker {
     /// Processes a store operation. For each change, call this with the [`WinsOutput::Undo`]
     /// operation and then with the [`WinsOutput::Store`] operation.
     pub(crate) fn follow(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
-        let look = match *op {
+        let view = match *op {
             StoreOp::Put { record } => {
-                RecordView::of(NameRecord::decode(out.bytes(record)).ok().as_ref())
+                let record = NameRecord::decode(out.bytes(record));
+                record.map_or(RecordView::Gone, |record| RecordView::of(&record))
             }
             StoreOp::Delete { .. } => RecordView::Gone,
             _ => return,
         };
         let old = match self.before.take() {
-            None => return self.before = Some(look),
+            None => return self.before = Some(view),
             Some(RecordView::Released(print)) => {
                 self.known_as.remove(&print).unwrap_or(Some(print))
             }
             Some(before) => before.fingerprint(),
         };
-        match look {
+        match view {
             RecordView::Released(print) if old == Some(print) => {}
             RecordView::Released(print) => _ = self.known_as.insert(print, old),
-            _ => self.difference.replace(old, look.fingerprint()),
+            _ => self.difference.replace(old, view.fingerprint()),
         }
     }
 
     /// Returns the change in the database's fingerprint since the last call, or `None` if there was
     /// no change.
     pub(crate) fn take_difference(&mut self) -> Option<DatabaseFingerprint> {
-        Some(std::mem::take(&mut self.difference))
-            .filter(|it| *it != DatabaseFingerprint::default())
+        let difference = std::mem::take(&mut self.difference);
+        (difference != DatabaseFingerprint::default()).then_some(difference)
     }
 }
 
@@ -175,36 +175,18 @@ fn fingerprint(record: &NameRecord) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wins::{Member, Origin, Owner, VersionId};
-    use std::net::Ipv4Addr;
-    use winstorm_base::WallTime;
+    use crate::wins::tests::{host, unique_record};
 
-    fn look(name: &str, last: u8) -> u64 {
-        let address = Ipv4Addr::new(10, 0, 0, last);
-        let owner = Owner(Ipv4Addr::new(10, 0, 0, 1));
-        let name = name.parse().expect("a name");
-        let stamp = WallTime::NEVER;
-        let record = NameRecord {
-            name,
-            scope: Default::default(),
-            kind: NameKind::Unique,
-            state: RecordState::Active,
-            origin: Origin::Dynamic,
-            owner,
-            version: VersionId(1),
-            members: [Member { address, owner, stamp }].into_iter().collect(),
-            stamp,
-            node_type: Default::default(),
-        };
-        match RecordView::of(Some(&record)) {
-            RecordView::Active(look) => look,
-            other => panic!("{other:?}"),
-        }
+    fn print(name: &str, n: u8) -> u64 {
+        let mut record = unique_record(name, 1);
+        record.members[0].address = host(n);
+        let RecordView::Active(print) = RecordView::of(&record) else { panic!("{record:?}") };
+        print
     }
 
     #[test]
     fn names_that_swap_or_share_their_addresses_do_not_cancel_out() {
-        assert_ne!(look("A", 5) ^ look("B", 6), look("A", 6) ^ look("B", 5));
-        assert_ne!(look("A", 5) ^ look("B", 5), look("A", 6) ^ look("B", 6));
+        assert_ne!(print("A", 5) ^ print("B", 6), print("A", 6) ^ print("B", 5));
+        assert_ne!(print("A", 5) ^ print("B", 5), print("A", 6) ^ print("B", 6));
     }
 }

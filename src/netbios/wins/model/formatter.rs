@@ -39,13 +39,14 @@ pub(super) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
 impl EventFormatter for WinsFormatter {
     fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation> {
         let event = *host_event.kind.protocol_event()?;
-        let (known, wins) =
-            (self.servers.entry(host_event.host).or_default(), world.host(host_event.host).wins());
+        let known = self.servers.entry(host_event.host).or_default();
+        // The server may have stopped again by the time its events are formatted.
+        let wins = world.host(host_event.host).wins();
         let who = |address| host_name_at(&self.plan, world, address);
         match event {
             WinsProtocolEvent::Up => Some(known.opened(wins?)),
             WinsProtocolEvent::Down => {
-                Some(Annotation::new(Lifecycle, "stops WINS".into(), Vec::new()))
+                Some(Annotation::new(Lifecycle, "stops WINS".into(), vec![]))
             }
             WinsProtocolEvent::Record { name, .. } => {
                 let (kind, description) = known.changed(name, wins?, &who)?;
@@ -57,9 +58,11 @@ impl EventFormatter for WinsFormatter {
     }
 }
 
+/// A function that returns the name of the host at an address.
 type AddressNamer<'a> = &'a dyn Fn(Ipv4Addr) -> String;
 
-fn record_of(wins: &WinsServer, name: NetbiosName) -> Option<Cow<'_, NameRecord>> {
+/// Returns the record for `name` without a scope or, failing that, in the first scope that has one.
+pub(super) fn record_of(wins: &WinsServer, name: NetbiosName) -> Option<Cow<'_, NameRecord>> {
     let table = &wins.core().names;
     table.get(&name, &Default::default()).or_else(|| table.in_scopes(name).next())
 }
@@ -82,17 +85,12 @@ impl ServerHistory {
         self.records =
             wins.core().names.iter().map(|record| (record.name, record.into_owned())).collect();
         let starts = format!("starts WINS with {}", pluralize(self.records.len() as u64, "record"));
-        match lost.is_empty() {
-            true => Annotation::new(Lifecycle, starts, lost),
-            false => Annotation::new(
-                Decision,
-                format!(
-                    "{starts}; the last changes of {} are not among those saved",
-                    abbreviate_list(&lost)
-                ),
-                lost,
-            ),
+        if lost.is_empty() {
+            return Annotation::new(Lifecycle, starts, lost);
         }
+        let names = abbreviate_list(&lost);
+        let text = format!("{starts}; the last changes of {names} are not among those saved");
+        Annotation::new(Decision, text, lost)
     }
 
     fn changed(
@@ -103,52 +101,43 @@ impl ServerHistory {
     ) -> Option<(IncidentKind, String)> {
         let found = record_of(wins, name);
         let Some(new) = found.as_deref() else {
-            return self
-                .records
-                .remove(&name)
-                .map(|_| (Change, format!("deletes the record of {name}")));
+            self.records.remove(&name)?;
+            return Some((Change, format!("deletes the record of {name}")));
         };
         let old = self.records.insert(name, new.clone());
         let was_challenged = self.challenged.take_if(|challenged| *challenged == name).is_some();
-        let (is_own, version, holder) =
-            (new.owner == wins.core().own, new.version, holders(new, who));
+        let (is_own, version) = (new.owner == wins.core().own, new.version);
+        let holder = holders(new, who);
         let of = if is_own { String::new() } else { format!(" of {}", who(new.owner.0)) };
         let does = if is_own { "registers" } else { "takes a replica:" };
         let enters = format!("{does} {name} for {holder}, version {version}{of}");
-        Some(match (new.state, old.filter(|old| old.state == new.state)) {
-            (RecordState::Released, None) => {
-                (Decision, format!("marks {name} of {holder} as released"))
-            }
+        let addresses = |record: &NameRecord| BTreeSet::from_iter(record.addresses());
+        let moved = |old: &NameRecord| {
+            old.kind.has_single_holder() && !old.addresses().any(|it| new.has_address(it))
+        };
+        let decision = match (new.state, old.filter(|old| old.state == new.state)) {
+            (RecordState::Released, None) => format!("marks {name} of {holder} as released"),
             (RecordState::Tombstone, None) => {
-                (Decision, format!("makes {name} a tombstone, version {version}{of}"))
+                format!("makes {name} a tombstone, version {version}{of}")
             }
             (RecordState::Released | RecordState::Tombstone, Some(_)) => return None,
-            (_, Some(old))
-                if old.kind.has_single_holder()
-                    && !old.addresses().any(|it| new.has_address(it)) =>
-            {
+            (_, Some(old)) if moved(&old) => {
                 let asked = if was_challenged { "after" } else { "without" };
-                (
-                    Decision,
-                    format!("{enters}, in place of {}, {asked} a challenge", holders(&old, who)),
-                )
+                format!("{enters}, in place of {}, {asked} a challenge", holders(&old, who))
             }
             (_, Some(old)) if (old.owner, old.version) == (new.owner, version) => {
-                let addresses = |record: &NameRecord| BTreeSet::from_iter(record.addresses());
-                match addresses(&old) == addresses(new) {
-                    true => (Routine, format!("renews {name}")),
-                    false => (
-                        Decision,
-                        format!("changes {name} to {holder}, and keeps version {version}{of}"),
-                    ),
+                if addresses(&old) == addresses(new) {
+                    return Some((Routine, format!("renews {name}")));
                 }
+                format!("changes {name} to {holder}, and keeps version {version}{of}")
             }
-            _ => (Change, enters),
-        })
+            _ => return Some((Change, enters)),
+        };
+        Some((Decision, decision))
     }
 
     fn observed(&mut self, observation: Observation, who: AddressNamer<'_>) -> Option<Annotation> {
-        let whole = |kind, description| Some(Annotation::new(kind, description, Vec::new()));
+        let unnamed = |kind, description| Some(Annotation::new(kind, description, Vec::new()));
         let (kind, description, name) = match observation {
             Observation::Answered { request: RequestKind::Query, name, positive: false } => {
                 (Change, format!("answers that it has no active record of {name}"), name)
@@ -188,39 +177,32 @@ impl ServerHistory {
                 (version <= highest).then_some((Decision, description, name))?
             }
             Observation::Notified { partner, .. } => {
-                return whole(Routine, format!("tells {} that it has new records", who(partner)));
+                return unnamed(Routine, format!("tells {} that it has new records", who(partner)));
             }
             Observation::Pulled { from, owner, records } => {
                 let records = pluralize(records.into(), "record");
-                return whole(
-                    Change,
-                    format!("pulls {records} of {} from {}", who(owner.0), who(from)),
-                );
+                let (owner, from) = (who(owner.0), who(from));
+                return unnamed(Change, format!("pulls {records} of {owner} from {from}"));
             }
             Observation::Scavenged { released, tombstoned, deleted, .. } => {
                 let kind = if released + tombstoned + deleted > 0 { Change } else { Routine };
-                return whole(
-                    kind,
-                    format!(
-                        "scavenges: {released} released, {tombstoned} tombstones, {deleted} \
-                         deleted"
-                    ),
-                );
+                let counts =
+                    format!("{released} released, {tombstoned} tombstones, {deleted} deleted");
+                return unnamed(kind, format!("scavenges: {counts}"));
             }
             Observation::StaticRefused { error } => {
-                return whole(Decision, format!("refuses a static mapping: {error}"));
+                return unnamed(Decision, format!("refuses a static mapping: {error}"));
             }
             Observation::NameBlocked { name, .. } => {
-                return whole(Decision, format!("accepts only a static mapping for {name}"));
+                return unnamed(Decision, format!("accepts only a static mapping for {name}"));
             }
             Observation::StaticsKept { from } => {
-                return whole(
-                    Decision,
-                    format!("keeps its static mappings from {}, which is no partner", who(from)),
-                );
+                let text =
+                    format!("keeps its static mappings from {}, which is no partner", who(from));
+                return unnamed(Decision, text);
             }
             Observation::LmhostsLine { line, .. } => {
-                return whole(Decision, format!("cannot import line {line} of an LMHOSTS file"));
+                return unnamed(Decision, format!("cannot import line {line} of an LMHOSTS file"));
             }
             // The record, the response or the timeline already reports these observations.
             Observation::Answered { positive: true, .. }

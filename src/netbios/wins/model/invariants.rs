@@ -108,10 +108,16 @@ impl InvariantChecker for VersionChecker {
 }
 
 /// Checks that a server with strict commits does not lose acknowledged registrations when it
-/// restarts. For each server and name, the map holds the client, its address and the time of the
-/// acknowledgement. An entry is removed when its record goes away.
+/// restarts. An entry is removed when its record goes away.
 #[derive(Default)]
-struct GrantChecker(BTreeMap<Owner, BTreeMap<NetbiosName, (HostId, Ipv4Addr, SimTime)>>);
+struct GrantChecker(BTreeMap<Owner, BTreeMap<NetbiosName, Grant>>);
+
+/// A registration that a server has acknowledged.
+struct Grant {
+    client: HostId,
+    address: Ipv4Addr,
+    at: SimTime,
+}
 
 impl InvariantChecker for GrantChecker {
     fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
@@ -127,21 +133,23 @@ impl InvariantChecker for GrantChecker {
         {
             let (core, address) = (wins.core(), run.world.host(host).address());
             if core.profile.commit == CommitMode::Strict && resolves_to(core, &name, address) {
-                self.0.entry(core.own).or_default().insert(name, (host, address, at));
+                self.0
+                    .entry(core.own)
+                    .or_default()
+                    .insert(name, Grant { client: host, address, at });
             }
         }
         let (Some(event), Some(wins)) = (what.protocol_event(), run.world.host(host).wins()) else {
             return;
         };
         let grants = self.0.entry(wins.core().own).or_default();
-        let is_gone =
-            |name: &NetbiosName, grant: &mut (_, _, _)| !resolves_to(wins.core(), name, grant.1);
+        let is_gone = |name: &_, grant: &mut Grant| !resolves_to(wins.core(), name, grant.address);
         match *event {
             WinsProtocolEvent::Record { name, .. } => {
                 grants.extract_if(name..=name, is_gone).for_each(drop)
             }
             WinsProtocolEvent::Up => {
-                for (name, (client, _, then)) in grants.extract_if(.., is_gone) {
+                for (name, Grant { client, at: then, .. }) in grants.extract_if(.., is_gone) {
                     let [server, client] = [host, client].map(|one| run.name_of(one));
                     let what =
                         format!("{server} has lost {name}, which it granted to {client} at {then}");
@@ -153,6 +161,7 @@ impl InvariantChecker for GrantChecker {
     }
 }
 
+/// Returns `true` if `address` has a dynamic registration of the unique or multihomed `name`.
 fn resolves_to(core: &Core, name: &NetbiosName, address: Ipv4Addr) -> bool {
     registered(core, name).is_some_and(|record| record.has_address(address))
 }

@@ -83,6 +83,7 @@ impl ProtocolEvent for NameKnown {}
 struct MeasuredServer {
     name: String,
     address: Ipv4Addr,
+    /// The points of the queue chart, as time in seconds and number of waiting requests.
     queue: Vec<(f64, f64)>,
     counts: Counts,
     started: SimTime,
@@ -107,8 +108,7 @@ impl ServerIndex {
     /// Builds the map, or returns `None` if there are no servers.
     pub(super) fn of(plan: &Plan, servers: &[HostRef]) -> Option<ServerIndex> {
         let hosts = (0..).zip(servers).flat_map(|(place, server)| {
-            let nodes = plan.wins_cluster(*server).map(|cluster| &cluster.hosts[..]);
-            nodes.unwrap_or(std::slice::from_ref(server)).iter().map(move |&host| (host, place))
+            plan.server_hosts(server).iter().map(move |&host| (host, place))
         });
         let mut all = Vec::from_iter(hosts);
         all.sort_unstable();
@@ -128,17 +128,14 @@ impl ServerIndex {
 pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
     let hosts = Vec::from_iter(plan.wins_servers());
     let names: Vec<String> = hosts.iter().map(|&server| plan.server_name(server)).collect();
-    let server = |(&host, name)| {
-        let counts = Counts::of(METRICS, |metric| !metric.is_counter());
-        MeasuredServer {
-            name,
-            address: plan.server_address(host),
-            queue: Vec::new(),
-            counts,
-            started: SimTime::ZERO,
-            waited_for_versions: false,
-            had_burst: false,
-        }
+    let server = |(&host, name)| MeasuredServer {
+        name,
+        address: plan.server_address(host),
+        queue: Vec::new(),
+        counts: Counts::of(METRICS, |metric| !metric.is_counter()),
+        started: SimTime::ZERO,
+        waited_for_versions: false,
+        had_burst: false,
     };
     let grain = SimDuration(plan.duration.0 / 2000);
     Some(Box::new(WinsCollector {
@@ -152,10 +149,8 @@ pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
 }
 
 impl Collector for WinsCollector {
-    fn on_event(
-        &mut self,
-        &HostEvent { at, host, kind: ref what }: &HostEvent<'_>,
-    ) -> Option<String> {
+    fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String> {
+        let &HostEvent { at, host, kind: ref what } = host_event;
         let s = self.places.get(HostRef(host.0))? as usize;
         if let Some(event) = what.protocol_event() {
             self.on_protocol_event(s, event, at);
@@ -231,17 +226,14 @@ impl WinsCollector {
         let dropped = self.servers.iter().map(|it| it.counts.get(&QUEUE_DROPPED)).sum();
         let waits = self.counts.get(&NO_VERSION);
         let early = self.counts.get(&BURST_ANSWERED);
-        let signs = [
-            (early > 0).then(|| {
-                format!(
-                    "{} answered by burst handling, to be repeated soon",
-                    pluralize(early, "registration")
-                )
-            }),
-            (dropped > 0)
-                .then(|| format!("{} found the queue full", pluralize(dropped, "request"))),
-        ];
-        let signs = Vec::from_iter(signs.into_iter().flatten());
+        let mut signs = Vec::new();
+        if early > 0 {
+            let early = pluralize(early, "registration");
+            signs.push(format!("{early} answered by burst handling, to be repeated soon"));
+        }
+        if dropped > 0 {
+            signs.push(format!("{} found the queue full", pluralize(dropped, "request")));
+        }
         let overload = (!signs.is_empty()).then(|| {
             let who = named(|it| it.had_burst || it.counts.get(&QUEUE_DROPPED) > 0);
             format!("{who}: overloaded; {}", signs.join("; "))

@@ -3,6 +3,7 @@
 
 use super::current::{current_host, queue_length, wins_at};
 use super::events::{DatabaseFingerprint, WinsProtocolEvent};
+use super::formatter::record_of;
 use super::metrics::{ServerFinding, ServerIndex};
 use super::plan::WinsPlanExt;
 use crate::nameserver::model::operations::NetbiosHostExt;
@@ -54,10 +55,7 @@ impl Oracle for WinsOracle {
                 }
             }
             Some(&WinsProtocolEvent::Observed(Observation::Conflict { name, incoming, kept })) => {
-                let wins = world.host(host.id()).wins();
-                let table = wins.map(|wins| &wins.core().names);
-                let record = table
-                    .and_then(|t| t.get(&name, &Default::default()).or(t.in_scopes(name).next()));
+                let record = world.host(host.id()).wins().and_then(|wins| record_of(wins, name));
                 // A normal group is owned by whichever server was pulled last (MS-WINSRA figure 5),
                 // so such conflicts are routine.
                 if record.is_none_or(|record| record.kind != NameKind::Group) {
@@ -69,13 +67,7 @@ impl Oracle for WinsOracle {
             Some(WinsProtocolEvent::Observed(_)) if self.seen.replace(place) != Some(place) => {
                 self.sample_queue(place as usize, world, out)
             }
-            Some(
-                WinsProtocolEvent::Observed(_)
-                | WinsProtocolEvent::Record { .. }
-                | WinsProtocolEvent::Changed(_)
-                | WinsProtocolEvent::Committed,
-            )
-            | None => {}
+            _ => {}
         }
     }
 
@@ -100,30 +92,19 @@ impl Oracle for WinsOracle {
         out: &mut dyn OracleSink,
     ) -> Vec<ExpectationResult> {
         for server in &self.servers {
-            let nodes = self.plan.wins_cluster(*server).map(|cluster| &cluster.hosts[..]);
-            let hosts = nodes.unwrap_or(std::slice::from_ref(server)).iter();
+            let hosts = self.plan.server_hosts(server).iter();
             let hardware = hosts.filter_map(|host| world.host(host.id()).hardware());
-            let longest =
-                hardware.map(|one| one.cpu().peak_lengths[NAME_CHANGES]).max().unwrap_or(0);
-            out.emit(
-                *server,
-                HostEventKind::from_protocol_event(&ServerFinding::LongestQueue(longest as u64)),
-            );
+            let longest = hardware.map(|one| one.cpu().peak_lengths[NAME_CHANGES]).max();
+            report(*server, ServerFinding::LongestQueue(longest.unwrap_or(0) as u64), out);
             // The records of a stopped server cannot be inspected.
             let Some(there) = wins_at(*server, &self.plan, world) else { continue };
             let sources = self.sources_of(*server).into_iter();
             for source in sources.filter_map(|source| wins_at(source, &self.plan, world)) {
                 let (owner, names) = (source.core().own, &source.core().names);
-                let next = VersionId(there.core().names.maximum(owner).0.saturating_add(1));
+                let next = there.core().names.maximum(owner).next();
                 for record in names.of_owner(owner, next..=VersionId(u64::MAX)) {
                     if record.state != RecordState::Released && !record.is_empty_group() {
-                        out.emit(
-                            *server,
-                            HostEventKind::from_protocol_event(&ServerFinding::Lacks(
-                                owner,
-                                record.version,
-                            )),
-                        );
+                        report(*server, ServerFinding::Lacks(owner, record.version), out);
                     }
                 }
             }
@@ -160,7 +141,7 @@ impl WinsOracle {
         let server = self.servers[place];
         let now = queue_length(world.host(current_host(server, &self.plan, world)));
         if std::mem::replace(&mut self.waiting[place], now) != now || now > 0.0 {
-            out.emit(server, HostEventKind::from_protocol_event(&ServerFinding::Waiting(now)));
+            report(server, ServerFinding::Waiting(now), out);
         }
     }
 
@@ -170,11 +151,8 @@ impl WinsOracle {
         let (mut found, mut next) = (BTreeSet::from([server]), vec![server]);
         while let Some(to) = next.pop() {
             let sends = |from: &HostRef| {
-                let pulled =
-                    plan.wins_of(to).is_some_and(|w| w.pull_from.iter().any(|p| p.host == *from));
-                let reported =
-                    plan.wins_of(*from).is_some_and(|w| w.push_to.iter().any(|p| p.host == to));
-                pulled || reported
+                plan.wins_of(to).is_some_and(|wins| wins.pulls_from(*from))
+                    || plan.wins_of(*from).is_some_and(|wins| wins.pushes_to(to))
             };
             let more: Vec<HostRef> = self.servers.iter().copied().filter(sends).collect();
             next.extend(more.into_iter().filter(|from| found.insert(*from)));
@@ -184,12 +162,13 @@ impl WinsOracle {
     }
 }
 
+/// Reports the database of the server on `host`, unless the server has already stopped again.
 fn opened(host: HostRef, world: &World, out: &mut dyn OracleSink) {
-    let Some(wins) = world.host(host.id()).wins() else { return };
-    out.emit(
-        host,
-        HostEventKind::from_protocol_event(&ServerFinding::Opened(DatabaseFingerprint::of(
-            &wins.core().names,
-        ))),
-    );
+    if let Some(wins) = world.host(host.id()).wins() {
+        report(host, ServerFinding::Opened(DatabaseFingerprint::of(&wins.core().names)), out);
+    }
+}
+
+fn report(host: HostRef, finding: ServerFinding, out: &mut dyn OracleSink) {
+    out.emit(host, HostEventKind::from_protocol_event(&finding));
 }

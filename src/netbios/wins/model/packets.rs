@@ -2,87 +2,63 @@
 
 use super::plan::WinsPlanExt;
 use crate::wire::replication::{FrameReader, Message, OwnerRecord, PORT, ReplicationBody};
-use std::net::Ipv4Addr;
+
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::PacketDescription;
 use winstorm_sim::net::{PacketHeader, Transport};
 
+/// Describes a packet to or from port 42. Returns `None` for other ports and unknown messages.
 pub(super) fn packet(
     plan: &Plan,
     header: &PacketHeader,
     payload: &[u8],
 ) -> Option<PacketDescription> {
+    let described = |label: &str, text: &str| Some(PacketDescription::new(label, text));
     if !header.has_port(PORT) {
         return None;
     }
     if header.transport == Transport::Udp {
-        return Some(PacketDescription::new(
-            "announcement",
-            "an announcement to other WINS servers",
-        ));
+        return described("announcement", "an announcement to other WINS servers");
     }
     let mut frames = FrameReader::default();
     frames.feed(payload);
-    let Some(message) = frames
-        .next_frame()
-        .ok()
-        .flatten()
-        .and_then(|it| Message::decode(it).ok())
-        .filter(Message::is_wins)
-    else {
-        return Some(PacketDescription::new(
-            "pulled records",
-            format!("{} bytes of a long list of records", payload.len()),
-        ));
+    let message = frames.next_frame().ok().flatten().and_then(|it| Message::decode(it).ok());
+    // Only a list of records is long enough to be split across packets.
+    let Some(message) = message.filter(Message::is_wins) else {
+        let text = format!("{} bytes of a long list of records", payload.len());
+        return described("pulled records", &text);
     };
-    let who = |address: Ipv4Addr| {
-        let server = plan.wins_servers().find(|&server| plan.server_address(server) == address);
-        server.map_or(address.to_string(), |server| plan.server_name(server))
-    };
-    let map = |owners: &[OwnerRecord]| {
-        abbreviate_list(
-            owners.iter().map(|it| format!("{} up to {}", who(it.owner), it.version_max)),
-        )
-    };
-    Some(match &message.body {
-        ReplicationBody::StartRequest(_) => {
-            PacketDescription::new("start", "a request to start an association")
+    let who =
+        |address| plan.server_at(address).map_or(address.to_string(), |it| plan.server_name(it));
+    let entry = |it: &OwnerRecord| format!("{} up to {}", who(it.owner), it.version_max);
+    let map = |owners: &[OwnerRecord]| abbreviate_list(owners.iter().map(entry));
+    match &message.body {
+        ReplicationBody::StartRequest(_) => described("start", "a request to start an association"),
+        ReplicationBody::StartResponse(_) => described("started", "its consent to the association"),
+        ReplicationBody::Stop(why) => {
+            described("stop", &format!("the end of the association, reason {}", why.code()))
         }
-        ReplicationBody::StartResponse(_) => {
-            PacketDescription::new("started", "its consent to the association")
-        }
-        ReplicationBody::Stop(why) => PacketDescription::new(
-            "stop",
-            format!("the end of the association, reason {}", why.code()),
-        ),
         ReplicationBody::MapRequest => {
-            PacketDescription::new("map request", "a request for its highest versions")
+            described("map request", "a request for its highest versions")
         }
         ReplicationBody::MapResponse { owners, .. } => {
-            PacketDescription::new("version map", format!("its highest versions: {}", map(owners)))
+            described("version map", &format!("its highest versions: {}", map(owners)))
         }
-        ReplicationBody::RecordsRequest(OwnerRecord {
-            owner, version_min, version_max, ..
-        }) => PacketDescription::new(
-            "pull",
-            format!("a pull of versions {version_min} to {version_max} of {}", who(*owner)),
-        ),
+        ReplicationBody::RecordsRequest(it) => {
+            let (min, max, owner) = (it.version_min, it.version_max, who(it.owner));
+            described("pull", &format!("a pull of versions {min} to {max} of {owner}"))
+        }
         ReplicationBody::RecordsResponse(records) => {
             let about: Vec<String> = records.iter().map(|record| record.name.to_string()).collect();
-            let description = format!(
-                "{}: {}",
-                pluralize(records.len() as u64, "record"),
-                abbreviate_list(&about)
-            );
-            PacketDescription {
-                about,
-                ..PacketDescription::new("pulled records", description.trim_end_matches([':', ' ']))
-            }
+            let count = pluralize(records.len() as u64, "record");
+            let text = format!("{count}: {}", abbreviate_list(&about));
+            let description = described("pulled records", text.trim_end_matches([':', ' ']))?;
+            Some(PacketDescription { about, ..description })
         }
         ReplicationBody::Notification(it) => {
-            PacketDescription::new("push", format!("a push notification: {}", map(&it.owners)))
+            described("push", &format!("a push notification: {}", map(&it.owners)))
         }
-        ReplicationBody::UnknownOpcode { .. } | ReplicationBody::UnknownType { .. } => return None,
-    })
+        ReplicationBody::UnknownOpcode { .. } | ReplicationBody::UnknownType { .. } => None,
+    }
 }

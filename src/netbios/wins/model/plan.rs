@@ -35,13 +35,25 @@ pub struct WinsPlan {
     pub static_files: Vec<StaticFile>,
 }
 
+impl WinsPlan {
+    /// Returns `true` if this server is configured to pull from `server`.
+    pub(super) fn pulls_from(&self, server: HostRef) -> bool {
+        self.pull_from.iter().any(|pull| pull.host == server)
+    }
+
+    /// Returns `true` if this server is configured to notify `server`.
+    pub(super) fn pushes_to(&self, server: HostRef) -> bool {
+        self.push_to.iter().any(|push| push.host == server)
+    }
+}
+
 /// A replication partner (see [`WorldPlan::wins_servers`]) and the settings for it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct PartnerPlan<How> {
+pub struct PartnerPlan<S> {
     /// The partner server.
     pub host: HostRef,
     /// The pull or push settings.
-    pub settings: How,
+    pub settings: S,
 }
 /// A partner to pull from.
 pub type PullPlan = PartnerPlan<PullPartner>;
@@ -93,6 +105,9 @@ pub trait WinsPlanExt {
     /// Returns the cluster that `node` belongs to, if that cluster has a WINS server.
     fn wins_cluster(&self, node: HostRef) -> Option<&ClusteredWins>;
 
+    /// Returns the hosts that can run `server`: the nodes of its cluster, or else its own host.
+    fn server_hosts<'a>(&'a self, server: &'a HostRef) -> &'a [HostRef];
+
     /// Returns the WINS server that `host` runs, or that it can run as a cluster node.
     fn server_on(&self, host: HostRef) -> Option<HostRef>;
 
@@ -132,6 +147,10 @@ impl WinsPlanExt for WorldPlan {
         self.parts.of::<ClusteredWins>().iter().find(|c| c.hosts.contains(&node))
     }
 
+    fn server_hosts<'a>(&'a self, server: &'a HostRef) -> &'a [HostRef] {
+        self.wins_cluster(*server).map_or(std::slice::from_ref(server), |cluster| &cluster.hosts)
+    }
+
     fn server_on(&self, host: HostRef) -> Option<HostRef> {
         let clustered = self.wins_cluster(host).and_then(|c| c.hosts.first().copied());
         clustered.or_else(|| self.own_wins(host).is_some().then_some(host))
@@ -153,28 +172,21 @@ impl WinsPlanExt for WorldPlan {
 
     fn mapped_names(&self, server: HostRef, mapping: &StaticMapping) -> Vec<NameAssignment> {
         let version = self.wins_of(server).map_or(WinsVersion::Nt40, |wins| wins.profile.version);
-        let several = !matches!(mapping.kind, StaticType::Unique | StaticType::Multihomed);
+        let group = mapping.kind.kind().is_group();
         // A normal group stores no members and resolves to the broadcast address (Q130232).
         let broadcast = [Ipv4Addr::BROADCAST];
         let addresses = match mapping.kind {
             StaticType::Group => &broadcast[..],
             _ => &mapping.addresses,
         };
-        let each = |name| {
-            addresses.iter().map(move |&address| NameAssignment {
-                name,
-                group: several,
-                holder: Assignee::Address(address),
-            })
-        };
+        let holders = || addresses.iter().copied().map(Assignee::Address);
+        let each = |name| holders().map(move |holder| NameAssignment { name, group, holder });
         mapping.names(version).flat_map(each).collect()
     }
 
     fn names_in(&self, server: HostRef, file: &StaticFile) -> Vec<NameAssignment> {
         // Parse errors in the file have already been reported.
-        let entries = parse_lmhosts(&file.text, self.code_page)
-            .map(|(entries, _)| entries)
-            .unwrap_or_default();
+        let (entries, _) = parse_lmhosts(&file.text, self.code_page).unwrap_or_default();
         let mappings = entries.into_iter().map(|entry| StaticMapping {
             exact: entry.exact,
             ..StaticMapping::new(entry.name, entry.kind, vec![entry.address])
@@ -215,10 +227,8 @@ fn wins_profile(profile: HostProfile) -> WinsProfile {
 /// description includes the configuration, the partners and the static mappings to enter at the
 /// first start.
 pub fn wins_install(plan: &WorldPlan, wins: &WinsPlan, address: Ipv4Addr) -> WinsInstall {
-    let files = wins.static_files.iter().map(|file| {
-        let text = file.text.clone();
-        OperatorAction::ImportLmhosts { text }
-    });
+    let files =
+        wins.static_files.iter().map(|it| OperatorAction::ImportLmhosts { text: it.text.clone() });
     let statics = wins.statics.iter().cloned().map(OperatorAction::AddStatic);
     WinsInstall {
         code_page: plan.code_page,

@@ -17,16 +17,13 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[
             let servers = wins_hosts(builder, &entry.node);
             let description = format!("active records of {}", builder.describer().hosts(&servers));
             let lines = servers.iter().map(|server| builder.plan.server_name(*server)).collect();
-            let look = ProbeSource::World(Box::new(move |plan, world| {
-                let active = (None, Some(RecordState::Active));
+            let source = ProbeSource::World(Box::new(move |plan, world| {
+                let active = |wins| record_count(wins, None, Some(RecordState::Active)) as f64;
                 // The chart line has a gap while the server is not running.
-                let count = |server| match wins_at(server, plan, world) {
-                    Some(_) => record_count(server, active, plan, world) as f64,
-                    None => f64::NAN,
-                };
+                let count = |server| wins_at(server, plan, world).map_or(f64::NAN, active);
                 servers.iter().copied().map(count).collect()
             }));
-            Some(Probe { lines, ..Probe::new(description, "names", look) })
+            Some(Probe { lines, ..Probe::new(description, "names", source) })
         },
     ),
     keyword(
@@ -36,11 +33,11 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[
             let hosts = builder.host_set(&entry.node);
             let description = format!("work waiting at {}", builder.describer().hosts(&hosts));
             let lines = hosts.iter().map(|host| builder.plan.server_name(*host)).collect();
-            let look = ProbeSource::World(Box::new(move |plan, world| {
+            let source = ProbeSource::World(Box::new(move |plan, world| {
                 let wait = |host: &_| queue_length(world.host(current_host(*host, plan, world)));
                 hosts.iter().map(wait).collect()
             }));
-            Some(Probe { lines, ..Probe::new(description, "requests waiting", look) })
+            Some(Probe { lines, ..Probe::new(description, "requests waiting", source) })
         },
     ),
 ];

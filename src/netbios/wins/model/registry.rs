@@ -73,22 +73,16 @@ pub(super) fn wins_from_registry(
     table: &Table,
 ) {
     let text = builder.service_values(host, wins::SERVICE);
-    let registry = &text.registry;
-    let root = service_key(wins::SERVICE);
-    if !registry.exists(&root) {
+    let (origin, registry) = (RegistryOrigin::Host(host), &text.registry);
+    if !registry.exists(&service_key(wins::SERVICE)) {
         return;
     }
     let reading = WinsSettings::read(registry);
-    builder.warn_unusable_values(RegistryOrigin::Host(host), &reading.diagnostics);
+    builder.warn_unusable_values(origin, &reading.diagnostics);
     warn_ignored_wins_values(builder, &text);
     if !reading.settings.datafiles.is_empty() {
         let message = "the files of `Datafiles` are not at hand: none is imported".to_string();
-        let warning = builder.registry_diagnostic(
-            RegistryOrigin::Host(host),
-            &known_key(DATAFILES),
-            "",
-            message,
-        );
+        let warning = builder.registry_diagnostic(origin, &known_key(DATAFILES), "", message);
         builder.out.warn(warning.hint("name them under `lmhosts`"));
     }
     let address = builder.plan.server_address(own);
@@ -100,12 +94,11 @@ pub(super) fn wins_from_registry(
             let message = format!("`{key}` goes before `{name}` of the host's registry");
             builder.out.warn(Diagnostic::new(entry.key_span, message));
         } else if let Some(number) = value.as_dword() {
-            plan.changed
-                .push(ParameterOverride { key: name.to_string(), value: number.to_string() });
+            plan.changed.push(ParameterOverride { key: name.into(), value: number.to_string() });
         }
     }
     plan.profile = config.profile;
-    registry_partners(builder, [own, host], plan, &config.partners);
+    registry_partners(builder, own, origin, plan, &config.partners);
 }
 
 /// Warns about registry values that the simulated WINS server ignores.
@@ -123,9 +116,12 @@ fn warn_ignored_wins_values(builder: &mut PlanBuilder<'_>, text: &RegistryValues
     }
 }
 
+/// Adds the `partners` that the registry of the server `own` lists to `plan`, unless the scenario
+/// has already configured them.
 fn registry_partners(
     builder: &mut PlanBuilder<'_>,
-    [own, host]: [HostRef; 2],
+    own: HostRef,
+    origin: RegistryOrigin<'_>,
     plan: &mut WinsPlan,
     partners: &[Partner],
 ) {
@@ -137,7 +133,7 @@ fn registry_partners(
         let Some(other) = builder.plan.server_at(partner.address).filter(|&other| other != own)
         else {
             let message = format!("no other WINS server of the scenario has the address {name}");
-            let warning = builder.registry_diagnostic(RegistryOrigin::Host(host), key, "", message);
+            let warning = builder.registry_diagnostic(origin, key, "", message);
             builder.out.warn(warning.hint("replication with this partner will fail"));
             continue;
         };
@@ -146,21 +142,14 @@ fn registry_partners(
         {
             let least = plan.profile.update_count_min;
             let message = format!("`UpdateCount` is {count}, the least is {least}");
-            let diagnostic = builder.registry_diagnostic(
-                RegistryOrigin::Host(host),
-                &push_key,
-                "UpdateCount",
-                message,
-            );
+            let diagnostic = builder.registry_diagnostic(origin, &push_key, "UpdateCount", message);
             builder.out.add(diagnostic.hint("Q135922, Q147356"));
         }
-        if plan.pull_from.iter().all(|old| old.host != other) {
-            plan.pull_from
-                .extend(partner.pull.clone().map(|how| PullPlan { host: other, settings: how }));
+        if let Some(settings) = partner.pull.clone().filter(|_| !plan.pulls_from(other)) {
+            plan.pull_from.push(PullPlan { host: other, settings });
         }
-        if plan.push_to.iter().all(|old| old.host != other) {
-            plan.push_to
-                .extend(partner.push.clone().map(|how| PushPlan { host: other, settings: how }));
+        if let Some(settings) = partner.push.clone().filter(|_| !plan.pushes_to(other)) {
+            plan.push_to.push(PushPlan { host: other, settings });
         }
     }
 }
@@ -170,18 +159,18 @@ fn registry_partners(
 /// value.
 pub(super) fn registry_limit(
     builder: &PlanBuilder<'_>,
-    description: &RegistryValues<'_>,
+    values: &RegistryValues<'_>,
     text: &str,
 ) -> Option<Diagnostic> {
     let field = text.split(' ').next()?;
     let (_, key, name) = WINS_KEYS.into_iter().find(|(key, ..)| *key == field)?;
     let key = known_key(key);
     // A step can also push a value out of range without writing it, by changing another one.
-    if let RegistryOrigin::Host(_) = description.origin {
-        description.registry.get(&key, name)?;
+    if let RegistryOrigin::Host(_) = values.origin {
+        values.registry.get(&key, name)?;
     }
     let message = text.replacen(field, &format!("`{name}`"), 1);
-    Some(builder.registry_diagnostic(description.origin, &key, name, message))
+    Some(builder.registry_diagnostic(values.origin, &key, name, message))
 }
 
 /// Validates the WINS values that a step writes to the registries of `hosts`.

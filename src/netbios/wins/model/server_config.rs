@@ -18,16 +18,12 @@ use winstorm_base::keyword_of;
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::parameters::set_parameters;
-use winstorm_scenario::{HostRef, NeedsFixedAddress, PlanBuilder, values};
+use winstorm_scenario::{HostProfile, HostRef, NeedsFixedAddress, PlanBuilder, values};
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{ParsedName, Suffix};
 
 /// The maximum number of skipped LMHOSTS lines to report. Further ones usually have the same cause.
 const SKIPS_SHOWN: usize = 5;
-
-/// The replication partners of a server: first the servers that it pulls from, then the servers
-/// that it notifies.
-pub type Partners = (Vec<PullPlan>, Vec<PushPlan>);
 
 /// Gives a new host the default WINS server for its Windows version.
 pub(crate) fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
@@ -35,10 +31,8 @@ pub(crate) fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, tabl
     if table.switch("nbt") == Some(false) {
         builder.report_error(table.span("nbt"), "a WINS server needs NetBIOS over TCP/IP");
     }
-    if let Some(why) = profile
-        .why_unsupported("WINS server")
-        .filter(|_| profile != winstorm_scenario::HostProfile::Samba)
-    {
+    let unsupported = profile.why_unsupported("WINS server");
+    if let Some(why) = unsupported.filter(|_| profile != HostProfile::Samba) {
         builder.report_error(table.span("wins"), why);
     }
     builder.plan.set_part_of_group(host, default_wins_plan(profile));
@@ -131,8 +125,8 @@ pub(crate) fn check_server(
         builder.out.add(diagnostic.based_on(Basis::Name));
     }
     let mut adapters = builder.plan.hosts[server.index()].interfaces.iter();
-    let beside = adapters.find(|adapter| adapter.address == address).map(|a| a.subnet);
-    let there = beside.unwrap_or_else(|| subnet_of(builder, server));
+    let subnet = adapters.find(|adapter| adapter.address == address).map(|it| it.subnet);
+    let there = subnet.unwrap_or_else(|| subnet_of(builder, server));
     check_wins_route(builder, client, server, there, span);
 }
 
@@ -160,10 +154,10 @@ fn check_wins_route(
 fn subnet_of(builder: &PlanBuilder<'_>, host: HostRef) -> SubnetId {
     let own = builder.plan.hosts[host.index()].subnet;
     let address = builder.plan.server_address(host);
-    let virtual_one = builder.plan.wins_cluster(host).and_then(|cluster| {
+    let virtual_subnet = builder.plan.wins_cluster(host).and_then(|cluster| {
         cluster.subnets.iter().find(|s| builder.plan.subnets[s.index()].prefix.contains(address))
     });
-    virtual_one.copied().unwrap_or(own)
+    virtual_subnet.copied().unwrap_or(own)
 }
 
 /// Reads a WINS server's configuration from `table` into `wins`.
@@ -202,9 +196,7 @@ pub fn read_wins_server(
         builder.out.add(diagnostic.note("limits: Q135922, Q142305, Q176505"));
     }
     for node in table.items("statics") {
-        if let Some(mapping) = node.table().and_then(|t| static_mapping(builder, t, node.span)) {
-            wins.statics.push(mapping);
-        }
+        wins.statics.extend(node.table().and_then(|it| static_mapping(builder, it, node.span)));
     }
     for node in table.items("lmhosts") {
         wins.static_files.extend(read_lmhosts(builder, node));
@@ -213,7 +205,11 @@ pub fn read_wins_server(
 
 /// Reads the partners that the server `own` pulls from and notifies. The table's `pull_interval`
 /// and `push_after_changes` apply to each partner that does not set its own value.
-pub fn read_partners(builder: &mut PlanBuilder<'_>, own: HostRef, table: &Table) -> Partners {
+pub(super) fn read_partners(
+    builder: &mut PlanBuilder<'_>,
+    own: HostRef,
+    table: &Table,
+) -> (Vec<PullPlan>, Vec<PushPlan>) {
     let interval = table.parse("pull_interval", values::interval).unwrap_or(PULL_INTERVAL);
     let changes = update_count(builder, table, "push_after_changes").unwrap_or(UPDATE_COUNT);
     let pull = |entry: &Table| PullPartner {
@@ -236,24 +232,24 @@ pub fn read_partners(builder: &mut PlanBuilder<'_>, own: HostRef, table: &Table)
 /// Reads the pull partners or the push partners of the server `own` from `table`.
 ///
 /// The partners come from two lists: first `partners`, which applies to both directions, and then
-/// the list named by `key`. The function `how` reads each partner's settings.
-fn partners_for_direction<How>(
+/// the list named by `key`. The function `read_settings` reads each partner's settings.
+fn partners_for_direction<S>(
     builder: &mut PlanBuilder<'_>,
     own: HostRef,
     table: &Table,
     key: &str,
-    how: impl Fn(&mut PlanBuilder<'_>, &Table) -> How,
-) -> Vec<PartnerPlan<How>> {
-    let mut all: Vec<PartnerPlan<How>> = Vec::new();
+    read_settings: impl Fn(&mut PlanBuilder<'_>, &Table) -> S,
+) -> Vec<PartnerPlan<S>> {
+    let mut all: Vec<PartnerPlan<S>> = Vec::new();
     let both_ways = table.items("partners");
     for (place, node) in both_ways.iter().chain(table.items(key)).enumerate() {
         let Some(name) = node.or_key("host") else { continue };
         for host in read_partner(builder, own, name) {
-            let how = how(builder, node.keys());
+            let settings = read_settings(builder, node.keys());
             if place >= both_ways.len() && all.iter().any(|known| known.host == host) {
                 builder.report_error(name.span, "this partner is listed twice");
             }
-            all.push(PartnerPlan { host, settings: how });
+            all.push(PartnerPlan { host, settings });
         }
     }
     all
@@ -306,19 +302,13 @@ pub(crate) fn static_mapping(
     let (name, exact) = (written.with_default_suffix(fallback), written.suffix().is_some());
     let addresses = builder.addresses_of(table.items("addresses"));
     let span = table.span_or("addresses", span);
-    let most = match kind {
-        StaticType::Unique => 1,
-        _ => MEMBERS_MAX,
-    };
+    let most = if kind == StaticType::Unique { 1 } else { MEMBERS_MAX };
     let kind_word = keyword_of(kind);
     if addresses.len() > most {
         let message = format!("{} addresses for a mapping of kind {kind_word}", addresses.len());
         let hint = format!("{most} at most (Q140064)");
         builder.out.refuse(span, message, hint);
-    } else if addresses.is_empty()
-        && table.items("addresses").is_empty()
-        && kind != StaticType::Group
-    {
+    } else if table.items("addresses").is_empty() && kind != StaticType::Group {
         let message = format!("a mapping of kind {kind_word} needs `addresses`");
         builder.report_error(span, message);
     }

@@ -15,35 +15,19 @@ const RECORDS: StateTableHeader =
 pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
     if view.plan.wins_servers().any(|server| server == view.me) {
         let records = view.host().wins().map(|wins| wins.core().names.len().to_string());
-        out.row(
-            SERVERS,
-            &[&if records.is_some() { "runs" } else { "stopped" }, &records.unwrap_or_default()],
-        );
+        let service = if records.is_some() { "runs" } else { "stopped" };
+        out.row(SERVERS, &[&service, &records.unwrap_or_default()]);
     }
     for record in view.host().wins().iter().flat_map(|wins| wins.core().names.iter()) {
         let scope = String::from_utf8_lossy(record.scope.as_bytes());
         let name = format!("{}{}{scope}", record.name, if scope.is_empty() { "" } else { "." });
-        let kind = format!(
-            "{}{}",
-            if record.is_static() { "static " } else { "" },
-            keyword_of(record.kind)
-        );
-        let addresses =
-            Vec::from_iter(record.addresses().map(|address| address.to_string())).join(" ");
-        let (owner, expires) =
-            (view.describe_address(record.owner.0), view.describe_wall_time(record.stamp));
-        out.row(
-            RECORDS,
-            &[
-                &name,
-                &kind,
-                &keyword_of(record.state),
-                &owner,
-                &record.version,
-                &expires,
-                &addresses,
-            ],
-        );
+        let origin = if record.is_static() { "static " } else { "" };
+        let kind = format!("{origin}{}", keyword_of(record.kind));
+        let state = keyword_of(record.state);
+        let addresses = Vec::from_iter(record.addresses().map(|it| it.to_string())).join(" ");
+        let owner = view.describe_address(record.owner.0);
+        let expires = view.describe_wall_time(record.stamp);
+        out.row(RECORDS, &[&name, &kind, &state, &owner, &record.version, &expires, &addresses]);
     }
 }
 

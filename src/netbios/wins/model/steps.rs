@@ -1,9 +1,7 @@
 //! Scenario steps for administrator actions on WINS servers.
 
 use super::current::current_host;
-use super::descriptions::{
-    describe_mapping, describe_pull, describe_push, describe_server, name_of_address,
-};
+use super::descriptions::{describe_mapping, describe_partners, name_of_address};
 use super::keywords::{PULLS, PUSHES, STATIC};
 use super::plan::{NewPartners, WinsPlanExt, partners_of};
 use super::server_config::{read_lmhosts, read_partners, static_mapping, wins_host, wins_services};
@@ -70,16 +68,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         |builder, table| {
             let server = server_of(builder, table)?;
             let (pull_from, push_to) = read_partners(builder, server, table);
-            let describer = builder.describer();
-            let pulls = pull_from
-                .iter()
-                .map(|p| describe_pull(&p.settings, &describe_server(&describer, p.host)));
-            let pushes = push_to
-                .iter()
-                .map(|p| describe_push(&p.settings, &describe_server(&describer, p.host)));
-            let all: Vec<String> = pulls.chain(pushes).collect();
-            let all = if all.is_empty() { "has no partners".into() } else { all.join("; ") };
-            let description = format!("{} from now on: {all}", describe_server(&describer, server));
+            let all = describe_partners(&builder.describer(), &pull_from, &push_to).join("; ");
+            let description = format!("{} from now on: {all}", builder.plan.server_name(server));
             let partners = partners_of(&builder.plan, &pull_from, &push_to);
             let step = operation(server, description, OperatorAction::SetPartners(partners));
             Some(step.with_fact(NewPartners(server)))
@@ -93,8 +83,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let server = server_of(builder, table)?;
             let force = table.is_on("force");
             let whatever = if force { ", whatever its uptime" } else { "" };
-            let description =
-                format!("{} scavenges{whatever}", describe_server(&builder.describer(), server));
+            let description = format!("{} scavenges{whatever}", builder.plan.server_name(server));
             Some(operation(server, description, OperatorAction::Scavenge { force }))
         },
     ),
@@ -102,33 +91,12 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         key("delete_record", Table(&RECORD), DELETE_DOC),
         "An administrator deletes a wrong entry, and wonders why it is back tomorrow: the other \
          servers still had it.",
-        |builder, table| {
-            let (server, name) = record_of(builder, table)?;
-            let (scope, in_scope) = scope_of_name(builder, table);
-            let action = OperatorAction::DeleteRecord { name, scope };
-            let step = at_server(builder, server, format!("{name}{in_scope} deleted"), action);
-            Some(step.with_fact(NameWithdrawal(name)).with_fact(RecordChanged {
-                server,
-                name,
-                put: false,
-            }))
-        },
+        |builder, table| remove_record(builder, table, false),
     ),
     table_keyword(
         key("tombstone_record", Table(&RECORD), "Makes a record a tombstone, for every partner."),
         "The right way to get rid of a wrong entry: every server learns that it is gone.",
-        |builder, table| {
-            let (server, name) = record_of(builder, table)?;
-            let (scope, in_scope) = scope_of_name(builder, table);
-            let action = OperatorAction::TombstoneRecord { name, scope };
-            let step =
-                at_server(builder, server, format!("{name}{in_scope} made a tombstone"), action);
-            Some(step.with_fact(NameWithdrawal(name)).with_fact(RecordChanged {
-                server,
-                name,
-                put: false,
-            }))
-        },
+        |builder, table| remove_record(builder, table, true),
     ),
     table_keyword(
         key("delete_owner", Table(&OWNER), OWNER_DOC),
@@ -153,7 +121,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
          those who own it.",
         |builder, table| {
             let server = server_of(builder, table)?;
-            let who = describe_server(&builder.describer(), server);
+            let who = builder.plan.server_name(server);
             let description = format!("{who} checks its replicas with their owners");
             Some(operation(server, description, OperatorAction::CheckConsistency))
         },
@@ -270,9 +238,17 @@ fn server_of(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostRef> {
     wins_host(builder, table.get("server")?)
 }
 
-fn record_of(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<(HostRef, NetbiosName)> {
-    let server = server_of(builder, table);
-    Some((server?, NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?))
+/// Creates a step that deletes a record or, if `tombstone` is `true`, turns it into a tombstone.
+fn remove_record(builder: &mut PlanBuilder<'_>, table: &Table, tombstone: bool) -> Option<Step> {
+    let server = server_of(builder, table)?;
+    let name = NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?;
+    let (scope, in_scope) = scope_of_name(builder, table);
+    let (action, done) = match tombstone {
+        true => (OperatorAction::TombstoneRecord { name, scope }, "made a tombstone"),
+        false => (OperatorAction::DeleteRecord { name, scope }, "deleted"),
+    };
+    let step = at_server(builder, server, format!("{name}{in_scope} {done}"), action);
+    Some(step.with_fact(NameWithdrawal(name)).with_fact(RecordChanged { server, name, put: false }))
 }
 
 /// Creates a step that performs `action` on whichever host runs `server` at that time.
@@ -294,7 +270,7 @@ fn at_server(
     what: String,
     action: OperatorAction,
 ) -> Step {
-    operation(server, format!("{}: {what}", describe_server(&builder.describer(), server)), action)
+    operation(server, format!("{}: {what}", builder.plan.server_name(server)), action)
 }
 
 /// Returns the reason why `action` will have no effect on the server, if that is known in advance.
@@ -347,20 +323,17 @@ fn replicate(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         let message = "a pull is not propagated";
         builder.out.refuse(table.span("propagate"), message, "add direction = \"push\"");
     }
-    let (server, describer) = (server?, builder.describer());
+    let server = server?;
     let what = if push { "now notifies" } else { "pulls now from" };
-    let whom = partner.map_or("all partners".into(), |p| describe_server(&describer, p));
+    let whom = partner.map_or("all partners".into(), |p| builder.plan.server_name(p));
     let on = if propagate { ", who tell their own partners" } else { "" };
-    let description = format!("{} {what} {whom}{on}", describe_server(&describer, server));
+    let description = format!("{} {what} {whom}{on}", builder.plan.server_name(server));
     let partner = partner.map(|server| builder.plan.server_address(server));
-    Some(operation(
-        server,
-        description,
-        match push {
-            true => OperatorAction::PushNow { partner, propagate },
-            false => OperatorAction::PullNow { partner },
-        },
-    ))
+    let action = match push {
+        true => OperatorAction::PushNow { partner, propagate },
+        false => OperatorAction::PullNow { partner },
+    };
+    Some(operation(server, description, action))
 }
 
 fn put_record(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
@@ -375,11 +348,12 @@ fn put_record(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     if foreign && table.get("version").is_none() {
         builder.report_error(table.span("owner"), "a record of another owner needs its `version`");
     }
-    let held = matches!(kind, NameKind::Unique | NameKind::Group);
-    if addresses.len() > MEMBERS_MAX || held && addresses.len() != 1 {
+    let has_one_address = matches!(kind, NameKind::Unique | NameKind::Group);
+    if addresses.len() > MEMBERS_MAX || has_one_address && addresses.len() != 1 {
         let span = table.span_or("addresses", table.span("name"));
         let message = format!("{} addresses for such a record", addresses.len());
-        let most = if held { "it has one".into() } else { format!("{MEMBERS_MAX} at most") };
+        let most =
+            if has_one_address { "it has one".into() } else { format!("{MEMBERS_MAX} at most") };
         builder.out.refuse(span, message, most);
     }
     let (server, owner, member_owner) = (server?, owner?, member_owner?);
@@ -399,20 +373,15 @@ fn put_record(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let by = owner.map(|owner| format!(", owned by {}", name_of_address(&describer, owner)));
     let version_text = version.map(|version| format!(", version {version}"));
     description.extend([at, by, version_text].into_iter().flatten());
-    let several = !matches!(kind, NameKind::Unique | NameKind::Multihomed);
-    let given = addresses.iter().filter(|_| state == RecordState::Active);
-    let given: Vec<NameAssignment> = given
-        .map(|address| NameAssignment { name, group: several, holder: Assignee::Address(*address) })
-        .collect();
+    let (group, holders) = (kind.is_group(), addresses.clone().into_iter().map(Assignee::Address));
+    let holders = holders.filter(|_| state == RecordState::Active);
+    let assignments = holders.map(|holder| NameAssignment { name, group, holder });
     let version = version.map(VersionId);
     let (scope, in_scope) = scope_of_name(builder, table);
     description.push_str(&in_scope);
     let record =
         PutRecord { name, scope, kind, state, is_static, owner, version, addresses, member_owner };
     let step = at_server(builder, server, description, OperatorAction::PutRecord(record));
-    Some(
-        given
-            .into_iter()
-            .fold(step.with_fact(RecordChanged { server, name, put: true }), Step::with_fact),
-    )
+    let step = step.with_fact(RecordChanged { server, name, put: true });
+    Some(assignments.fold(step, Step::with_fact))
 }

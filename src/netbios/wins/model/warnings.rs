@@ -40,19 +40,17 @@ pub fn warn_unused_partner_settings(builder: &mut PlanBuilder<'_>, host: HostRef
         entries.any(|entry| entry.table().is_none_or(|entry| entry.get(key).is_none()))
     };
     let later = builder.plan.facts::<NewPartners>().any(|(_, partners)| partners.0 == host);
-    let some = later
+    let replicates = later
         || !(wins.pull_from.is_empty() && wins.push_to.is_empty())
         || !wins.profile.only_configured_partners;
+    let pulls = all || lacks("pull_from", "interval");
+    let pushes = all || lacks("push_to", "after_changes");
     let keys = [
-        ("pull_interval", all || lacks("pull_from", "interval"), "no pull partner goes by it"),
-        (
-            "push_after_changes",
-            all || lacks("push_to", "after_changes"),
-            "no push partner goes by it",
-        ),
-        ("pull_retries", some, "the server has no partners"),
-        ("persona_non_grata", some, "the server has no partners"),
-        ("persistent_associations", some, "the server has no partners"),
+        ("pull_interval", pulls, "no pull partner goes by it"),
+        ("push_after_changes", pushes, "no push partner goes by it"),
+        ("pull_retries", replicates, "the server has no partners"),
+        ("persona_non_grata", replicates, "the server has no partners"),
+        ("persistent_associations", replicates, "the server has no partners"),
     ];
     let idle = keys.into_iter().filter(|(_, used, _)| !used);
     idle.for_each(|(key, _, why)| builder.warn_no_effect(table, key, why));
@@ -93,19 +91,13 @@ fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
         }
     }
     for (name, members) in lists.into_iter().filter(|(_, all)| all.len() > MEMBERS_MAX) {
-        let controls = |host: &HostRef| {
-            let nbt = builder.plan.nbt_of(*host);
-            nbt.is_some_and(|nbt| {
-                matches!(nbt.role, Role::BackupController | Role::PrimaryController)
-            })
-        };
+        let role = |host: &HostRef| builder.plan.nbt_of(*host).map(|nbt| nbt.role);
+        let controls =
+            |host| matches!(role(host), Some(Role::BackupController | Role::PrimaryController));
         let what = if members.iter().all(controls) { "controllers" } else { "members" };
-        let text = format!(
-            "{} has {} {what}, and its list in WINS holds {MEMBERS_MAX}",
-            name.text(),
-            members.len()
-        );
-        let span = builder.span_of(*members.iter().nth(MEMBERS_MAX).unwrap_or(&HostRef(0)));
+        let (name, count) = (name.text(), members.len());
+        let text = format!("{name} has {count} {what}, and its list in WINS holds {MEMBERS_MAX}");
+        let span = builder.span_of(*members.iter().nth(MEMBERS_MAX).expect("the list is too long"));
         warn_citing_article(builder, span, text, "some will always be missing", "Q140064");
     }
 }
@@ -113,23 +105,19 @@ fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
 fn warn_about_partners(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsPlan) {
     let span = builder.span_of(host);
     let own = builder.plan.server_name(host);
-    let theirs = |other: HostRef| builder.plan.own_wins(other).cloned();
-    let knows_it = |other: &WinsPlan| {
-        other.pull_from.iter().any(|pull| pull.host == host)
-            || other.push_to.iter().any(|push| push.host == host)
-    };
+    // Clustered partners are not checked.
+    let theirs = |other: HostRef| builder.plan.own_wins(other);
+    let knows_it = |other: &WinsPlan| other.pulls_from(host) || other.pushes_to(host);
     let mut found = Vec::new();
     for pull in &wins.pull_from {
         let Some(partner) = theirs(pull.host) else { continue };
         let other = builder.plan.server_name(pull.host);
-        if !knows_it(&partner) {
+        if !knows_it(partner) {
             let text = format!("{own} pulls from {other}, which does not know it as a partner");
             found.push((text, "it is refused: configure both sides", "Q137849"));
         }
-        let notified = partner
-            .push_to
-            .iter()
-            .any(|push| push.host == host && push.settings.update_count.is_some());
+        let mut pushes = partner.push_to.iter();
+        let notified = pushes.any(|it| it.host == host && it.settings.update_count.is_some());
         if pull.settings.interval.is_none() && pull.settings.first_at.is_none() && !notified {
             let text = format!("{own} pulls from {other} without an interval");
             found.push((text, "only when the service starts: give an interval", "Q147356"));
@@ -141,8 +129,7 @@ fn warn_about_partners(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &Wins
         }
     }
     for push in &wins.push_to {
-        let Some(partner) = theirs(push.host) else { continue };
-        if !knows_it(&partner) {
+        if theirs(push.host).is_some_and(|partner| !knows_it(partner)) {
             let other = builder.plan.server_name(push.host);
             let text = format!("{own} notifies {other}, which does not know it as a partner");
             found.push((text, "nothing replicates: configure both sides", "Q137849"));

@@ -12,6 +12,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use winstorm_base::{WallTime, prefetch_at};
+use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The number of slots allocated together. Allocating in chunks lets the table grow by at most 80
 /// KB at a time, without moving its existing records.
@@ -76,6 +77,13 @@ impl RecordSlots {
         }
     }
 
+    /// Returns `true` if `slot` holds the record for `name` in `scope`.
+    #[inline]
+    pub(super) fn is_named(&self, slot: u32, name: &NetbiosName, scope: &ScopeId) -> bool {
+        let record = self.unstamped(slot);
+        record.name == *name && record.scope == *scope
+    }
+
     /// Hints that `slot` will be read soon. Only shared records, which are scattered across the
     /// heap, are prefetched.
     #[inline]
@@ -136,7 +144,7 @@ impl SharedRecord {
         if record.stamp != self.stamp {
             let own = record.to_mut();
             own.stamp = self.stamp;
-            own.members.as_mut_slice().iter_mut().for_each(|member| member.stamp = self.stamp);
+            own.members.iter_mut().for_each(|member| member.stamp = self.stamp);
         }
         record
     }
@@ -194,29 +202,17 @@ impl PooledRecords {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wins::{Member, NameKind, NameTable, Origin, RecordState};
+    use crate::wins::tests::{host, unique_record};
+    use crate::wins::{Member, NameKind, NameTable};
     use proptest::prelude::*;
-    use std::net::Ipv4Addr;
 
     fn record(name: u8, version: u64, stamp: u64, members: &[(u8, u64)]) -> NameRecord {
-        let owner = Owner(Ipv4Addr::new(10, 0, 0, 1));
-        let member = |&(last, stamp): &(u8, u64)| Member {
-            address: Ipv4Addr::new(10, 0, 1, last),
-            owner,
-            stamp: WallTime(stamp),
-        };
-        NameRecord {
-            name: format!("PC{name}").parse().expect("a name"),
-            scope: Default::default(),
-            kind: NameKind::Multihomed,
-            state: RecordState::Active,
-            origin: Origin::Dynamic,
-            node_type: Default::default(),
-            owner,
-            version: VersionId(version),
-            stamp: WallTime(stamp),
-            members: members.iter().map(member).collect(),
-        }
+        let base = unique_record(&format!("PC{name}"), version);
+        let owner = base.owner;
+        let member =
+            |&(n, stamp): &(u8, u64)| Member { address: host(n), owner, stamp: WallTime(stamp) };
+        let members = members.iter().map(member).collect();
+        NameRecord { kind: NameKind::Multihomed, stamp: WallTime(stamp), members, ..base }
     }
 
     proptest! {
@@ -229,7 +225,7 @@ mod tests {
             1..100,
         )) {
             let pool = RecordPool::default();
-            let mut pairs = [(); 3].map(|()| [NameTable::new(), NameTable::new().sharing(&pool)]);
+            let mut pairs = [(); 3].map(|()| [NameTable::default(), NameTable::default().sharing(&pool)]);
             for (server, name, version, stamp, members) in steps {
                 let new = record(name, version * 40, stamp, &members);
                 let [plain, shared] = pairs[server].each_mut().map(|table| match stamp {

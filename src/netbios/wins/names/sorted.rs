@@ -38,8 +38,16 @@ impl<K: Copy + Ord> SortedIndex<K> {
         self.firsts.partition_point(|first| first <= key).saturating_sub(1)
     }
 
+    /// Removes the key `old` and inserts the key `new`, unless they are equal.
+    pub(super) fn replace(&mut self, old: Option<K>, new: Option<K>) {
+        if old != new {
+            old.into_iter().for_each(|key| self.remove(&key));
+            new.into_iter().for_each(|key| self.insert(key));
+        }
+    }
+
     /// Inserts `key`. Does nothing if it is already present.
-    pub(super) fn insert(&mut self, key: K) {
+    fn insert(&mut self, key: K) {
         if self.chunks.is_empty() {
             return self.add_chunk(0, vec![key]);
         }
@@ -71,7 +79,7 @@ impl<K: Copy + Ord> SortedIndex<K> {
     }
 
     /// Removes `key`. Does nothing if it is absent.
-    pub(super) fn remove(&mut self, key: &K) {
+    fn remove(&mut self, key: &K) {
         let index = self.chunk_of(key);
         let Some(chunk) = self.chunks.get_mut(index) else { return };
         let Ok(at) = chunk.binary_search(key) else { return };

@@ -4,7 +4,7 @@
 //! record, or plus the extinction timeout for a tombstone. A time stamp changes only when the
 //! incoming record replaces the stored one (MS-WINSRA 3.2.5.4).
 
-use super::conflict::{ChallengeVerdict, ConflictRules, ReplicaDecision, after_challenge, decide};
+use super::conflict::{ChallengeVerdict, ConflictRules, Decision, after_challenge, decide};
 use super::merge::{Merge, MergedOwner, merge};
 use crate::wins::core::{ChallengeOutcome, Core, Ctx, ReleaseDemand, ReplicaChallenge};
 use crate::wins::injected_bugs::WinsInjectedBug;
@@ -88,13 +88,10 @@ pub fn from_wire(
         let first = members.iter().take(MEMBERS_MAX);
         first.map(|m| member(m.owner, m.address)).collect()
     };
+    let one = |address: &Ipv4Addr| Members::one(member(owner.address(), *address));
     let (kind, members) = match &wire.addresses {
-        ReplicaAddresses::Unique(address) => {
-            (NameKind::Unique, Members::one(member(owner.address(), *address)))
-        }
-        ReplicaAddresses::NormalGroup(address) => {
-            (NameKind::Group, Members::one(member(owner.address(), *address)))
-        }
+        ReplicaAddresses::Unique(address) => (NameKind::Unique, one(address)),
+        ReplicaAddresses::NormalGroup(address) => (NameKind::Group, one(address)),
         ReplicaAddresses::SpecialGroup(members) => (NameKind::InternetGroup, list(members)),
         ReplicaAddresses::Multihomed(members) => (NameKind::Multihomed, list(members)),
     };
@@ -146,19 +143,15 @@ pub(in crate::wins) fn admit_replica(
 pub(in crate::wins) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
     let rules = ConflictRules::for_profile(&ctx.core.profile);
     let stored = ctx.core.names.get(&incoming.name, &incoming.scope);
-    // Q190506: an active special group without members.
-    let impossible = ctx.core.profile.bad_replica_stops_pull
-        && incoming.kind == NameKind::InternetGroup
-        && incoming.is_active()
-        && incoming.members.is_empty();
-    if impossible {
+    // Before the fix for Q190506, an active special group without members is invalid.
+    if ctx.core.profile.bad_replica_stops_pull && incoming.is_empty_group() {
         return refuse(&incoming, ctx);
     }
     let decision =
         decide(&rules, ctx.core.profile.migrate_on, ctx.core.own, stored.as_deref(), &incoming);
     let Some(stored) = stored.map(Cow::into_owned) else {
         return match decision {
-            ReplicaDecision::Replace => store(None, incoming, ctx),
+            Decision::Replace => store(None, incoming, ctx),
             _ => refuse(&incoming, ctx),
         };
     };
@@ -166,41 +159,37 @@ pub(in crate::wins) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOu
         return ApplyOutcome::Unchanged;
     }
     match decision {
-        ReplicaDecision::Replace => store(Some(&stored), incoming, ctx),
-        ReplicaDecision::ReplaceDemandRelease => {
+        Decision::Replace => store(Some(&stored), incoming, ctx),
+        Decision::ReplaceDemandRelease => {
             if ctx.core.profile.replica_beats_own && stored.owner == ctx.core.own {
                 // Q136571: the replica's owner is asked to raise the version, so that all servers
                 // learn of it. The message layout is not public and a real partner could misread an
                 // invented one, so the request is only logged.
-                let about = EventSubject::name(incoming.name, incoming.owner.address());
-                ctx.log_about(WinsEvent::AskedToRaise, about);
+                ctx.log_about(WinsEvent::AskedToRaise, EventSubject::record(&incoming));
             }
             demand_release(ctx.core, &stored, Some(&incoming));
             store(Some(&stored), incoming, ctx)
         }
-        ReplicaDecision::Keep => keep(&incoming, ctx),
-        ReplicaDecision::KeepStatic => {
-            let about = EventSubject::name(incoming.name, incoming.owner.address());
-            ctx.log_about(WinsEvent::StaticClash, about);
+        Decision::Keep => keep(&incoming, ctx),
+        Decision::KeepStatic => {
+            ctx.log_about(WinsEvent::StaticClash, EventSubject::record(&incoming));
             keep(&incoming, ctx)
         }
-        ReplicaDecision::KeepNewVersion | ReplicaDecision::KeepNewVersionPush => {
-            let push = decision == ReplicaDecision::KeepNewVersionPush;
-            keep_with_new_version(stored, &incoming, push, ctx)
-        }
-        ReplicaDecision::Challenge
+        Decision::KeepNewVersion => keep_with_new_version(stored, &incoming, false, ctx),
+        Decision::KeepNewVersionPush => keep_with_new_version(stored, &incoming, true, ctx),
+        Decision::Challenge
             if ctx.core.profile.planted.contains(&WinsInjectedBug::ReplicaOverwritesOwner) =>
         {
             store(Some(&stored), incoming, ctx)
         }
-        ReplicaDecision::Challenge => {
+        Decision::Challenge => {
             let addresses = super::conflict::challenge_targets(&rules, &stored, &incoming);
-            ctx.core.wait_for_decision(&incoming);
+            ctx.core.mark_undecided(&incoming);
             ctx.core.challenges_wanted.push(ReplicaChallenge { incoming, addresses });
             ApplyOutcome::Unchanged
         }
-        ReplicaDecision::Merge => join(&rules, stored, incoming, ctx),
-        ReplicaDecision::Refuse => refuse(&incoming, ctx),
+        Decision::Merge => merge_groups(&rules, stored, incoming, ctx),
+        Decision::Refuse => refuse(&incoming, ctx),
     }
 }
 
@@ -218,7 +207,7 @@ pub fn restamp_as_owned(
     };
     if !record.is_static() {
         record.stamp = wall + life;
-        for member in record.members.as_mut_slice().iter_mut().filter(|m| m.owner == record.owner) {
+        for member in record.members.iter_mut().filter(|m| m.owner == record.owner) {
             member.stamp = wall + life;
         }
     }
@@ -232,9 +221,9 @@ pub fn restamp_as_owned(
 /// banned server reappears in the owner table. If the profile has a `PersonaGrata` list of allowed
 /// owners, members are not filtered at all (Q312964).
 fn drop_unwanted_members(core: &mut Core, record: &mut NameRecord) -> bool {
-    let listed = matches!(record.kind, NameKind::InternetGroup | NameKind::Multihomed);
-    if !listed || core.profile.persona_non_grata.is_empty() || core.profile.persona_grata.is_some()
-    {
+    let filters =
+        !core.profile.persona_non_grata.is_empty() && core.profile.persona_grata.is_none();
+    if !filters || !record.kind.has_member_list() {
         return true;
     }
     let unwanted = |member: &Member| !owner_wanted(&core.profile, member.owner);
@@ -265,7 +254,7 @@ pub(super) fn apply_challenge_outcome(
         return apply(incoming, ctx);
     };
     let answer = match &outcome {
-        ChallengeOutcome::Held { addresses, .. } => Some(addresses.as_slice()),
+        ChallengeOutcome::Held { addresses } => Some(addresses.as_slice()),
         _ => None,
     };
     let rules = ConflictRules::for_profile(&ctx.core.profile);
@@ -318,6 +307,7 @@ pub(super) fn apply_challenge_outcome(
     }
 }
 
+/// Replaces `stored`, if there is such a record, with the replica `incoming`.
 fn store(stored: Option<&NameRecord>, incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
     let (name, owner, version) = (incoming.name, incoming.owner, incoming.version);
     if stored.is_some_and(|stored| stored.owner != owner && stored.is_active()) {
@@ -328,21 +318,24 @@ fn store(stored: Option<&NameRecord>, incoming: NameRecord, ctx: &mut Ctx<'_>) -
     ApplyOutcome::Stored
 }
 
+/// Reports that the stored record has won its conflict with `incoming`.
 fn keep(incoming: &NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
     let (name, owner) = (incoming.name, incoming.owner);
     ctx.observe(Observation::Conflict { name, incoming: owner, kept: true });
     ApplyOutcome::Unchanged
 }
 
+/// Discards an invalid replica. A replica that names this server as its owner is ignored silently.
 fn refuse(incoming: &NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
     if incoming.owner != ctx.core.own {
-        let about = EventSubject::name(incoming.name, incoming.owner.address());
-        ctx.log_about(WinsEvent::BadReplica, about);
+        ctx.log_about(WinsEvent::BadReplica, EventSubject::record(incoming));
         return ApplyOutcome::Refused;
     }
     ApplyOutcome::Unchanged
 }
 
+/// Keeps `stored` and gives it a new version ID, so that it overrides the tombstone `incoming` on
+/// other servers. If `push` is `true`, partners are notified immediately.
 fn keep_with_new_version(
     mut stored: NameRecord,
     incoming: &NameRecord,
@@ -371,28 +364,30 @@ fn keep_with_new_version(
     ApplyOutcome::Stored
 }
 
-fn join(
+/// Merges the members of the special group `incoming` into `stored`, and stores the result.
+fn merge_groups(
     rules: &ConflictRules,
     mut stored: NameRecord,
     incoming: NameRecord,
     ctx: &mut Ctx<'_>,
 ) -> ApplyOutcome {
     let is_own = stored.owner == ctx.core.own;
-    let (members, under) = match merge(rules.merge_takes_over, ctx.core.own, &stored, &incoming) {
-        // The bug of Q190506: the record is taken over with a new version although the list did not
-        // grow.
-        Merge::Keep if ctx.core.profile.merge_always_takes_ownership => {
-            (stored.members.clone(), MergedOwner::Own)
-        }
-        Merge::Keep => return keep(&incoming, ctx),
-        // The bug of Q140978: the list grows but keeps the version that partners already have.
-        Merge::Joined { members, .. } if ctx.core.profile.merge_keeps_version && is_own => {
-            (members, MergedOwner::Stored)
-        }
-        Merge::Replace => return store(Some(&stored), incoming, ctx),
-        Merge::Joined { members, under } => (members, under),
-    };
-    let (owner, version) = match under {
+    let (members, merged_owner) =
+        match merge(rules.merge_takes_over, ctx.core.own, &stored, &incoming) {
+            // The bug of Q190506: the record is taken over with a new version although the list did not
+            // grow.
+            Merge::Keep if ctx.core.profile.merge_always_takes_ownership => {
+                (stored.members.clone(), MergedOwner::Own)
+            }
+            Merge::Keep => return keep(&incoming, ctx),
+            // The bug of Q140978: the list grows but keeps the version that partners already have.
+            Merge::Joined { members, .. } if ctx.core.profile.merge_keeps_version && is_own => {
+                (members, MergedOwner::Stored)
+            }
+            Merge::Replace => return store(Some(&stored), incoming, ctx),
+            Merge::Joined { members, owner } => (members, owner),
+        };
+    let (owner, version) = match merged_owner {
         MergedOwner::Own => match ctx.core.assign_version(stored.name, ctx.out) {
             Some(version) => (ctx.core.own, version),
             None => return ApplyOutcome::Deferred,
@@ -420,7 +415,7 @@ fn join(
     stored.members = members;
     (stored.owner, stored.version) = (owner, version);
     ctx.core.put(stored, ctx.out);
-    if under == MergedOwner::Incoming {
+    if merged_owner == MergedOwner::Incoming {
         ctx.observe(Observation::ReplicaApplied { name, owner, version });
     }
     ApplyOutcome::Stored

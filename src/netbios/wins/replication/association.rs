@@ -20,7 +20,7 @@ use winstorm_base::SimTime;
 
 /// The handshake state of an association.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum AssociationState {
+pub(super) enum Handshake {
     /// The outgoing connection has been requested.
     Connecting,
     /// The start request has been sent.
@@ -33,7 +33,7 @@ pub(super) enum AssociationState {
 
 /// The purpose of an association.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum AssociationPurpose {
+pub(super) enum Purpose {
     /// An outgoing association for pulls. It also carries notifications to partners that support
     /// persistent associations (opcodes 8 and 9).
     Pull,
@@ -51,8 +51,8 @@ pub(super) enum AssociationPurpose {
 pub(super) struct Association {
     pub(super) stream: StreamId,
     pub(super) peer: Ipv4Addr,
-    pub(super) purpose: AssociationPurpose,
-    pub(super) state: AssociationState,
+    pub(super) purpose: Purpose,
+    pub(super) state: Handshake,
     /// The local handle, which the peer puts in its messages.
     pub(super) handle: u32,
     /// The peer's handle, which this server puts in its messages.
@@ -80,14 +80,12 @@ impl Association {
     pub(super) fn new(
         stream: StreamId,
         peer: Ipv4Addr,
-        purpose: AssociationPurpose,
+        purpose: Purpose,
         handle: u32,
         deadline: SimTime,
     ) -> Association {
-        let state = match purpose {
-            AssociationPurpose::Serve => AssociationState::Accepted,
-            _ => AssociationState::Connecting,
-        };
+        let state =
+            if purpose == Purpose::Serve { Handshake::Accepted } else { Handshake::Connecting };
         Association {
             stream,
             peer,
@@ -103,7 +101,7 @@ impl Association {
     }
 
     pub(super) fn is_open(&self) -> bool {
-        self.state == AssociationState::Open
+        self.state == Handshake::Open
     }
 
     /// Returns `true` if the peer supports persistent associations, and thus notifications with
@@ -114,15 +112,15 @@ impl Association {
 
     /// Handles `message` if it is a start message. `minor` is the local minor version.
     pub(super) fn start(&mut self, message: &Message, minor: u16) -> StartOutcome {
+        // An incoming association is either `Accepted` or `Open`, and answers in both states.
         match (&message.body, self.state) {
-            (
-                ReplicationBody::StartRequest(start),
-                AssociationState::Accepted | AssociationState::Open,
-            ) if self.purpose == AssociationPurpose::Serve && start.major == VERSION_MAJOR => {
+            (ReplicationBody::StartRequest(start), _)
+                if self.purpose == Purpose::Serve && start.major == VERSION_MAJOR =>
+            {
                 self.open(start);
                 StartOutcome::Answer(Message::start_response(self.peer_handle, self.handle, minor))
             }
-            (ReplicationBody::StartResponse(start), AssociationState::Starting)
+            (ReplicationBody::StartResponse(start), Handshake::Starting)
                 if start.major == VERSION_MAJOR && message.handle == self.handle =>
             {
                 self.open(start);
@@ -138,7 +136,7 @@ impl Association {
             VERSION_MINOR_W2K.. => VERSION_MINOR_W2K,
             _ => VERSION_MINOR_NT4,
         };
-        self.state = AssociationState::Open;
+        self.state = Handshake::Open;
         self.deadline = None;
     }
 
@@ -156,25 +154,19 @@ mod tests {
 
     const PEER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
 
-    fn association(purpose: AssociationPurpose) -> Association {
+    fn association(purpose: Purpose) -> Association {
         Association::new(StreamId(1), PEER, purpose, 77, SimTime(9))
     }
 
     // rule: assoc/handle, assoc/major, assoc/wrong-handle
     #[test]
     fn an_accepted_association_answers_every_start_with_the_same_handle() {
-        let mut served = association(AssociationPurpose::Serve);
+        let mut served = association(Purpose::Serve);
         assert!(!served.accepts(&Message::map_request(77)), "nothing before the start");
         let mut strange = Message::start_request(5, VERSION_MINOR_W2K);
-        strange.body = ReplicationBody::StartRequest(Start {
-            sender_handle: 5,
-            major: 5,
-            minor: VERSION_MINOR_W2K,
-        });
-        assert!(
-            matches!(served.start(&strange, 5), StartOutcome::Ignored),
-            "another major is dropped"
-        );
+        let start = Start { sender_handle: 5, major: 5, minor: VERSION_MINOR_W2K };
+        strange.body = ReplicationBody::StartRequest(start);
+        assert!(matches!(served.start(&strange, 5), StartOutcome::Ignored), "another major");
         for sender in [5, 6] {
             let request = Message::start_request(sender, VERSION_MINOR_W2K);
             let StartOutcome::Answer(answer) = served.start(&request, 1) else {
@@ -192,7 +184,7 @@ mod tests {
     #[test]
     fn minor_versions_count_as_the_nearest_lower_one() {
         for (minor, taken) in [(0, 1), (1, 1), (4, 1), (5, 5), (9, 5)] {
-            let mut served = association(AssociationPurpose::Serve);
+            let mut served = association(Purpose::Serve);
             served.start(&Message::start_request(5, minor), 5);
             assert_eq!(served.peer_minor, taken, "minor {minor}");
         }
@@ -201,9 +193,9 @@ mod tests {
     // rule: assoc/initiator
     #[test]
     fn only_the_start_response_to_our_handle_opens_what_we_started() {
-        let mut ours = association(AssociationPurpose::Pull);
+        let mut ours = association(Purpose::Pull);
         assert!(matches!(ours.start(&Message::start_response(77, 3, 5), 5), StartOutcome::Ignored));
-        ours.state = AssociationState::Starting;
+        ours.state = Handshake::Starting;
         assert!(matches!(ours.start(&Message::start_request(3, 5), 5), StartOutcome::Ignored));
         assert!(matches!(ours.start(&Message::start_response(1, 3, 5), 5), StartOutcome::Ignored));
         assert!(matches!(ours.start(&Message::start_response(77, 3, 5), 5), StartOutcome::Open));

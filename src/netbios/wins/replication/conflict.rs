@@ -11,13 +11,13 @@
 //! special groups.
 
 use crate::wins::profile::WinsProfile;
-use crate::wins::record::{NameKind, NameRecord, Origin, Owner, RecordState};
+use crate::wins::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState};
 use std::net::Ipv4Addr;
 use winstorm_wire::Suffix;
 
 /// The action to take for an incoming replica.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum ReplicaDecision {
+pub enum Decision {
     /// Replace the stored record, keeping the replica's owner and version.
     Replace,
     /// Replace the stored record and send release demands to its holders.
@@ -198,13 +198,8 @@ const OWN_NT35: ConflictTable = [
     [R, R, R, R, R, R, R, R], // MT
 ];
 
-const fn with_cell(
-    mut table: ConflictTable,
-    row: usize,
-    column: usize,
-    cell: Cell,
-) -> ConflictTable {
-    table[row][column] = cell;
+const fn with_cell(mut table: ConflictTable, row: usize, col: usize, cell: Cell) -> ConflictTable {
+    table[row][col] = cell;
     table
 }
 
@@ -233,15 +228,12 @@ impl ConflictRules {
 
 /// Returns the entry of `table` that decides a conflict between a stored and an incoming record.
 /// Applies to dynamic records with different owners.
-pub fn cell(
-    table: &ConflictTable,
-    stored: (NameKind, RecordState),
-    incoming: (NameKind, RecordState),
-) -> Cell {
-    let row = usize::from(stored.0.code() * 3 + stored.1.code());
-    let column =
-        usize::from(incoming.0.code()) * 2 + usize::from(incoming.1 != RecordState::Active);
-    table[row][column]
+fn cell(table: &ConflictTable, stored: &NameRecord, incoming: &NameRecord) -> Cell {
+    // An active special group without members counts as released.
+    let state = if stored.is_empty_group() { RecordState::Released } else { stored.state };
+    let row = stored.kind.code() * 3 + state.code();
+    let column = incoming.kind.code() * 2 + u8::from(!incoming.is_active());
+    table[usize::from(row)][usize::from(column)]
 }
 
 /// Decides how the server `own` handles the replica `incoming`.
@@ -254,37 +246,29 @@ pub fn decide(
     own: Owner,
     stored: Option<&NameRecord>,
     incoming: &NameRecord,
-) -> ReplicaDecision {
-    let foreign_release = |stored: Option<&NameRecord>| {
-        incoming.state == RecordState::Released && stored.is_none_or(|s| s.owner != incoming.owner)
+) -> Decision {
+    let foreign_release =
+        incoming.state == RecordState::Released && stored.is_none_or(|s| s.owner != incoming.owner);
+    if incoming.owner == own || foreign_release {
+        return Decision::Refuse;
+    }
+    let Some(stored) = stored.filter(|stored| stored.owner != incoming.owner) else {
+        return Decision::Replace;
     };
-    if incoming.owner == own || foreign_release(stored) {
-        return ReplicaDecision::Refuse;
-    }
-    let Some(stored) = stored else { return ReplicaDecision::Replace };
-    if stored.owner == incoming.owner {
-        return ReplicaDecision::Replace;
-    }
     if let Some(decision) = decide_static(rules, migrate_on, stored, incoming) {
         return decision;
     }
     let table = if stored.owner == own { rules.own } else { rules.replica };
-    match cell(table, (stored.kind, conflict_state(stored)), (incoming.kind, incoming.state)) {
-        R => ReplicaDecision::Replace,
-        D => ReplicaDecision::ReplaceDemandRelease,
-        K => ReplicaDecision::Keep,
-        V => ReplicaDecision::KeepNewVersion,
-        P => ReplicaDecision::KeepNewVersionPush,
-        C if challenge_targets(rules, stored, incoming).is_empty() => ReplicaDecision::Replace,
-        C => ReplicaDecision::Challenge,
-        M => ReplicaDecision::Merge,
+    match cell(table, stored, incoming) {
+        R => Decision::Replace,
+        D => Decision::ReplaceDemandRelease,
+        K => Decision::Keep,
+        V => Decision::KeepNewVersion,
+        P => Decision::KeepNewVersionPush,
+        C if challenge_targets(rules, stored, incoming).is_empty() => Decision::Replace,
+        C => Decision::Challenge,
+        M => Decision::Merge,
     }
-}
-
-/// Returns the state of `stored` for conflict resolution: an active special group without members
-/// counts as released.
-fn conflict_state(stored: &NameRecord) -> RecordState {
-    if stored.is_empty_group() { RecordState::Released } else { stored.state }
 }
 
 /// Decides conflicts in which either record is static (MS-WINSRA figures 3 and 6). Returns `None`
@@ -294,28 +278,20 @@ fn decide_static(
     migrate_on: bool,
     stored: &NameRecord,
     incoming: &NameRecord,
-) -> Option<ReplicaDecision> {
-    let special = |record: &NameRecord| record.kind == NameKind::InternetGroup;
+) -> Option<Decision> {
+    let both_special = [stored.kind, incoming.kind] == [NameKind::InternetGroup; 2];
     let is_1c = |record: &NameRecord| record.name.suffix() == Suffix::DOMAIN_CONTROLLERS;
-    let both_active = stored.state == RecordState::Active && incoming.state == RecordState::Active;
+    let mergeable = both_special && is_1c(stored) && stored.is_active() && incoming.is_active();
     match (stored.origin, incoming.origin) {
         (Origin::Dynamic, Origin::Dynamic) => None,
-        _ if rules.static_1c_merges
-            && special(stored)
-            && special(incoming)
-            && is_1c(stored)
-            && both_active
-            && stored.origin != incoming.origin =>
-        {
-            Some(ReplicaDecision::Merge)
-        }
-        (Origin::Dynamic, Origin::Static) => Some(ReplicaDecision::Replace),
-        (Origin::Static, Origin::Static) => Some(ReplicaDecision::KeepStatic),
+        (a, b) if a != b && mergeable && rules.static_1c_merges => Some(Decision::Merge),
+        (Origin::Dynamic, Origin::Static) => Some(Decision::Replace),
+        (Origin::Static, Origin::Static) => Some(Decision::KeepStatic),
         (Origin::Static, Origin::Dynamic) => match (stored.kind, incoming.kind) {
             (NameKind::Unique | NameKind::Multihomed, NameKind::Unique) if migrate_on => None,
             (NameKind::Multihomed, NameKind::Multihomed) if migrate_on => None,
             (NameKind::InternetGroup, NameKind::InternetGroup) if !is_1c(stored) => None,
-            _ => Some(ReplicaDecision::KeepStatic),
+            _ => Some(Decision::KeepStatic),
         },
     }
 }
@@ -336,13 +312,10 @@ pub(crate) fn challenge_targets(
         return if covered { Vec::new() } else { stored.addresses().collect() };
     }
     let several = stored.kind == NameKind::Multihomed || incoming.kind == NameKind::Multihomed;
-    stored
-        .members
-        .iter()
-        .filter(|member| !incoming.has_address(member.address))
-        .filter(|member| !(several && member.owner == incoming.owner))
-        .map(|member| member.address)
-        .collect()
+    let exempt = |member: &&Member| {
+        incoming.has_address(member.address) || several && member.owner == incoming.owner
+    };
+    stored.members.iter().filter(|member| !exempt(member)).map(|member| member.address).collect()
 }
 
 /// The action to take after a challenge.

@@ -3,11 +3,10 @@
 use super::*;
 use crate::wins::members::Members;
 use crate::wins::profile::WinsVersion;
-use crate::wins::record::{Member, VersionId};
+use crate::wins::record::Member;
 use crate::wins::replication::merge::{Merge, MergedOwner, merge};
+use crate::wins::tests::{host, unique_record};
 use winstorm_base::WallTime;
-use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{NetbiosName, ScopeId};
 
 const A: Owner = Owner(Ipv4Addr::new(10, 0, 0, 1));
 const B: Owner = Owner(Ipv4Addr::new(10, 0, 0, 2));
@@ -60,11 +59,7 @@ const OWN_351: Columns = [
 ];
 
 fn members(list: &[(u8, Owner)]) -> Members {
-    let member = |&(host, owner)| Member {
-        address: Ipv4Addr::new(10, 1, 1, host),
-        owner,
-        stamp: WallTime(5),
-    };
+    let member = |&(n, owner)| Member { address: host(n), owner, stamp: WallTime(5) };
     list.iter().map(member).collect()
 }
 
@@ -80,29 +75,18 @@ fn record(code: &str, owner: Owner, list: &[(u8, Owner)]) -> NameRecord {
         "R" => RecordState::Released,
         _ => RecordState::Tombstone,
     };
-    NameRecord {
-        name: NetbiosName::new("NAME", Suffix::DOMAIN_CONTROLLERS).unwrap(),
-        scope: ScopeId::none(),
-        kind,
-        state,
-        origin: Origin::Dynamic,
-        node_type: NodeType::H,
-        owner,
-        version: VersionId(1),
-        stamp: WallTime(5),
-        members: members(list),
-    }
+    NameRecord { kind, state, owner, members: members(list), ..unique_record("NAME#1C", 1) }
 }
 
-fn expected(letter: char) -> ReplicaDecision {
+fn expected(letter: char) -> Decision {
     match letter {
-        'R' => ReplicaDecision::Replace,
-        'K' => ReplicaDecision::Keep,
-        'V' => ReplicaDecision::KeepNewVersion,
-        'P' => ReplicaDecision::KeepNewVersionPush,
-        'D' => ReplicaDecision::ReplaceDemandRelease,
-        'C' => ReplicaDecision::Challenge,
-        'm' => ReplicaDecision::Merge,
+        'R' => Decision::Replace,
+        'K' => Decision::Keep,
+        'V' => Decision::KeepNewVersion,
+        'P' => Decision::KeepNewVersionPush,
+        'D' => Decision::ReplaceDemandRelease,
+        'C' => Decision::Challenge,
+        'm' => Decision::Merge,
         other => panic!("{other} is no decision"),
     }
 }
@@ -116,11 +100,8 @@ fn check(version: WinsVersion, pack: u8, owner: Owner, columns: &Columns) {
             let stored = record(row, owner, &[(1, owner)]);
             let incoming = record(column, B, &[(2, B)]);
             let decision = decide(&rules, false, OWN, Some(&stored), &incoming);
-            assert_eq!(
-                decision,
-                expected(letter),
-                "{version:?} SP{pack}: {row} of {owner} meets {column}"
-            );
+            let case = format!("{version:?} SP{pack}: {row} of {owner} meets {column}");
+            assert_eq!(decision, expected(letter), "{case}");
         }
     }
 }
@@ -155,12 +136,12 @@ fn faults_of_old_versions_differ_in_exactly_their_cells() {
         decide(&rules, false, OWN, Some(stored), &record(code, B, &[(2, B)]))
     };
     let multihomed = record("MA", A, &[(1, A)]);
-    assert_eq!(decision(WinsVersion::Nt35, 0, &multihomed, "MA"), ReplicaDecision::Keep);
-    assert_eq!(decision(WinsVersion::Nt35, 0, &multihomed, "UA"), ReplicaDecision::Keep);
-    assert_eq!(decision(WinsVersion::Nt351, 2, &multihomed, "MA"), ReplicaDecision::Replace);
+    assert_eq!(decision(WinsVersion::Nt35, 0, &multihomed, "MA"), Decision::Keep);
+    assert_eq!(decision(WinsVersion::Nt35, 0, &multihomed, "UA"), Decision::Keep);
+    assert_eq!(decision(WinsVersion::Nt351, 2, &multihomed, "MA"), Decision::Replace);
     let group = record("SA", OWN, &[(1, OWN)]);
-    assert_eq!(decision(WinsVersion::Nt40, 4, &group, "ST"), ReplicaDecision::Keep);
-    assert_eq!(decision(WinsVersion::Nt40, 5, &group, "ST"), ReplicaDecision::KeepNewVersionPush);
+    assert_eq!(decision(WinsVersion::Nt40, 4, &group, "ST"), Decision::Keep);
+    assert_eq!(decision(WinsVersion::Nt40, 5, &group, "ST"), Decision::KeepNewVersionPush);
 }
 
 // rule: conflict/order/same-owner, conflict/order/never-own, conflict/order/new
@@ -171,16 +152,16 @@ fn the_same_owner_always_replaces_and_ourselves_never() {
         for column in STATES {
             let (stored, incoming) = (record(row, B, &[(1, B)]), record(column, B, &[(2, B)]));
             let decision = decide(&rules, false, OWN, Some(&stored), &incoming);
-            assert_eq!(decision, ReplicaDecision::Replace, "{row} meets {column}");
+            assert_eq!(decision, Decision::Replace, "{row} meets {column}");
             let ours = record(column, OWN, &[(2, OWN)]);
-            assert_eq!(decide(&rules, false, OWN, Some(&stored), &ours), ReplicaDecision::Refuse);
+            assert_eq!(decide(&rules, false, OWN, Some(&stored), &ours), Decision::Refuse);
         }
     }
     let released = record("UR", B, &[(2, B)]);
     let stored = record("UA", A, &[(1, A)]);
-    assert_eq!(decide(&rules, false, OWN, Some(&stored), &released), ReplicaDecision::Refuse);
-    assert_eq!(decide(&rules, false, OWN, None, &released), ReplicaDecision::Refuse);
-    assert_eq!(decide(&rules, false, OWN, None, &record("UT", B, &[])), ReplicaDecision::Replace);
+    assert_eq!(decide(&rules, false, OWN, Some(&stored), &released), Decision::Refuse);
+    assert_eq!(decide(&rules, false, OWN, None, &released), Decision::Refuse);
+    assert_eq!(decide(&rules, false, OWN, None, &record("UT", B, &[])), Decision::Replace);
 }
 
 // rule: conflict/static/group-unique, conflict/static/held-unique, conflict/static/dynamic-static
@@ -189,50 +170,37 @@ fn the_same_owner_always_replaces_and_ourselves_never() {
 #[test]
 fn statics() {
     let rules = ConflictRules::for_profile(&WinsProfile::default());
-    let fixed = |mut record: NameRecord| {
-        record.origin = Origin::Static;
-        record
-    };
-    let name = |mut record: NameRecord, suffix| {
-        record.name = record.name.with_suffix(Suffix(suffix));
-        record
-    };
+    let fixed = |record| NameRecord { origin: Origin::Static, ..record };
     let case = |stored: &NameRecord, incoming: &NameRecord, migrate| {
         decide(&rules, migrate, OWN, Some(stored), incoming)
     };
     let dynamic = |code: &str| record(code, B, &[(2, B)]);
     for code in ["GA", "SA"] {
-        assert_eq!(
-            case(&fixed(record(code, A, &[])), &dynamic("UA"), true),
-            ReplicaDecision::KeepStatic
-        );
+        let group = fixed(record(code, A, &[]));
+        assert_eq!(case(&group, &dynamic("UA"), true), Decision::KeepStatic);
     }
     let unique = fixed(record("UA", A, &[(1, A)]));
-    assert_eq!(case(&unique, &dynamic("UA"), false), ReplicaDecision::KeepStatic);
-    assert_eq!(case(&unique, &dynamic("UA"), true), ReplicaDecision::Replace);
+    assert_eq!(case(&unique, &dynamic("UA"), false), Decision::KeepStatic);
+    assert_eq!(case(&unique, &dynamic("UA"), true), Decision::Replace);
     let multihomed = fixed(record("MA", A, &[(1, A)]));
-    assert_eq!(case(&multihomed, &dynamic("MA"), true), ReplicaDecision::Replace);
-    assert_eq!(case(&multihomed, &dynamic("MA"), false), ReplicaDecision::KeepStatic);
-    assert_eq!(case(&unique, &dynamic("MA"), true), ReplicaDecision::KeepStatic);
+    assert_eq!(case(&multihomed, &dynamic("MA"), true), Decision::Replace);
+    assert_eq!(case(&multihomed, &dynamic("MA"), false), Decision::KeepStatic);
+    assert_eq!(case(&unique, &dynamic("MA"), true), Decision::KeepStatic);
     for code in ["GA", "SA"] {
-        assert_eq!(case(&unique, &dynamic(code), true), ReplicaDecision::KeepStatic);
+        assert_eq!(case(&unique, &dynamic(code), true), Decision::KeepStatic);
     }
-    assert_eq!(
-        case(&record("UA", OWN, &[(1, OWN)]), &fixed(dynamic("UA")), false),
-        ReplicaDecision::Replace
-    );
-    assert_eq!(case(&unique, &fixed(dynamic("UA")), true), ReplicaDecision::KeepStatic);
-    let user_group = |record| name(record, 0x20);
+    let own = record("UA", OWN, &[(1, OWN)]);
+    assert_eq!(case(&own, &fixed(dynamic("UA")), false), Decision::Replace);
+    assert_eq!(case(&unique, &fixed(dynamic("UA")), true), Decision::KeepStatic);
+    let user_group =
+        |it: NameRecord| NameRecord { name: it.name.with_suffix(Suffix::SERVER), ..it };
     let stored = user_group(fixed(record("SA", A, &[(1, A)])));
-    assert_eq!(case(&stored, &user_group(dynamic("SA")), false), ReplicaDecision::Merge);
-    assert_eq!(
-        case(&fixed(record("SA", A, &[])), &dynamic("SA"), false),
-        ReplicaDecision::KeepStatic
-    );
+    assert_eq!(case(&stored, &user_group(dynamic("SA")), false), Decision::Merge);
+    assert_eq!(case(&fixed(record("SA", A, &[])), &dynamic("SA"), false), Decision::KeepStatic);
     for (version, pack, decision) in [
-        (WinsVersion::Nt351, 5, ReplicaDecision::Merge),
-        (WinsVersion::Nt40, 4, ReplicaDecision::Merge),
-        (WinsVersion::Nt40, 5, ReplicaDecision::KeepStatic),
+        (WinsVersion::Nt351, 5, Decision::Merge),
+        (WinsVersion::Nt40, 4, Decision::Merge),
+        (WinsVersion::Nt40, 5, Decision::KeepStatic),
     ] {
         let rules = ConflictRules::for_profile(&WinsProfile::new(version, pack));
         let stored = fixed(record("SA", A, &[(1, A)]));
@@ -243,7 +211,6 @@ fn statics() {
 // rule: conflict/challenge/c3, conflict/challenge/c5-multihomed
 #[test]
 fn only_members_that_the_replica_does_not_account_for_are_challenged() {
-    let host = |n| Ipv4Addr::new(10, 1, 1, n);
     let winsra = ConflictRules::for_profile(&WinsProfile::new(WinsVersion::W2k, 0));
     let asked =
         |stored: &NameRecord, incoming: &NameRecord| challenge_targets(&winsra, stored, incoming);
@@ -262,7 +229,6 @@ fn only_members_that_the_replica_does_not_account_for_are_challenged() {
 fn answers_to_a_challenge() {
     let rules = |version| ConflictRules::for_profile(&WinsProfile::new(version, 0));
     let (stored, incoming) = (record("UA", OWN, &[(1, OWN)]), record("UA", B, &[(2, B)]));
-    let host = |n| Ipv4Addr::new(10, 1, 1, n);
     let verdict = |version, answer: Option<&[Ipv4Addr]>| {
         after_challenge(&rules(version), &stored, &incoming, answer)
     };
@@ -287,8 +253,8 @@ fn special_groups_merge_according_to_the_table() {
     let case = |stored: &[(u8, Owner)], incoming: &[(u8, Owner)]| {
         merge(true, OWN, &record("SA", A, stored), &record("SA", B, incoming))
     };
-    fn joined(list: &[(u8, Owner)], under: MergedOwner) -> Merge {
-        Merge::Joined { members: members(list), under }
+    fn joined(list: &[(u8, Owner)], owner: MergedOwner) -> Merge {
+        Merge::Joined { members: members(list), owner }
     }
     assert_eq!(case(&[a3, a4], &[b3, b4]), joined(&[a3, a4, b3, b4], MergedOwner::Own));
     let b_drops = case(&[b3, b4, x3, x4], &[a3, a4]);

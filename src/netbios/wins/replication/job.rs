@@ -2,7 +2,7 @@
 //! progress so far.
 
 use crate::wins::{Owner, StreamId, VersionId};
-use crate::wire::replication::{Notification, OwnerRecord};
+use crate::wire::replication::OwnerRecord;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
 
@@ -25,7 +25,7 @@ pub(super) struct Job {
     /// The partners whose owner-version map has yet to be requested.
     pub(super) to_ask: VecDeque<Ipv4Addr>,
     /// The highest version offered for each owner, and the partner that offers it.
-    pub(super) offers: BTreeMap<Owner, (VersionId, Ipv4Addr)>,
+    pub(super) offers: BTreeMap<Owner, Offer>,
     /// The record requests still to be sent, or `None` until all maps have arrived.
     pub(super) plan: Option<VecDeque<Fetch>>,
     pub(super) waiting: Option<PullWait>,
@@ -34,14 +34,24 @@ pub(super) struct Job {
     pub(super) reversed_stream: Option<StreamId>,
     /// Whether a lost association has already been reopened once.
     pub(super) reopened: bool,
+    /// The number of requests that have been answered.
     pub(super) answered: u32,
     /// The partners whose map has arrived and that have not failed since.
     pub(super) responded: Vec<Ipv4Addr>,
+    /// The number of records that the pull has changed in the database.
     pub(super) stored: u32,
     /// The number of replicas compared so far, if this job is a verification.
     pub(super) compared: usize,
 }
 
+/// The highest version of an owner's records that the partner `from` holds.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct Offer {
+    pub(super) version: VersionId,
+    pub(super) from: Ipv4Addr,
+}
+
+/// A request to the server `from` for the records of `owner` with versions `min..=max`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) struct Fetch {
     pub(super) from: Ipv4Addr,
@@ -52,6 +62,7 @@ pub(super) struct Fetch {
     pub(super) refill: bool,
 }
 
+/// The association for which a pull is waiting.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) struct PullWait {
     pub(super) stream: StreamId,
@@ -65,20 +76,6 @@ impl Job {
         Job { kind, to_ask: to_ask.into(), ..Job::default() }
     }
 
-    /// Returns `true` if `notification` can be merged into this queued pull, so that it needs no
-    /// pull of its own.
-    ///
-    /// The notification must have arrived on a persistent association. It must also have the same
-    /// sender, initiator and propagation flag as the notification that caused this pull.
-    pub(super) fn can_absorb(&self, sender: Ipv4Addr, notification: &Notification) -> bool {
-        let kind = JobKind::Notified {
-            from: sender,
-            propagate: notification.propagate,
-            initiator: notification.initiator,
-        };
-        notification.persistent && self.reversed_stream.is_none() && self.kind == kind
-    }
-
     /// Records the versions offered in the owner-version map of the partner `from`. For each owner,
     /// the pull remembers the highest version offered and which partner offers it.
     ///
@@ -87,10 +84,11 @@ impl Job {
     /// offer the version is used.
     pub(super) fn offer(&mut self, from: Ipv4Addr, owners: &[OwnerRecord]) {
         for record in owners {
-            let best = self.offers.entry(Owner(record.owner)).or_insert((VersionId::ZERO, from));
-            let itself = record.version_max == best.0.0 && record.owner == from;
-            if record.version_max > best.0.0 || itself {
-                *best = (VersionId(record.version_max), from);
+            let offer = Offer { version: VersionId(record.version_max), from };
+            let best = self.offers.entry(Owner(record.owner)).or_insert(offer);
+            if offer.version > best.version || offer.version == best.version && record.owner == from
+            {
+                *best = offer;
             }
         }
     }
@@ -98,11 +96,7 @@ impl Job {
     /// Records that `stream` has opened. Returns `true` if this job was waiting for the stream to
     /// open.
     pub(super) fn opened(&mut self, stream: StreamId) -> bool {
-        let waited = self.waiting.is_some_and(|w| w.opening && w.stream == stream);
-        if waited {
-            self.waiting = None;
-        }
-        waited
+        self.waiting.take_if(|w| w.opening && w.stream == stream).is_some()
     }
 
     /// Returns `true` if the pull is waiting for `stream` to open or to deliver a response.
@@ -124,7 +118,7 @@ impl Job {
         self.waiting = None;
         self.to_ask.retain(|&asked| asked != partner);
         self.responded.retain(|&received| received != partner);
-        self.offers.retain(|_, offer| offer.1 != partner || self.plan.is_some());
+        self.offers.retain(|_, offer| offer.from != partner || self.plan.is_some());
         if let Some(plan) = &mut self.plan {
             plan.retain(|fetch| fetch.from != partner);
         }

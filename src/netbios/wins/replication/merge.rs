@@ -2,7 +2,7 @@
 //! 7).
 
 use crate::wins::members::{MEMBERS_MAX, Members};
-use crate::wins::record::{NameRecord, Owner};
+use crate::wins::record::{Member, NameRecord, Owner};
 
 /// The result of merging two special groups.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -16,7 +16,7 @@ pub(super) enum Merge {
         /// The combined list, which is empty if every member was removed.
         members: Members,
         /// The owner of the merged record.
-        under: MergedOwner,
+        owner: MergedOwner,
     },
 }
 
@@ -47,14 +47,11 @@ pub(super) fn merge(
 ) -> Merge {
     let (ours, theirs) = (stored.members.as_slice(), incoming.members.as_slice());
     let is_own = stored.owner == own;
-    let leaves = |member: &crate::wins::record::Member| {
-        member.owner == incoming.owner && !incoming.has_address(member.address)
-    };
+    let leaves = |it: &Member| it.owner == incoming.owner && !incoming.has_address(it.address);
     let nobody_leaves = !ours.iter().any(leaves);
-    let contained = theirs
-        .iter()
-        .all(|new| stored.members.find(new.address).is_some_and(|old| old.owner == new.owner));
-    if contained && nobody_leaves {
+    let known =
+        |new: &Member| stored.members.find(new.address).is_some_and(|old| old.owner == new.owner);
+    if theirs.iter().all(known) && nobody_leaves {
         return Merge::Keep;
     }
     let same_addresses = ours.len() == theirs.len()
@@ -82,7 +79,7 @@ pub(super) fn merge(
     if !changed && !added {
         return Merge::Keep;
     }
-    let under = if is_own || (members.is_empty() && takes_over) {
+    let owner = if is_own || (members.is_empty() && takes_over) {
         MergedOwner::Own
     } else if changed {
         MergedOwner::Incoming
@@ -91,5 +88,5 @@ pub(super) fn merge(
     } else {
         MergedOwner::Stored
     };
-    Merge::Joined { members, under }
+    Merge::Joined { members, owner }
 }

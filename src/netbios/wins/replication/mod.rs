@@ -39,7 +39,8 @@ pub use self::apply::{from_wire, restamp_as_owned};
 pub use self::discovery::DISCOVERED_PARTNERS_MAX;
 pub use self::pull::NAME_LEN_MAX;
 
-use self::association::{Association, AssociationPurpose, AssociationState, StartOutcome};
+use self::apply::{ApplyOutcome, apply_challenge_outcome};
+use self::association::{Association, Handshake, Purpose, StartOutcome};
 use self::job::{Job, JobKind};
 use self::push::PendingPush;
 use self::recovery::Recovery;
@@ -152,7 +153,7 @@ impl Ctx<'_> {
 impl Replication {
     /// Creates an idle replication component with the given partners.
     pub fn new(partners: Vec<Partner>) -> Replication {
-        let states = partners.iter().map(|_| PartnerState::default()).collect();
+        let states = vec![PartnerState::default(); partners.len()];
         Replication { partners, states, ..Replication::default() }
     }
 
@@ -180,7 +181,7 @@ impl Replication {
         self.schedule_pulls(ctx);
         for index in 0..self.usable_partner_count(ctx) {
             if self.partners[index].push.as_ref().is_some_and(|push| push.at_start) {
-                self.notify(index, PendingPush::all_owners(ctx), ctx);
+                self.notify(index, PendingPush::local(false, ctx), ctx);
             }
         }
         self.advance(ctx);
@@ -205,7 +206,7 @@ impl Replication {
             return ctx.out.push(WinsOutput::StreamClose { stream });
         }
         let (handle, deadline) = (self.new_handle(), ctx.now.time + REQUEST_TIMEOUT);
-        let served = Association::new(stream, peer, AssociationPurpose::Serve, handle, deadline);
+        let served = Association::new(stream, peer, Purpose::Serve, handle, deadline);
         self.associations.insert(stream, served);
     }
 
@@ -214,7 +215,7 @@ impl Replication {
         let Some(association) = self.associations.get_mut(&stream) else {
             return ctx.out.push(WinsOutput::StreamClose { stream });
         };
-        association.state = AssociationState::Starting;
+        association.state = Handshake::Starting;
         association.deadline = Some(ctx.now.time + REQUEST_TIMEOUT);
         let request = Message::start_request(association.handle, ctx.minor_version());
         ctx.send(stream, &request);
@@ -265,11 +266,7 @@ impl Replication {
         for index in 0..self.usable_partner_count(ctx) {
             let address = self.partners[index].address;
             if self.partners[index].push.is_some() && partner.is_none_or(|one| one == address) {
-                let pending = match propagate {
-                    true => PendingPush::own_only(ctx),
-                    false => PendingPush::all_owners(ctx),
-                };
-                self.notify(index, pending, ctx);
+                self.notify(index, PendingPush::local(propagate, ctx), ctx);
             }
         }
     }
@@ -279,11 +276,11 @@ impl Replication {
     /// Aborts associations with servers that are no longer partners, and pulls from the partners
     /// that are configured for a pull at start-up (Q135922).
     pub(super) fn set_partners(&mut self, partners: Vec<Partner>, ctx: &mut Ctx<'_>) {
-        self.states = partners.iter().map(|_| PartnerState::default()).collect();
+        self.states = vec![PartnerState::default(); partners.len()];
         self.partners = partners;
         self.discovered_partners.clear();
         self.begin_recovery(ctx);
-        let known = |peer| self.partners.iter().any(|partner| partner.address == peer);
+        let known = |peer| self.partner(peer).is_some();
         let strangers = self.associations.values().filter(|a| !known(a.peer)).map(|a| a.stream);
         for stream in strangers.collect::<Vec<_>>() {
             self.abort(stream, ctx);
@@ -300,11 +297,21 @@ impl Replication {
         ctx: &mut Ctx<'_>,
     ) {
         let incoming = challenge.incoming.clone();
-        ctx.core.decide(&incoming);
-        let owner = incoming.owner;
-        if apply::apply_challenge_outcome(challenge, outcome, ctx) == apply::ApplyOutcome::Deferred
-        {
-            self.defer(incoming, ctx.core);
+        self.settle(incoming, ctx, |ctx| apply_challenge_outcome(challenge, outcome, ctx));
+    }
+
+    /// Calls `apply` to store or reject `replica`, which has been waiting for a challenge or a
+    /// version ID. The replica keeps waiting if `apply` defers it.
+    fn settle(
+        &mut self,
+        replica: NameRecord,
+        ctx: &mut Ctx<'_>,
+        apply: impl FnOnce(&mut Ctx<'_>) -> ApplyOutcome,
+    ) {
+        let owner = replica.owner;
+        ctx.core.mark_decided(&replica);
+        if apply(ctx) == ApplyOutcome::Deferred {
+            self.defer(replica, ctx.core);
         }
         ctx.core.settle_maximum(owner, ctx.out);
     }
@@ -326,13 +333,7 @@ impl Replication {
         self.push_triggers(changes, ctx);
         if !self.deferred.is_empty() && ctx.core.versions_available() > 0 {
             for record in std::mem::take(&mut self.deferred) {
-                let again = record.clone();
-                ctx.core.decide(&again);
-                let owner = again.owner;
-                if apply::apply(record, ctx) == apply::ApplyOutcome::Deferred {
-                    self.defer(again, ctx.core);
-                }
-                ctx.core.settle_maximum(owner, ctx.out);
+                self.settle(record.clone(), ctx, |ctx| apply::apply(record, ctx));
             }
         }
         let owners = std::mem::take(&mut ctx.core.verifications_wanted);
@@ -361,7 +362,7 @@ impl Replication {
 
     /// Returns the earliest deadline, if any.
     pub fn next_deadline(&self) -> Option<SimTime> {
-        let own = [self.verification.next_check(), self.next_announcement, self.next_owner_cleanup];
+        let own = [self.verification.next_check, self.next_announcement, self.next_owner_cleanup];
         let mut next = earliest(&own);
         for state in &self.states {
             next = earliest(&[next, state.next_pull]);
@@ -375,12 +376,10 @@ impl Replication {
     /// Removes from the owner-version map each owner that has no records left on this server (event
     /// 4288). This runs once per verification interval.
     ///
-    /// Replication partners are never removed, because the next exchange with such a partner would
-    /// only add it back.
+    /// This method skips replication partners, but the scavenger's own cleanup does not.
     fn forget_unused_owners(&mut self, ctx: &mut Ctx<'_>) {
         self.next_owner_cleanup = Some(ctx.now.time + ctx.core.profile.verification_interval);
-        let keep =
-            |owner: Owner| owner == ctx.core.own || self.partner_index(owner.address()).is_some();
+        let keep = |owner: Owner| owner == ctx.core.own || self.partner(owner.address()).is_some();
         let owners = ctx.core.names.owners().map(|(owner, _)| owner);
         let unused: Vec<Owner> = owners.filter(|&owner| !keep(owner)).collect();
         for owner in unused {
@@ -416,8 +415,11 @@ impl Replication {
     /// This is the `MemberPrec` setting of the partner that supplied the owner's records (Q135922).
     pub fn members_first(&self, owner: Ipv4Addr) -> bool {
         let from = self.sources.get(&Owner(owner)).copied().unwrap_or(owner);
-        let partner = self.partner_index(from).map(|index| &self.partners[index]);
-        partner.and_then(|partner| partner.pull.as_ref()).is_some_and(|pull| pull.members_first)
+        self.partner(from).and_then(|it| it.pull.as_ref()).is_some_and(|pull| pull.members_first)
+    }
+
+    fn partner(&self, address: Ipv4Addr) -> Option<&Partner> {
+        self.partners.iter().find(|partner| partner.address == address)
     }
 
     fn partner_index(&self, address: Ipv4Addr) -> Option<usize> {
@@ -429,13 +431,8 @@ impl Replication {
         self.handles_given
     }
 
-    /// Opens an association.
-    fn connect(
-        &mut self,
-        peer: Ipv4Addr,
-        purpose: AssociationPurpose,
-        ctx: &mut Ctx<'_>,
-    ) -> StreamId {
+    /// Starts connecting to `peer`, and returns the stream of the new association.
+    fn connect(&mut self, peer: Ipv4Addr, purpose: Purpose, ctx: &mut Ctx<'_>) -> StreamId {
         let stream = StreamId(StreamId::OUTGOING.0 | (self.streams_opened & 0x7FFF_FFFF));
         self.streams_opened = self.streams_opened.wrapping_add(1);
         let (handle, deadline) = (self.new_handle(), ctx.now.time + REQUEST_TIMEOUT);
@@ -446,7 +443,7 @@ impl Replication {
     }
 
     fn on_message(&mut self, stream: StreamId, message: Message, ctx: &mut Ctx<'_>) {
-        let Some(association) = self.associations.get_mut(&stream) else { return };
+        let association = self.associations.get_mut(&stream).expect("the message came from it");
         let about = EventSubject::peer(association.peer);
         if !message.is_wins() {
             // Windows 2000 treats such a message as a query for an empty name.
@@ -463,7 +460,7 @@ impl Replication {
         if !association.accepts(&message) {
             return self.wrong_handle(stream, &message, ctx);
         }
-        if association.purpose == AssociationPurpose::Notify {
+        if association.purpose == Purpose::Notify {
             association.deadline = Some(ctx.now.time + NOTIFIED_PEER_TIMEOUT);
         }
         match message.body {
@@ -476,15 +473,9 @@ impl Replication {
             }
             ReplicationBody::MapRequest => self.serve_map(stream, ctx),
             ReplicationBody::RecordsRequest(wanted) => self.serve_records(stream, wanted, ctx),
-            ReplicationBody::Notification(notification) => {
-                self.on_notification(stream, notification, ctx)
-            }
-            ReplicationBody::MapResponse { owners, .. } => {
-                self.on_map_response(stream, &owners, ctx)
-            }
-            ReplicationBody::RecordsResponse(records) => {
-                self.on_records_response(stream, &records, ctx)
-            }
+            ReplicationBody::Notification(update) => self.on_notification(stream, update, ctx),
+            ReplicationBody::MapResponse { owners, .. } => self.on_map(stream, &owners, ctx),
+            ReplicationBody::RecordsResponse(records) => self.on_records(stream, &records, ctx),
             ReplicationBody::StartRequest(_)
             | ReplicationBody::StartResponse(_)
             | ReplicationBody::UnknownOpcode { .. }
@@ -499,24 +490,20 @@ impl Replication {
     /// carries the handle of another association with the same peer. The server answers such a
     /// request on that other association, as observed on Windows Server 2003.
     fn wrong_handle(&mut self, stream: StreamId, message: &Message, ctx: &mut Ctx<'_>) {
-        let Some(peer) = self.associations.get(&stream).map(|a| a.peer) else { return };
+        let peer = self.associations[&stream].peer;
         let meant = self.associations.values().find(|other| {
-            other.purpose == AssociationPurpose::Serve
+            other.purpose == Purpose::Serve
                 && other.is_open()
                 && (other.handle, other.peer) == (message.handle, peer)
         });
-        if let (Some(meant), ReplicationBody::MapRequest) =
-            (meant.map(|other| other.stream), &message.body)
-        {
-            self.serve_map(meant, ctx);
+        if let (Some(meant), ReplicationBody::MapRequest) = (meant, &message.body) {
+            self.serve_map(meant.stream, ctx);
         }
     }
 
-    /// Continues after the peer has accepted the start request.
+    /// Resumes the notification or pull that was waiting for the association to open.
     fn on_association_opened(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
-        let Some(association) = self.associations.get(&stream) else { return };
-        let peer = association.peer;
-        self.flush_notification(peer, ctx);
+        self.flush_notification(self.associations[&stream].peer, ctx);
         if self.current.as_mut().is_some_and(|job| job.opened(stream)) {
             self.advance(ctx);
         } else if self.current.is_none() {
@@ -549,18 +536,19 @@ impl Replication {
 
     /// Removes a lost association and informs any pull or notification that was waiting for it.
     pub(super) fn on_association_lost(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
+        // The caller may report the loss of a stream that this server has already closed.
         let Some(lost) = self.associations.remove(&stream) else { return };
         let waited = self.current.as_ref().is_some_and(|job| job.waits_for(stream));
-        if lost.purpose != AssociationPurpose::Serve && (waited || !lost.is_open()) {
+        if lost.purpose != Purpose::Serve && (waited || !lost.is_open()) {
             self.communication_failed(lost.peer, ctx.now.time);
         }
-        if lost.purpose != AssociationPurpose::Serve
+        if lost.purpose != Purpose::Serve
             && !lost.is_open()
             && let Some(index) = self.partner_index(lost.peer)
         {
             self.states[index].pending = None;
         }
-        if lost.purpose == AssociationPurpose::Notify && lost.is_open() {
+        if lost.purpose == Purpose::Notify && lost.is_open() {
             self.flush_notification(lost.peer, ctx);
         }
         self.job_lost(stream, lost.proven, ctx);
@@ -577,9 +565,10 @@ impl Replication {
         }
     }
 
+    /// Queues a replica that cannot be applied until a version ID is available.
     fn defer(&mut self, record: NameRecord, core: &mut Core) {
         if self.deferred.len() < DEFERRED_MAX {
-            core.wait_for_decision(&record);
+            core.mark_undecided(&record);
             self.deferred.push(record);
         }
     }

@@ -12,10 +12,10 @@
 //! the peer may only have restarted.
 
 use super::apply::{ApplyOutcome, admit_replica, apply, from_wire};
-use super::job::{Fetch, Job, JobKind, PullWait};
+use super::job::{Fetch, Job, JobKind, Offer, PullWait};
 use super::serve::RESPONSE_RECORDS_MAX;
 use super::verify::compare;
-use super::{AssociationPurpose, BACKOFF_INTERVALS, Ctx, REQUEST_TIMEOUT, Replication};
+use super::{BACKOFF_INTERVALS, Ctx, Purpose, REQUEST_TIMEOUT, Replication};
 use crate::wins::io::{EventSubject, Observation, StreamId, WinsEvent};
 use crate::wins::partners::owner_wanted;
 use crate::wins::record::{NameRecord, VersionId};
@@ -34,6 +34,10 @@ impl Replication {
     pub fn last_pulls(&self) -> impl Iterator<Item = (Ipv4Addr, SimTime)> + '_ {
         let pulled = self.partners.iter().zip(&self.states).filter(|(it, _)| it.pull.is_some());
         pulled.map(|(partner, state)| (partner.address, state.last_pull))
+    }
+
+    fn current_job(&mut self) -> &mut Job {
+        self.current.as_mut().expect("a pull is in progress")
     }
 
     /// Continues the current pull, or starts the next one, until a pull has to wait or none is
@@ -67,26 +71,16 @@ impl Replication {
     /// On return, the pull is waiting for the partner, or has given up on a partner that cannot be
     /// reached.
     fn send_request(&mut self, partner: Ipv4Addr, fetch: Option<Fetch>, ctx: &mut Ctx<'_>) {
-        let turned = self.current.as_ref().and_then(|job| job.reversed_stream);
-        let purpose = match self.current.as_ref().is_some_and(Job::is_verification) {
-            true => AssociationPurpose::Verify,
-            false => AssociationPurpose::Pull,
-        };
-        let found = match turned {
+        let job = self.current_job();
+        let reversed = job.reversed_stream;
+        let purpose = if job.is_verification() { Purpose::Verify } else { Purpose::Pull };
+        let found = match reversed {
             Some(stream) => self.associations.get(&stream),
-            None => {
-                let ours = |a: &&super::Association| a.peer == partner && a.purpose == purpose;
-                self.associations.values().find(ours)
-            }
+            None => self.associations.values().find(|a| a.peer == partner && a.purpose == purpose),
         };
         let (stream, open) = match found {
             Some(association) => (association.stream, association.is_open()),
-            None if turned.is_some() => {
-                if let Some(job) = &mut self.current {
-                    job.drop_partner(partner);
-                }
-                return;
-            }
+            None if reversed.is_some() => return self.current_job().drop_partner(partner),
             None => (self.connect(partner, purpose, ctx), false),
         };
         if open && let Some(association) = self.associations.get_mut(&stream) {
@@ -101,33 +95,29 @@ impl Replication {
             };
             ctx.send(stream, &request);
         }
-        if let Some(job) = &mut self.current {
-            job.waiting = Some(PullWait { stream, partner, opening: !open });
-        }
+        self.current_job().waiting = Some(PullWait { stream, partner, opening: !open });
     }
 
     /// Decides which records to request from which partner, once all maps have arrived.
     fn make_plan(&mut self, ctx: &mut Ctx<'_>) {
-        let Some(job) = &mut self.current else { return };
+        let job = self.current.as_mut().expect("a pull is in progress");
         let mut plan = VecDeque::new();
         if let JobKind::Verify { owner } = job.kind {
             if owner_wanted(&ctx.core.profile, owner) {
                 plan.extend(self.plan_verification(owner, ctx));
             }
-            if let Some(job) = &mut self.current {
-                job.plan = Some(plan);
-            }
+            self.current_job().plan = Some(plan);
             return;
         }
         let empty = ctx.core.names.is_empty();
         let lost = self.recovery.source(job);
         let mut ours = None;
         let mut owners = ctx.core.owner_versions().count();
-        for (&owner, &(version, from)) in &job.offers {
+        for (&owner, &offer @ Offer { version, from }) in &job.offers {
             if owner == ctx.core.own {
-                ours = Some((version, from));
+                ours = Some(offer);
                 let all = empty && version > VersionId::ZERO;
-                if let Some((max, from)) = if all { Some((version, from)) } else { lost } {
+                if let Some(Offer { version: max, from }) = if all { Some(offer) } else { lost } {
                     plan.push_back(Fetch { from, owner, min: VersionId::FIRST, max, refill: true });
                 }
                 continue;
@@ -144,23 +134,18 @@ impl Replication {
             }
             plan.push_back(Fetch { from, owner, min: known.next(), max: version, refill: false });
         }
-        let asks = plan.iter().any(|fetch| fetch.refill);
+        let refills = plan.iter().any(|fetch| fetch.refill);
         job.plan = Some(plan);
-        if let Some((version, from)) = ours {
-            self.compare_counter(version, from, asks, ctx);
+        if let Some(offer) = ours {
+            self.compare_counter(offer, refills, ctx);
         }
     }
 
     /// Handles an owner-version map response.
-    pub(super) fn on_map_response(
-        &mut self,
-        stream: StreamId,
-        owners: &[OwnerRecord],
-        ctx: &mut Ctx<'_>,
-    ) {
-        let Some(job) = self.current.as_mut().filter(|job| job.awaits_response(stream)) else {
-            return;
-        };
+    pub(super) fn on_map(&mut self, stream: StreamId, owners: &[OwnerRecord], ctx: &mut Ctx<'_>) {
+        // A peer may send a response that was not requested.
+        let awaiting = self.current.as_mut().filter(|job| job.awaits_response(stream));
+        let Some(job) = awaiting else { return };
         if let Some(partner) = job.to_ask.pop_front() {
             job.offer(partner, owners);
             job.responded.push(partner);
@@ -171,15 +156,15 @@ impl Replication {
     }
 
     /// Handles a name records response.
-    pub(super) fn on_records_response(
+    pub(super) fn on_records(
         &mut self,
         stream: StreamId,
         records: &[ReplicaRecord],
         ctx: &mut Ctx<'_>,
     ) {
-        let Some(job) = self.current.as_mut().filter(|job| job.awaits_response(stream)) else {
-            return;
-        };
+        // A peer may send a response that was not requested.
+        let awaiting = self.current.as_mut().filter(|job| job.awaits_response(stream));
+        let Some(job) = awaiting else { return };
         let verifies = job.is_verification();
         // MS-WINSRA <8>: a single overlong name field causes the whole response to be discarded.
         let too_long = |record: &ReplicaRecord| record.name_len() > NAME_LEN_MAX;
@@ -208,15 +193,14 @@ impl Replication {
             self.states[index].failures = 0;
             self.states[index].intervals_to_skip = 0;
         }
-        if let Some(job) = &mut self.current {
-            job.waiting = None;
-            job.reopened = false;
-            job.answered += 1;
-        }
+        let job = self.current_job();
+        job.waiting = None;
+        job.reopened = false;
+        job.answered += 1;
     }
 
     fn apply_records(&mut self, fetch: Fetch, records: &[ReplicaRecord], ctx: &mut Ctx<'_>) {
-        let partner = self.partner_index(fetch.from).map(|index| &self.partners[index]);
+        let partner = self.partner(fetch.from);
         let scope = ctx.scope(partner);
         let about = EventSubject::peer(fetch.from);
         if records.is_empty() {
@@ -232,9 +216,7 @@ impl Replication {
         if fetch.refill {
             let upto = self.fetch_rest(fetch, records).unwrap_or(fetch.max);
             let stored = self.recover_own_records(fetch, upto, records, scope, ctx);
-            if let Some(job) = &mut self.current {
-                job.stored += stored;
-            }
+            self.current_job().stored += stored;
             return;
         }
         let mut stored = 0;
@@ -258,9 +240,7 @@ impl Replication {
                 ApplyOutcome::Unchanged | ApplyOutcome::Refused => {}
             }
         }
-        if let Some(job) = &mut self.current {
-            job.stored += stored;
-        }
+        self.current_job().stored += stored;
         if stopped || self.fetch_rest(fetch, records).is_some() {
             return;
         }
@@ -276,10 +256,11 @@ impl Replication {
     fn fetch_rest(&mut self, fetch: Fetch, records: &[ReplicaRecord]) -> Option<VersionId> {
         let last = records.iter().map(|record| record.version).max().unwrap_or(0);
         let partial = records.len() >= RESPONSE_RECORDS_MAX && last < fetch.max.0;
-        let plan = self.current.as_mut().and_then(|job| job.plan.as_mut())?;
+
         if !partial || last < fetch.min.0 {
             return None;
         }
+        let plan = self.current_job().plan.as_mut().expect("the request came from the plan");
         plan.push_front(Fetch { min: VersionId(last + 1), ..fetch });
         Some(VersionId(last))
     }
@@ -294,15 +275,13 @@ impl Replication {
         let upto = self.fetch_rest(fetch, records).unwrap_or(fetch.max);
         let statics = self.verification.is_check();
         let compared = compare(fetch.owner, fetch.min..=upto, &held, statics, ctx);
-        if let Some(job) = &mut self.current {
-            job.compared += compared;
-        }
+        self.current_job().compared += compared;
     }
 
     /// Finishes the current pull and closes any associations that are not persistent. If a
     /// notification triggered the pull and asked for propagation, the notification is passed on.
     fn finish_job(&mut self, ctx: &mut Ctx<'_>) {
-        let Some(job) = self.current.take() else { return };
+        let job = self.current.take().expect("a pull is in progress");
         match job.reversed_stream {
             Some(stream) => self.finish(stream, ctx),
             None => self.close_non_persistent(ctx),
@@ -343,22 +322,17 @@ impl Replication {
     /// Closes the open pull and verification associations that are not persistent.
     pub(super) fn close_non_persistent(&mut self, ctx: &mut Ctx<'_>) {
         let keeps = |association: &super::Association| {
-            let partner = self.partner_index(association.peer).map(|index| &self.partners[index]);
+            let partner = self.partner(association.peer);
             association.is_persistent()
                 && ctx.core.profile.persistent_associations
                 && partner.is_some_and(|partner| partner.persistent)
         };
-        let done: Vec<StreamId> = self
-            .associations
-            .values()
-            .filter(|a| a.is_open())
-            .filter(|a| match a.purpose {
-                AssociationPurpose::Pull => !keeps(a),
-                AssociationPurpose::Verify => true,
-                AssociationPurpose::Notify | AssociationPurpose::Serve => false,
-            })
-            .map(|a| a.stream)
-            .collect();
+        let is_done = |association: &&super::Association| match association.purpose {
+            Purpose::Pull => association.is_open() && !keeps(association),
+            Purpose::Verify => association.is_open(),
+            Purpose::Notify | Purpose::Serve => false,
+        };
+        let done: Vec<_> = self.associations.values().filter(is_done).map(|a| a.stream).collect();
         for stream in done {
             self.finish(stream, ctx);
         }
@@ -378,15 +352,17 @@ impl Replication {
             return;
         }
         job.drop_partner(waiting.partner);
-        let standard = job.kind == JobKind::Standard;
-        self.pull_failed(waiting.partner, standard, ctx);
+        if job.kind == JobKind::Standard {
+            self.pull_failed(waiting.partner, ctx);
+        }
     }
 
-    /// Records a failed pull from `partner`. Does nothing unless `standard` is `true`.
+    /// Records a failed standard pull from `partner`.
     ///
     /// Once the retries are exhausted, the partner is skipped for `BACKOFF_INTERVALS` intervals.
-    fn pull_failed(&mut self, partner: Ipv4Addr, standard: bool, ctx: &mut Ctx<'_>) {
-        let Some(index) = self.partner_index(partner).filter(|_| standard) else { return };
+    fn pull_failed(&mut self, partner: Ipv4Addr, ctx: &mut Ctx<'_>) {
+        // The partner may have been removed during the pull.
+        let Some(index) = self.partner_index(partner) else { return };
         let state = &mut self.states[index];
         state.failures += 1;
         if state.failures > ctx.core.profile.pull_retries {

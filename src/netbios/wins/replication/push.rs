@@ -10,11 +10,11 @@
 //! single message on the notifier's pull association. Otherwise a connection is opened for the
 //! notification, and the partner pulls over it.
 
-use super::{AssociationPurpose, Ctx, NOTIFIED_PEER_TIMEOUT, Replication};
+use super::{Ctx, NOTIFIED_PEER_TIMEOUT, Purpose, Replication};
 use crate::wins::core::OwnChanges;
 use crate::wins::io::{EventSubject, Observation, WinsEvent};
-use crate::wins::record::Owner;
-use crate::wire::replication::{Message, Notification, OwnerRecord};
+
+use crate::wire::replication::{Message, Notification};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 
@@ -22,31 +22,22 @@ use winstorm_base::SimDuration;
 /// A partner with more failures is not notified of changes (MS-WINSRA `<11>`).
 pub(super) const FAILURES_MAX: usize = 2;
 /// The period over which failures count towards [`FAILURES_MAX`].
-pub(crate) const FAILURES_WINDOW: SimDuration = SimDuration::from_mins(5);
+const FAILURES_WINDOW: SimDuration = SimDuration::from_mins(5);
 
-/// A notification to be sent.
+/// An update notification that has not been sent yet.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) struct PendingPush {
+    /// Whether the receiver is asked to notify its own partners in turn. Such a notification
+    /// announces only the records of `initiator`; any other announces every owner.
     propagate: bool,
+    /// The server at which the chain of notifications began.
     initiator: Ipv4Addr,
 }
 
 impl PendingPush {
-    /// Creates a non-propagating notification that announces every owner.
-    pub(super) fn all_owners(ctx: &Ctx<'_>) -> PendingPush {
-        PendingPush { propagate: false, initiator: ctx.core.own.address() }
-    }
-
-    /// Creates a notification that announces only this server's own records and asks the partner to
-    /// pass it on.
-    pub(super) fn own_only(ctx: &Ctx<'_>) -> PendingPush {
-        PendingPush { propagate: true, initiator: ctx.core.own.address() }
-    }
-
-    /// Creates a push notification that asks the receiver to notify its own partners in turn.
-    /// `initiator` is the server at which the chain of notifications began.
-    pub(super) fn propagated(initiator: Ipv4Addr) -> PendingPush {
-        PendingPush { propagate: true, initiator }
+    /// Creates a notification that this server initiates.
+    pub(super) fn local(propagate: bool, ctx: &Ctx<'_>) -> PendingPush {
+        PendingPush { propagate, initiator: ctx.core.own.address() }
     }
 }
 
@@ -67,10 +58,9 @@ impl Replication {
             if reached {
                 *increments = 0;
             }
-            if moved || changes.urgent > 0 {
-                self.notify(index, PendingPush::own_only(ctx), ctx);
-            } else if reached {
-                self.notify(index, PendingPush::all_owners(ctx), ctx);
+            let propagate = moved || changes.urgent > 0;
+            if propagate || reached {
+                self.notify(index, PendingPush::local(propagate, ctx), ctx);
             }
         }
     }
@@ -89,7 +79,7 @@ impl Replication {
         for index in 0..self.usable_partner_count(ctx) {
             let partner = &self.partners[index];
             if partner.push.is_some() && partner.address != sender {
-                self.notify(index, PendingPush::propagated(initiator), ctx);
+                self.notify(index, PendingPush { propagate: true, initiator }, ctx);
             }
         }
     }
@@ -99,10 +89,8 @@ impl Replication {
         let state = &mut self.states[index];
         let recent = |&&at: &&winstorm_base::SimTime| ctx.now.time.since(at) <= FAILURES_WINDOW;
         if state.failed_at.iter().filter(recent).count() > FAILURES_MAX {
-            return ctx.log_about(
-                WinsEvent::NotificationSkipped,
-                EventSubject::peer(self.partners[index].address),
-            );
+            let about = EventSubject::peer(self.partners[index].address);
+            return ctx.log_about(WinsEvent::NotificationSkipped, about);
         }
         // A propagating notification takes precedence over a plain one. Among equals, the newest
         // wins.
@@ -115,13 +103,14 @@ impl Replication {
 
     /// Sends the pending notification for `peer`, or starts to open an association for it.
     pub(super) fn flush_notification(&mut self, peer: Ipv4Addr, ctx: &mut Ctx<'_>) {
+        // An association may also lead to an owner that is not, or is no longer, a partner.
         let Some(index) = self.partner_index(peer) else { return };
         let Some(pending) = self.states[index].pending else { return };
         let find =
             |purpose| self.associations.values().find(|a| a.peer == peer && a.purpose == purpose);
         let keeps_open =
             self.partners[index].persistent && ctx.core.profile.persistent_associations;
-        let (pull, notify) = (find(AssociationPurpose::Pull), find(AssociationPurpose::Notify));
+        let (pull, notify) = (find(Purpose::Pull), find(Purpose::Notify));
         let usable = match (pull, notify) {
             (Some(pull), _) if keeps_open && !pull.is_open() => return,
             (Some(pull), _) if keeps_open && pull.is_persistent() => Some(pull),
@@ -133,31 +122,26 @@ impl Replication {
         };
         let Some(usable) = usable else {
             let purpose = match keeps_open && pull.is_none() {
-                true => AssociationPurpose::Pull,
-                false => AssociationPurpose::Notify,
+                true => Purpose::Pull,
+                false => Purpose::Notify,
             };
             self.connect(peer, purpose, ctx);
             return;
         };
-        let persistent = usable.purpose == AssociationPurpose::Pull;
+        let persistent = usable.purpose == Purpose::Pull;
         let (stream, handle) = (usable.stream, usable.peer_handle);
-        let PendingPush { propagate, .. } = pending;
+        let PendingPush { propagate, initiator } = pending;
         ctx.observe(Observation::Notified { partner: peer, propagate });
-        let message = Message::notification(handle, Self::notification(pending, persistent, ctx));
-        ctx.send(stream, &message);
+        let mut owners = Self::announced_map(ctx);
+        if propagate && !ctx.core.profile.propagation_circulates {
+            owners.retain(|record| record.owner == initiator);
+        }
+        let notification = Notification { propagate, persistent, owners, initiator };
+        ctx.send(stream, &Message::notification(handle, notification));
         self.states[index].pending = None;
         if !persistent && let Some(association) = self.associations.get_mut(&stream) {
             association.proven = true;
             association.deadline = Some(ctx.now.time + NOTIFIED_PEER_TIMEOUT);
         }
-    }
-
-    fn notification(pending: PendingPush, persistent: bool, ctx: &Ctx<'_>) -> Notification {
-        let PendingPush { propagate, initiator } = pending;
-        let mut owners = Self::announced_map(ctx);
-        if propagate && !ctx.core.profile.propagation_circulates {
-            owners.retain(|record: &OwnerRecord| Owner(record.owner) == Owner(initiator));
-        }
-        Notification { propagate, persistent, owners, initiator }
     }
 }

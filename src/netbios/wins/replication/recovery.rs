@@ -11,7 +11,7 @@
 //! partner would ever request them.
 
 use super::apply::{admit_replica, restamp_as_owned};
-use super::job::{Fetch, Job, JobKind};
+use super::job::{Fetch, Job, JobKind, Offer};
 use super::{Ctx, Replication};
 use crate::wins::io::EventSubject;
 use crate::wins::partners::ReplicationScope;
@@ -20,6 +20,7 @@ use crate::wire::replication::{OwnerRecord, ReplicaRecord};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use std::ops::RangeInclusive;
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The progress of recovering owned records from partners.
@@ -54,21 +55,19 @@ impl Recovery {
             Some(ours) if ours.version_max > 0 => {
                 self.offers.insert(from, VersionId(ours.version_max));
             }
-            _ => {
-                self.pending_partners.remove(&from);
-            }
+            _ => _ = self.pending_partners.remove(&from),
         }
     }
 
-    /// Chooses the partner from which to recover this server's lost records. Returns the highest
-    /// version that any partner holds, and the address of that partner.
+    /// Chooses the partner from which to recover this server's lost records. This is the partner
+    /// that holds the highest version.
     ///
     /// Returns `None` if no partner has reported holding such records, or if `job` is not a
     /// standard pull.
-    pub(super) fn source(&self, job: &Job) -> Option<(VersionId, Ipv4Addr)> {
+    pub(super) fn source(&self, job: &Job) -> Option<Offer> {
         let best = self.offers.iter().max_by_key(|&(_, &version)| version);
         let (&from, &version) = best.filter(|_| job.kind == JobKind::Standard)?;
-        Some((version, from))
+        Some(Offer { version, from })
     }
 
     /// Records that this server has recovered its own lost records from its partners, up to version
@@ -99,38 +98,18 @@ impl Replication {
     }
 
     /// Raises this server's version counter if a partner shows that the counter has fallen behind.
-    /// `seen` is the highest version of this server's records that the partner `by` holds.
+    /// `offer` is the highest version of this server's records that a partner holds.
     ///
     /// If the counter was behind, records created since start-up have reused old version IDs, so
-    /// they are queued for renumbering. Pass `true` for `asks` to skip the renumbering when the
-    /// server is about to fetch its own records from a partner.
-    pub(super) fn compare_counter(
-        &mut self,
-        seen: VersionId,
-        by: Ipv4Addr,
-        asks: bool,
-        ctx: &mut Ctx<'_>,
-    ) {
+    /// they are queued for renumbering. That step is skipped if `refills` is `true`, which means
+    /// that the server is about to fetch its own records from a partner.
+    pub(super) fn compare_counter(&mut self, offer: Offer, refills: bool, ctx: &mut Ctx<'_>) {
         let last = ctx.core.own_maximum();
-        ctx.core.repair_counter(seen, EventSubject::peer(by), ctx.out);
-        if seen > last && !asks {
-            let since = self.entered_since(self.recovery.known.next(), last, ctx);
-            self.recovery.to_renumber.extend(since);
-            self.recovery.known = seen;
+        ctx.core.repair_counter(offer.version, EventSubject::peer(offer.from), ctx.out);
+        if offer.version > last && !refills {
+            self.recovery.to_renumber.extend(own_names(self.recovery.known.next()..=last, ctx));
+            self.recovery.known = offer.version;
         }
-    }
-
-    fn entered_since(
-        &self,
-        first: VersionId,
-        last: VersionId,
-        ctx: &Ctx<'_>,
-    ) -> BTreeSet<(NetbiosName, ScopeId)> {
-        if first > last {
-            return BTreeSet::new();
-        }
-        let entered = ctx.core.names.of_owner(ctx.core.own, first..=last);
-        entered.map(|record| (record.name, record.scope.clone())).collect()
     }
 
     /// Restores this server's own records from the copies that a partner returned. `records` covers
@@ -146,7 +125,7 @@ impl Replication {
         ctx: &mut Ctx<'_>,
     ) -> u32 {
         let first = fetch.min.max(self.recovery.known.next());
-        let mut behind = self.entered_since(first, upto, ctx);
+        let mut behind = own_names(first..=upto, ctx);
         let mut stored = 0;
         for wire in records {
             let Some(record) = admit_replica(wire, fetch.owner, scope, ctx) else { continue };
@@ -182,17 +161,22 @@ impl Replication {
         while ctx.core.versions_available() > 0
             && let Some((name, scope)) = self.recovery.to_renumber.pop_first()
         {
-            let stored = ctx.core.names.get(&name, &scope);
-            let Some(mut record) = stored.filter(|r| r.owner == ctx.core.own).map(Cow::into_owned)
-            else {
-                continue;
-            };
-            if let Some(version) = ctx.core.assign_version(name, ctx.out) {
-                record.version = version;
-                ctx.core.put(record, ctx.out);
-            }
+            // The record may have been deleted or replaced since it was queued.
+            let stored = ctx.core.names.get(&name, &scope).filter(|it| it.owner == ctx.core.own);
+            let Some(record) = stored.map(Cow::into_owned) else { continue };
+            let version = ctx.core.assign_version(name, ctx.out).expect("a version is available");
+            ctx.core.put(NameRecord { version, ..record }, ctx.out);
         }
     }
+}
+
+/// Returns the names of this server's records with a version in `versions`.
+fn own_names(
+    versions: RangeInclusive<VersionId>,
+    ctx: &Ctx<'_>,
+) -> BTreeSet<(NetbiosName, ScopeId)> {
+    let records = ctx.core.names.of_owner(ctx.core.own, versions);
+    records.map(|record| (record.name, record.scope.clone())).collect()
 }
 
 /// Returns `true` if `theirs`, a partner's copy of one of this server's records, matches the local

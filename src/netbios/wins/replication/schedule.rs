@@ -15,16 +15,16 @@ use crate::wins::io::{EventSubject, WinsEvent};
 use crate::wins::partners::{PullPartner, ReplicationScope};
 use crate::wins::profile::WinsProfile;
 use std::net::Ipv4Addr;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SimTime};
 
 /// Returns the delay from `time_of_day` to the first scheduled pull, or `None` if no pull is
 /// scheduled.
-pub(super) fn first_pull(
+fn first_pull(
     pull: &PullPartner,
     profile: &WinsProfile,
     time_of_day: SimDuration,
 ) -> Option<SimDuration> {
-    let every = pull.interval.filter(|every| !every.is_zero());
+    let every = pull.period();
     match pull.first_at {
         Some(at) if at > time_of_day => Some(at - time_of_day),
         Some(at) if !profile.past_start_time_ignored => {
@@ -33,6 +33,11 @@ pub(super) fn first_pull(
         }
         _ => every,
     }
+}
+
+/// Returns the first time after now that lies a whole number of periods `every` after `at`.
+pub(super) fn next_due(at: SimTime, every: SimDuration, ctx: &Ctx<'_>) -> SimTime {
+    at + every * (ctx.now.time.since(at).nanos() / every.nanos() + 1)
 }
 
 impl Replication {
@@ -65,15 +70,11 @@ impl Replication {
         let mut due = Vec::new();
         for (partner, state) in self.partners.iter().zip(&mut self.states) {
             let Some(at) = state.next_pull.filter(|&at| at <= ctx.now.time) else { continue };
-            let every = partner.pull.as_ref().and_then(|pull| pull.interval);
-            let every = every.filter(|every| !every.is_zero());
-            let rests = state.intervals_to_skip > 0;
-            state.drifts = ctx.core.profile.pulls_drift && !rests;
-            state.next_pull = every.filter(|_| !state.drifts).map(|every| {
-                let missed = ctx.now.time.since(at).nanos() / every.nanos();
-                at + every * (missed + 1)
-            });
-            if rests {
+            let every = partner.pull.as_ref().and_then(PullPartner::period);
+            let skips = state.intervals_to_skip > 0;
+            state.drifts = ctx.core.profile.pulls_drift && !skips;
+            state.next_pull = every.filter(|_| !state.drifts).map(|every| next_due(at, every, ctx));
+            if skips {
                 state.intervals_to_skip -= 1;
             } else {
                 due.push(partner.address);

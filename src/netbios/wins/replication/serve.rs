@@ -4,7 +4,7 @@
 //! refused (Q137849) unless the profile allows it (`RplOnlyWCnfPnrs`).
 
 use super::apply::{in_scope, to_wire};
-use super::{AssociationPurpose, Ctx, JOBS_MAX, Job, JobKind, Replication};
+use super::{Ctx, JOBS_MAX, Job, JobKind, Purpose, Replication};
 use crate::wins::io::{EventSubject, Observation, StreamId, WinsEvent};
 use crate::wins::record::{NameRecord, Owner, RecordState, VersionId};
 use crate::wire::replication::{Message, Notification, OwnerRecord};
@@ -29,7 +29,7 @@ impl Replication {
     /// Returns the peer's address if it may be served. Otherwise logs `event`, aborts the
     /// association and returns `None`.
     fn admit(&mut self, stream: StreamId, event: WinsEvent, ctx: &mut Ctx<'_>) -> Option<Ipv4Addr> {
-        let peer = self.associations.get(&stream)?.peer;
+        let peer = self.associations[&stream].peer;
         if self.partner_index(peer).is_some() || !ctx.core.profile.only_configured_partners {
             return Some(peer);
         }
@@ -39,12 +39,10 @@ impl Replication {
     }
 
     pub(super) fn serve_map(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
-        if self.admit(stream, WinsEvent::PullRefused, ctx).is_none() {
-            return;
+        if self.admit(stream, WinsEvent::PullRefused, ctx).is_some() {
+            let handle = self.associations[&stream].peer_handle;
+            ctx.send(stream, &Message::map_response(handle, Self::announced_map(ctx)));
         }
-        let handle = self.associations[&stream].peer_handle;
-        let response = Message::map_response(handle, Self::announced_map(ctx));
-        ctx.send(stream, &response);
     }
 
     pub(super) fn serve_records(
@@ -54,7 +52,7 @@ impl Replication {
         ctx: &mut Ctx<'_>,
     ) {
         let Some(peer) = self.admit(stream, WinsEvent::PullRefused, ctx) else { return };
-        let partner = self.partner_index(peer).map(|index| &self.partners[index]);
+        let partner = self.partner(peer);
         let statics = match partner {
             Some(partner) => !partner.push.as_ref().is_some_and(|push| push.only_dynamic),
             None => ctx.core.profile.statics_to_strangers,
@@ -65,10 +63,10 @@ impl Replication {
         let range = VersionId(wanted.version_min)..=VersionId(max);
         // Before the fix for Q190506, a group without members is sent as is, and halts the
         // receiver's pull.
-        let deserted_too = ctx.core.profile.bad_replica_stops_pull;
+        let sends_empty_groups = ctx.core.profile.bad_replica_stops_pull;
         let visible = |record: &Cow<'_, NameRecord>| {
             record.state != RecordState::Released
-                && (deserted_too || !record.is_empty_group())
+                && (sends_empty_groups || !record.is_empty_group())
                 && in_scope(scope, record)
         };
         let own = ctx.core.own;
@@ -86,8 +84,7 @@ impl Replication {
                 return self.abort(stream, ctx);
             }
         }
-        let response = Message::records_response(handle, records);
-        ctx.send(stream, &response);
+        ctx.send(stream, &Message::records_response(handle, records));
     }
 
     /// Handles an update notification by queuing a pull from its sender.
@@ -97,32 +94,30 @@ impl Replication {
         notification: Notification,
         ctx: &mut Ctx<'_>,
     ) {
-        let Some(association) = self.associations.get(&stream) else { return };
-        if association.purpose != AssociationPurpose::Serve {
+        if self.associations[&stream].purpose != Purpose::Serve {
             return;
         }
         let Some(from) = self.admit(stream, WinsEvent::NotificationRefused, ctx) else { return };
         ctx.core.log_detail(WinsEvent::NotificationAccepted, EventSubject::peer(from), ctx.out);
-        let turned = (!notification.persistent).then_some(stream);
+        let reversed = (!notification.persistent).then_some(stream);
         if self.jobs.len() >= JOBS_MAX {
-            return if turned.is_some() {
-                self.abort(stream, ctx)
-            };
-        }
-        let waiting = self.jobs.iter_mut().find(|job| job.can_absorb(from, &notification));
-        match waiting {
-            Some(job) => job.offer(from, &notification.owners),
-            None => {
-                let kind = JobKind::Notified {
-                    from,
-                    propagate: notification.propagate,
-                    initiator: notification.initiator,
-                };
-                let mut job = Job::new(kind, Vec::new());
-                job.reversed_stream = turned;
-                job.offer(from, &notification.owners);
-                self.jobs.push_back(job);
+            // The periodic pull will fetch the records. A peer that waits for this server to pull
+            // over its connection must be released.
+            if reversed.is_some() {
+                self.abort(stream, ctx);
             }
+            return;
+        }
+        let Notification { propagate, persistent, owners, initiator } = notification;
+        let kind = JobKind::Notified { from, propagate, initiator };
+        // Equal notifications on a persistent association share one queued pull.
+        let absorbs = |job: &&mut Job| job.kind == kind && job.reversed_stream.is_none();
+        if persistent && let Some(job) = self.jobs.iter_mut().find(absorbs) {
+            job.offer(from, &owners);
+        } else {
+            let mut job = Job { kind, reversed_stream: reversed, ..Job::default() };
+            job.offer(from, &owners);
+            self.jobs.push_back(job);
         }
         self.advance(ctx);
     }

@@ -11,9 +11,10 @@
 //! round-robin.
 
 use super::job::Fetch;
+use super::schedule::next_due;
 use super::{Ctx, Job, JobKind, Replication};
 use crate::wins::io::{EventSubject, WinsEvent};
-use crate::wins::record::{NameRecord, Owner, RecordState, VersionId};
+use crate::wins::record::{NameRecord, Owner, VersionId};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
@@ -37,7 +38,8 @@ struct VerificationRun {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Verification {
     run: Option<VerificationRun>,
-    next_check: Option<SimTime>,
+    /// The time at which the next consistency check is due.
+    pub(super) next_check: Option<SimTime>,
     /// The last owner that was verified by a consistency check that stopped at its record limit.
     /// The next check resumes with the following owner.
     resume_after: Option<Owner>,
@@ -47,11 +49,6 @@ pub(super) struct Verification {
 }
 
 impl Verification {
-    /// Returns the time at which the next consistency check is due, if one is scheduled.
-    pub(super) fn next_check(&self) -> Option<SimTime> {
-        self.next_check
-    }
-
     /// Returns `true` if the current run is a consistency check, which also covers static replicas.
     pub(super) fn is_check(&self) -> bool {
         self.run.as_ref().is_some_and(|run| run.is_check)
@@ -71,15 +68,12 @@ impl Replication {
 
     /// Starts the scheduled consistency check if it is due.
     pub(super) fn check_by_schedule(&mut self, ctx: &mut Ctx<'_>) {
-        let Some(at) = self.verification.next_check.filter(|&at| at <= ctx.now.time) else {
-            return;
-        };
-        let every = ctx.core.profile.consistency_check.filter(|every| !every.is_zero());
-        self.verification.next_check =
-            every.filter(|_| !ctx.core.profile.checks_drift).map(|every| {
-                let missed = ctx.now.time.since(at).nanos() / every.nanos();
-                at + every * (missed + 1)
-            });
+        let due = self.verification.next_check.filter(|&at| at <= ctx.now.time);
+        let Some(at) = due else { return };
+        let profile = &ctx.core.profile;
+        // With `checks_drift`, the next check is scheduled when this one ends.
+        let every = profile.consistency_check.filter(|it| !it.is_zero() && !profile.checks_drift);
+        self.verification.next_check = every.map(|every| next_due(at, every, ctx));
         self.begin_check(Some(ctx.core.profile.verify_records_max as usize), ctx);
     }
 
@@ -124,7 +118,7 @@ impl Replication {
     /// Queues a job that verifies the records of the next owner. Ends the verification run if no
     /// owner is left.
     fn next_owner(&mut self, ctx: &mut Ctx<'_>) {
-        let Some(run) = &mut self.verification.run else { return };
+        let run = self.verification.run.as_mut().expect("a verification is in progress");
         match run.owners.pop_front() {
             Some(owner) => self.jobs.push_back(Job::new(JobKind::Verify { owner }, Vec::new())),
             None => self.end_run(ctx),
@@ -132,8 +126,9 @@ impl Replication {
     }
 
     fn end_run(&mut self, ctx: &mut Ctx<'_>) {
-        let Some(run) = self.verification.run.take().filter(|run| run.is_check) else { return };
-        drop(run);
+        if !self.verification.run.take().is_some_and(|run| run.is_check) {
+            return;
+        }
         ctx.core.log(WinsEvent::ConsistencyChecked, ctx.out);
         if ctx.core.profile.checks_drift {
             let every = ctx.core.profile.consistency_check;
@@ -164,9 +159,8 @@ impl Replication {
     /// Returns `None` if this server has no active replica from `owner`, or there is no server to
     /// ask.
     pub(super) fn plan_verification(&mut self, owner: Owner, ctx: &mut Ctx<'_>) -> Option<Fetch> {
-        let all = VersionId::ZERO..=VersionId(u64::MAX);
-        let newest = ctx.core.names.of_owner(owner, all).rev().find(|record| record.is_active());
-        let max = newest?.version;
+        let mut replicas = ctx.core.names.of_owner(owner, VersionId::ALL);
+        let max = replicas.rfind(|record| record.is_active())?.version;
         let sources: Vec<Ipv4Addr> =
             self.partners.iter().filter(|p| p.pull.is_some()).map(|p| p.address).collect();
         let mut from = owner.address();
@@ -193,9 +187,7 @@ pub(super) fn compare(
     let by_name: BTreeMap<_, _> =
         held.iter().map(|record| ((record.name, &record.scope), record)).collect();
     let by_version: BTreeMap<_, _> = held.iter().map(|record| (record.version, record)).collect();
-    let due = |record: &Cow<'_, NameRecord>| {
-        record.state == RecordState::Active && (statics || !record.is_static())
-    };
+    let due = |record: &Cow<'_, NameRecord>| record.is_active() && (statics || !record.is_static());
     let local: Vec<NameRecord> =
         ctx.core.names.of_owner(owner, versions).filter(due).map(Cow::into_owned).collect();
     let count = local.len();
@@ -220,8 +212,7 @@ pub(super) fn compare(
             None => {
                 ctx.core.delete(&record.name, &record.scope, ctx.out);
                 if let Some(&other) = by_version.get(&record.version) {
-                    let about = EventSubject::name(record.name, record.owner.address());
-                    ctx.log_about(WinsEvent::SameVersionOtherName, about);
+                    ctx.log_about(WinsEvent::SameVersionOtherName, EventSubject::record(&record));
                     super::apply::apply(other.clone(), ctx);
                 }
             }

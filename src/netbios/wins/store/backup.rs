@@ -2,10 +2,9 @@
 //! usable (Q142273).
 
 use super::changes::Changes;
-use super::error::{StoreError, damaged, from_io, from_redb};
+use super::error::{StoreError, from_redb};
 use super::options::SERVED_CACHE_BYTES;
-use super::tables;
-use super::tables::{Meta, OWNERS, RECORDS, unseal};
+use super::tables::{self, Meta, OWNERS, RECORDS, RecordSink};
 use crate::wins::record::{Owner, VersionId};
 use redb::{Builder, Database, ReadTransaction, ReadableDatabase, StorageBackend};
 use std::collections::BTreeMap;
@@ -24,7 +23,7 @@ impl Backup {
         newer: Vec<Changes>,
         meta: Meta,
     ) -> Result<Backup, StoreError> {
-        let snapshot = database.begin_read().map_err(|error| from_redb(error.into()))?;
+        let snapshot = database.begin_read().map_err(from_redb)?;
         Ok(Backup { snapshot, newer, meta })
     }
 
@@ -39,41 +38,12 @@ impl Backup {
     /// Returns an error if `target` is not empty, a record is damaged, or either disk is full or
     /// fails.
     pub fn write(self, target: impl StorageBackend) -> Result<usize, StoreError> {
-        let mut records = BTreeMap::new();
-        for changes in &self.newer {
-            records.extend(changes.records.iter().map(|(key, body)| (&**key, body.as_deref())));
-        }
-        let mut owners = tables::read_owners(&self.snapshot).map_err(from_redb)?;
-        for (&owner, &maximum) in self.newer.iter().flat_map(|changes| &changes.owners) {
-            match maximum {
-                Some(maximum) => owners.insert(owner, maximum),
-                None => owners.remove(&owner),
-            };
-        }
-        let mut writer = BackupWriter::create(target)?;
-        let mut copied = 0;
-        let sequence = self.meta.sequence;
-        writer.records(&mut |put| {
-            tables::each_record(&self.snapshot, &mut |key, sealed| {
-                if records.contains_key(key) {
-                    return Ok(());
-                }
-                let body = unseal(key, sealed);
-                let (sequence, body) =
-                    body.ok_or_else(|| damaged("a record does not fit its checksum"))?;
-                copied += 1;
-                put(key, sequence, body)
-            })?;
-            for (key, body) in &records {
-                if let Some(body) = body {
-                    copied += 1;
-                    put(key, sequence, body)?;
-                }
-            }
-            Ok(())
-        })?;
-        writer.finish(&owners, &Meta { journal: false, backup: true, ..self.meta })?;
-        Ok(copied)
+        let newer = Vec::from_iter(&self.newer);
+        let owners = tables::read_owners(&self.snapshot, &newer).map_err(from_redb)?;
+        let meta = Meta { journal: false, backup: true, ..self.meta };
+        write_database(target, &owners, &meta, |put| {
+            tables::each_record(&self.snapshot, &newer, meta.sequence, put)
+        })
     }
 }
 
@@ -83,64 +53,35 @@ impl std::fmt::Debug for Backup {
     }
 }
 
-/// A writer that fills a new database file.
-#[derive(Debug)]
-pub(super) struct BackupWriter {
-    database: Database,
-}
-
-/// A callback that stores a record, given its key, sequence number and body.
-pub(super) type Put<'a> = dyn FnMut(&[u8], u64, &[u8]) -> Result<(), StoreError> + 'a;
-
-impl BackupWriter {
-    pub(super) fn create(target: impl StorageBackend) -> Result<BackupWriter, StoreError> {
-        if target.len().map_err(from_io)? > 0 {
-            return Err(StoreError::Io("the file to write is not empty".into()));
-        }
-        let database = Builder::new()
-            .set_cache_size(SERVED_CACHE_BYTES)
-            .create_with_backend(target)
-            .map_err(|error| from_redb(error.into()))?;
-        Ok(BackupWriter { database })
+/// Creates a database in the empty file `target`, and returns the number of records in it. `fill`
+/// must pass every record to the callback that it receives.
+pub(super) fn write_database(
+    target: impl StorageBackend,
+    owners: &BTreeMap<Owner, VersionId>,
+    meta: &Meta,
+    fill: impl FnOnce(&mut RecordSink<'_>) -> Result<(), StoreError>,
+) -> Result<usize, StoreError> {
+    if target.len()? > 0 {
+        return Err(StoreError::Io("the file to write is not empty".into()));
     }
-
-    /// Calls `fill` with a callback and stores every record passed to that callback, in one
-    /// transaction.
-    pub(super) fn records(
-        &mut self,
-        fill: &mut dyn FnMut(&mut Put<'_>) -> Result<(), StoreError>,
-    ) -> Result<(), StoreError> {
-        let transaction = self.database.begin_write().map_err(|error| from_redb(error.into()))?;
-        {
-            let table = transaction.open_table(RECORDS);
-            let mut table = table.map_err(|error| from_redb(error.into()))?;
-            let mut buf = Vec::new();
-            fill(&mut |key, sequence, body| {
-                tables::seal(key, sequence, body, &mut buf);
-                let stored = table.insert(key, &*buf).map(drop);
-                stored.map_err(|error| from_redb(error.into()))
-            })?;
-        }
-        transaction.commit().map_err(|error| from_redb(error.into()))
-    }
-
-    /// Writes the owners and the metadata. Only then is the file a valid database.
-    pub(super) fn finish(
-        self,
-        owners: &BTreeMap<Owner, VersionId>,
-        meta: &Meta,
-    ) -> Result<(), StoreError> {
-        let changes = Changes {
-            owners: owners.iter().map(|(&owner, &maximum)| (owner, Some(maximum))).collect(),
-            ..Changes::default()
-        };
-        let transaction = || -> Result<(), redb::Error> {
-            let transaction = self.database.begin_write()?;
-            transaction.open_table(OWNERS)?;
-            transaction.commit()?;
-            tables::write(&self.database, &changes, Some(meta), meta.sequence)?;
-            Ok(())
-        };
-        transaction().map_err(from_redb)
-    }
+    let database = Builder::new().set_cache_size(SERVED_CACHE_BYTES).create_with_backend(target);
+    let database = database.map_err(from_redb)?;
+    let transaction = database.begin_write().map_err(from_redb)?;
+    let mut table = transaction.open_table(RECORDS).map_err(from_redb)?;
+    let (mut sealed, mut count) = (Vec::new(), 0);
+    fill(&mut |key, sequence, body| {
+        tables::seal(key, sequence, body, &mut sealed);
+        count += 1;
+        table.insert(key, &*sealed).map(drop).map_err(from_redb)
+    })?;
+    drop(table);
+    transaction.commit().map_err(from_redb)?;
+    let transaction = database.begin_write().map_err(from_redb)?;
+    transaction.open_table(OWNERS).map_err(from_redb)?;
+    transaction.commit().map_err(from_redb)?;
+    // The metadata is written last, because it makes the file a valid database.
+    let owners = owners.iter().map(|(&owner, &maximum)| (owner, Some(maximum))).collect();
+    let changes = Changes { owners, ..Changes::default() };
+    tables::write(&database, &changes, Some(meta), meta.sequence).map_err(from_redb)?;
+    Ok(count)
 }

@@ -1,8 +1,8 @@
 //! Buffers for changes that are collected and then written to the database together.
 
-use super::super::io::StoreOp;
-use super::super::record::{NameRecord, Owner, VersionId};
-use super::super::{RecordBytesError, WinsOutput};
+use crate::wins::io::StoreOp;
+use crate::wins::record::{NameRecord, Owner, VersionId};
+use crate::wins::{RecordBytesError, WinsOutput};
 use std::collections::BTreeMap;
 use winstorm_base::{BigEndian, Outbox};
 
@@ -45,10 +45,6 @@ enum Tag {
 }
 
 impl ChangeBuffer {
-    pub(super) fn is_empty(&self) -> bool {
-        self.changes == 0
-    }
-
     /// Returns the number of changes, including those that a later one supersedes.
     pub(super) fn len(&self) -> usize {
         self.changes
@@ -74,8 +70,7 @@ impl ChangeBuffer {
 
     /// Applies the buffered changes on top of `changes` and empties the buffer.
     pub(super) fn drain_into(&mut self, changes: &mut Changes) {
-        let decoded = changes.decode(&self.bytes);
-        decoded.expect("what was gathered is in the journal's form");
+        changes.decode(&self.bytes).expect("the buffer is in the journal's encoding");
         self.bytes.clear();
         // Release the capacity that a burst of requests left behind.
         self.bytes.shrink_to(BUFFER_CAPACITY_KEPT);

@@ -52,7 +52,12 @@ impl StoreError {
 
 impl From<io::Error> for StoreError {
     fn from(error: io::Error) -> StoreError {
-        from_io(error)
+        match error.kind() {
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => StoreError::Full,
+            io::ErrorKind::InvalidData => StoreError::Foreign,
+            io::ErrorKind::UnexpectedEof => damaged("it ends early"),
+            _ => StoreError::Io(error.to_string()),
+        }
     }
 }
 
@@ -60,18 +65,9 @@ pub(super) fn damaged(what: impl Into<String>) -> StoreError {
     StoreError::Damaged(what.into())
 }
 
-pub(super) fn from_io(error: io::Error) -> StoreError {
-    match error.kind() {
-        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => StoreError::Full,
-        io::ErrorKind::InvalidData => StoreError::Foreign,
-        io::ErrorKind::UnexpectedEof => damaged("it ends early"),
-        _ => StoreError::Io(error.to_string()),
-    }
-}
-
-pub(super) fn from_redb(error: redb::Error) -> StoreError {
-    match error {
-        redb::Error::Io(error) => from_io(error),
+pub(super) fn from_redb(error: impl Into<redb::Error>) -> StoreError {
+    match error.into() {
+        redb::Error::Io(error) => error.into(),
         redb::Error::Corrupted(what) => StoreError::Damaged(what),
         redb::Error::UpgradeRequired(_) => StoreError::Foreign,
         redb::Error::DatabaseAlreadyOpen => StoreError::InUse,

@@ -17,9 +17,9 @@
 //! Guarantee: a frame that is missing between two others is detected. A damaged *last* frame cannot
 //! be distinguished from one that a power cut tore before it was acknowledged.
 
-use super::super::record::VersionId;
 use super::changes::Changes;
-use super::error::{StoreError, damaged, from_io};
+use super::error::{StoreError, damaged};
+use crate::wins::record::VersionId;
 use redb::StorageBackend;
 use std::collections::{BTreeMap, VecDeque};
 use winstorm_base::BigEndian;
@@ -57,6 +57,7 @@ pub(super) struct JournalContents {
 struct JournalSegment {
     start: u64,
     end: u64,
+    /// The sequence number of the last frame in the segment.
     last: u64,
 }
 
@@ -81,9 +82,9 @@ pub(super) struct StoreJournal {
 impl JournalContents {
     /// Reads the whole journal without modifying it.
     pub(super) fn read(backend: &impl StorageBackend) -> Result<JournalContents, StoreError> {
-        let len = backend.len().map_err(from_io)?;
+        let len = backend.len()?;
         let mut found = JournalContents { bytes: vec![0; len as usize], frames: BTreeMap::new() };
-        backend.read(0, &mut found.bytes).map_err(from_io)?;
+        backend.read(0, &mut found.bytes)?;
         let mut at = 0;
         while at + HEADER <= found.bytes.len() {
             let Some((sequence, frame)) = parse(&found.bytes, at) else {
@@ -123,11 +124,8 @@ impl JournalContents {
         let (mut changes, mut last) = (Changes::default(), base);
         for (&sequence, frame) in self.frames.range(base.saturating_add(1)..) {
             if sequence != last + 1 {
-                return Err(damaged(format!(
-                    "its journal lacks commits {} to {}",
-                    last + 1,
-                    sequence - 1
-                )));
+                let (from, to) = (last + 1, sequence - 1);
+                return Err(damaged(format!("its journal lacks commits {from} to {to}")));
             }
             self.decode(frame, &mut changes)?;
             last = sequence;
@@ -168,6 +166,8 @@ impl JournalContents {
     }
 }
 
+/// Parses the frame at offset `at`. Returns its sequence number and position, or `None` if there is
+/// no valid frame.
 fn parse(bytes: &[u8], at: usize) -> Option<(u64, JournalFrame)> {
     let bytes = &bytes[at..];
     let mut head = BigEndian::new(bytes);
@@ -207,7 +207,7 @@ impl StoreJournal {
         reserved: VersionId,
         step: u64,
     ) -> Result<StoreJournal, StoreError> {
-        let len = backend.len().map_err(from_io)?;
+        let len = backend.len()?;
         // The last frame stays until the new one is durable.
         let kept = found.frames.last_key_value().map(|(_, frame)| frame);
         let last_frame = kept.map_or(0..0, JournalFrame::sectors);
@@ -232,7 +232,7 @@ impl StoreJournal {
 
     /// Returns the size in bytes of the frames that the database does not hold yet.
     pub(super) fn used(&self) -> u64 {
-        self.segments.iter().map(|piece| piece.end - piece.start).sum()
+        self.segments.iter().map(|segment| segment.end - segment.start).sum()
     }
 
     /// Writes `changes` durably as one frame.
@@ -257,22 +257,20 @@ impl StoreJournal {
         buf[24..28].copy_from_slice(&crc.to_be_bytes());
         buf.resize(len.next_multiple_of(SECTOR), 0);
         let at = self.choose_offset(buf.len() as u64);
-        assert!(
-            at.is_multiple_of(SECTOR as u64),
-            "a frame is looked for only where a sector begins"
-        );
+        assert!(at.is_multiple_of(SECTOR as u64), "a frame starts at a sector boundary");
         let written = self.write(at, &buf);
         self.buf = buf;
-        written.map_err(from_io)?;
+        written?;
         self.last = sequence;
         self.last_frame = at..at + len.next_multiple_of(SECTOR) as u64;
         match self.segments.back_mut() {
-            Some(piece) if piece.end == at && !self.cut => {
-                (piece.end, piece.last) = (self.last_frame.end, sequence)
+            Some(segment) if segment.end == at && !self.cut => {
+                (segment.end, segment.last) = (self.last_frame.end, sequence)
             }
             _ => {
-                let piece = JournalSegment { start: at, end: self.last_frame.end, last: sequence };
-                self.segments.push_back(piece);
+                let segment =
+                    JournalSegment { start: at, end: self.last_frame.end, last: sequence };
+                self.segments.push_back(segment);
                 self.cut = false;
             }
         }
@@ -298,7 +296,7 @@ impl StoreJournal {
     /// file if that is free again.
     fn choose_offset(&self, size: u64) -> u64 {
         let behind = self.last_frame.end;
-        let in_use = self.segments.iter().map(|piece| piece.start..piece.end);
+        let in_use = self.segments.iter().map(|segment| segment.start..segment.end);
         let in_use: Vec<_> = in_use.chain([self.last_frame.clone()]).collect();
         let free = |at: u64| in_use.iter().all(|used| at + size <= used.start || at >= used.end);
         // Prefer the start of the file only if no segment is in use or the file would otherwise
@@ -314,7 +312,7 @@ impl StoreJournal {
     /// Frees the journal segments whose commits all have sequence numbers up to `sequence`. The
     /// database file must already contain these commits.
     pub(super) fn free(&mut self, sequence: u64) {
-        self.segments.retain(|piece| piece.last > sequence);
+        self.segments.retain(|segment| segment.last > sequence);
     }
 
     /// Ends the current journal segment, so that later frames go into a new one and the old segment
@@ -326,7 +324,7 @@ impl StoreJournal {
 
     /// Truncates the file. The database must already hold every commit.
     pub(super) fn clear(&mut self) -> Result<(), StoreError> {
-        self.backend.set_len(0).and_then(|()| self.backend.sync_data()).map_err(from_io)?;
+        self.backend.set_len(0).and_then(|()| self.backend.sync_data())?;
         (self.len, self.last_frame) = (0, 0..0);
         self.segments.clear();
         Ok(())

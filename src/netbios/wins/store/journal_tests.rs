@@ -1,7 +1,7 @@
 //! Tests of the journaled store: which data survives, which files are refused, and that refused
 //! files stay unchanged.
 
-use super::tests::{Memory, put, record};
+use super::tests::{Memory, put, record, reserve};
 use super::*;
 use crate::wins::NameRecord;
 use winstorm_base::RngFactory;
@@ -30,7 +30,7 @@ impl StoreFiles {
         StoreFiles { file: copy(&self.file), journal: copy(&self.journal) }
     }
 
-    fn digest(&self) -> (Vec<u8>, Vec<u8>) {
+    pub(super) fn contents(&self) -> (Vec<u8>, Vec<u8>) {
         (self.file.bytes(), self.journal.bytes())
     }
 }
@@ -41,18 +41,11 @@ pub(super) fn records(store: &WinsStore) -> Vec<NameRecord> {
     records
 }
 
-fn reserve(store: &mut WinsStore, upto: u64) {
-    let mut out = Outbox::default();
-    out.push(WinsOutput::Store(StoreOp::ReserveVersions { upto: VersionId(upto) }));
-    store.apply_all(&out);
-}
-
 fn delete(store: &mut WinsStore, n: u32) {
     let mut out = Outbox::default();
     let gone = record(n, 0);
     let key = out.write(|buf| NameRecord::encode_key(&gone.name, &gone.scope, buf));
-    out.push(WinsOutput::Store(StoreOp::Delete { key }));
-    store.apply_all(&out);
+    store.apply(&StoreOp::Delete { key }, &out);
 }
 
 #[test]
@@ -134,10 +127,10 @@ fn a_database_without_its_journal_or_with_a_hole_in_it_is_damaged_and_left_alone
     // The third commit's frame: one sector each, after the empty first one.
     older.journal.0.lock().unwrap()[3 * 512 + 40] ^= 1;
     for (damaged, what) in [(without, "journal is missing"), (older, "lacks commits 4 to 4")] {
-        let before = damaged.digest();
+        let before = damaged.contents();
         let error = damaged.open().unwrap_err();
         assert!(matches!(&error, StoreError::Damaged(text) if text.contains(what)), "{error}");
-        assert_eq!(damaged.digest(), before);
+        assert_eq!(damaged.contents(), before);
     }
     // A power cut during an unacknowledged commit leaves a torn last frame.
     let torn = whole.image();
@@ -152,14 +145,14 @@ fn the_database_of_another_server_is_refused_unless_it_is_adopted() {
     let mut store = pair.open().unwrap();
     put(&mut store, &record(1, 1));
     store.close().unwrap();
-    let before = pair.digest();
+    let before = pair.contents();
     let other = StoreOptions { address: Some(Ipv4Addr::new(10, 1, 1, 1)), ..options() };
     let open = |options: &StoreOptions| {
         WinsStore::open_journaled(pair.file.clone(), pair.journal.clone(), options)
     };
     let error = open(&other).unwrap_err().to_string();
     assert_eq!(error, "the database belongs to the WINS server 10.9.9.9, this server is 10.1.1.1");
-    assert_eq!(pair.digest(), before);
+    assert_eq!(pair.contents(), before);
     let adopted = open(&StoreOptions { adopt: true, ..other }).unwrap();
     assert_eq!(adopted.address(), other.address);
     adopted.close().unwrap();
@@ -186,10 +179,8 @@ fn a_backup_holds_what_was_committed_when_it_began_and_a_restored_counter_jumps(
     let copy = StoreFiles::default();
     assert_eq!(backup.write(copy.file.clone()).unwrap(), 290);
     let identity = |pair: &StoreFiles| identify(&pair.file).unwrap().unwrap();
-    assert_eq!(
-        identity(&copy),
-        StoreIdentity { address: Some(ADDRESS), is_backup: true, id: None }
-    );
+    let expected_identity = StoreIdentity { address: Some(ADDRESS), is_backup: true, id: None };
+    assert_eq!(identity(&copy), expected_identity);
     // A backup is recognized without any option. Once it is in use, the counter does not jump
     // again.
     for _ in 0..2 {
@@ -219,10 +210,10 @@ fn foreign_files_and_other_formats_stay_as_they_are() {
         transaction.open_table(tables::META).unwrap().insert(tables::FORMAT_KEY, 1).unwrap();
         transaction.commit().unwrap();
     }
-    let before = older.digest();
+    let before = older.contents();
     let error = older.open().unwrap_err().to_string();
     assert_eq!(error, "the database has format 1, this program reads format 2");
-    assert_eq!(older.digest(), before);
+    assert_eq!(older.contents(), before);
 }
 
 #[test]

@@ -27,8 +27,8 @@
 //! itself.
 //!
 //! A file that is damaged, foreign or in another format is left unchanged, because it is first read
-//! completely through an in-memory overlay ([`guard`]). [`salvage`] recovers the intact records of
-//! a damaged file, and [`Backup`] copies a database while it is in use.
+//! completely through an in-memory overlay ([`overlay`]). [`salvage`] recovers the intact records
+//! of a damaged file, and [`Backup`] copies a database while it is in use.
 //!
 //! Not implemented: compaction. The space of deleted records is reused, and a backup is compact.
 
@@ -49,7 +49,7 @@ pub use self::salvage::{
 };
 
 use self::changes::{ChangeBuffer, Changes};
-use self::error::{damaged, from_io, from_redb};
+use self::error::{damaged, from_redb};
 use self::journal::{JournalContents, StoreJournal};
 use self::overlay::Overlay;
 use self::tables::Meta;
@@ -81,6 +81,7 @@ pub struct WinsStore {
     /// The changes left over from a failed commit, with duplicates removed. These changes are still
     /// uncommitted.
     gathered: Changes,
+    /// The number of changes buffered since the store was opened, which is the latest ticket.
     applied: u64,
     meta: Meta,
     journaled: Option<JournalState>,
@@ -118,19 +119,8 @@ impl StoreCheckpoint {
     /// Returns an error if the disk is full or fails. No data is lost, because the journal still
     /// holds the changes.
     pub fn run(&self) -> Result<(), StoreError> {
-        let written =
-            tables::write(&self.database, &self.changes, Some(&self.meta), self.meta.sequence);
-        written.map(drop).map_err(from_redb)
-    }
-
-    /// Returns the number of changes in the checkpoint.
-    pub fn len(&self) -> usize {
-        self.changes.len()
-    }
-
-    /// Returns `true` if there is nothing to write.
-    pub fn is_empty(&self) -> bool {
-        self.changes.is_empty()
+        let StoreCheckpoint { database, changes, meta } = self;
+        tables::write(database, changes, Some(meta), meta.sequence).map_err(from_redb)
     }
 }
 
@@ -142,7 +132,7 @@ impl WinsStore {
     ///
     /// See [`StoreError`]. The file is left unchanged, except for repairs made by `redb`.
     pub fn open(backend: impl StorageBackend) -> Result<WinsStore, StoreError> {
-        start_over_if_unfinished(&backend).map_err(from_io)?;
+        start_over_if_unfinished(&backend)?;
         let (database, meta) = open_tables(backend, CACHE_BYTES)?;
         if meta.journal {
             return Err(damaged("commits of it may stand in a journal"));
@@ -163,15 +153,11 @@ impl WinsStore {
     ///
     /// See [`StoreError`]. For errors other than `Full` and `Io`, both files are unchanged, because
     /// they are read completely before the first write.
-    pub fn open_journaled<B, J>(
-        file: B,
-        journal: J,
+    pub fn open_journaled(
+        file: impl StorageBackend + Clone,
+        journal: impl StorageBackend,
         options: &StoreOptions,
-    ) -> Result<WinsStore, StoreError>
-    where
-        B: StorageBackend + Clone,
-        J: StorageBackend,
-    {
+    ) -> Result<WinsStore, StoreError> {
         let found = JournalContents::read(&journal)?;
         if found.is_foreign() {
             return Err(StoreError::ForeignJournal);
@@ -181,8 +167,8 @@ impl WinsStore {
             check_whole(file.clone(), &found, options)?;
         } else if options.must_exist {
             return Err(damaged("it is missing or empty"));
-        } else if file.len().map_err(from_io)? > 0 {
-            file.set_len(0).and_then(|()| file.sync_data()).map_err(from_io)?;
+        } else if file.len()? > 0 {
+            file.set_len(0).and_then(|()| file.sync_data())?;
         }
         let (database, mut meta) = open_tables(file, options.cache_bytes)?;
         let (newer, last) = found.after(meta.sequence)?;
@@ -232,11 +218,6 @@ impl WinsStore {
         }
     }
 
-    /// Returns `true` if there is nothing to commit.
-    pub fn is_clean(&self) -> bool {
-        self.gathered.is_empty() && self.incoming.is_empty()
-    }
-
     /// Returns the number of changes buffered since the last commit, including repeated ones.
     pub fn pending(&self) -> usize {
         self.gathered.len() + self.incoming.len()
@@ -249,7 +230,7 @@ impl WinsStore {
     /// Returns an error if the disk is full or fails. The changes stay buffered, so the caller may
     /// choose to commit them to a reopened database. This store refuses further writes.
     pub fn commit(&mut self) -> Result<CommitSummary, StoreError> {
-        if self.is_clean() {
+        if self.pending() == 0 {
             return Ok(CommitSummary { ticket: self.applied, ..CommitSummary::default() });
         }
         self.incoming.drain_into(&mut self.gathered);
@@ -258,7 +239,6 @@ impl WinsStore {
             ticket: self.applied,
             records: self.gathered.records.len(),
             owners: self.gathered.owners.len(),
-            reserved: self.gathered.reserved,
         };
         let Some(journaled) = &mut self.journaled else {
             let sequence = self.meta.sequence + 1;
@@ -328,10 +308,7 @@ impl WinsStore {
     pub fn close(mut self) -> Result<(), StoreError> {
         self.commit()?;
         let Some(mut journaled) = self.journaled.take() else { return Ok(()) };
-        let mut changes = match journaled.checkpointing.take() {
-            Some(changes) => Arc::unwrap_or_clone(changes),
-            None => Changes::default(),
-        };
+        let mut changes = Arc::unwrap_or_clone(journaled.checkpointing.unwrap_or_default());
         changes.append(&mut journaled.newer);
         let meta = Meta { sequence: journaled.journal.last(), journal: false, ..self.meta };
         tables::write(&self.database, &changes, Some(&meta), meta.sequence).map_err(from_redb)?;
@@ -344,9 +321,8 @@ impl WinsStore {
     ///
     /// Returns an error if the disk fails or a record cannot be decoded.
     pub fn load(&self) -> Result<LoadedStore, StoreError> {
-        let mut loaded = tables::load(&self.database, &self.newer())?;
-        loaded.reserve = self.meta.reserved;
-        Ok(loaded)
+        let loaded = tables::load(&self.database, &self.newer())?;
+        Ok(LoadedStore { reserve: self.meta.reserved, ..loaded })
     }
 
     /// Starts a backup of the committed data. The store remains usable.
@@ -393,16 +369,18 @@ impl JournalState {
     }
 }
 
-/// Opens or creates the `redb` file.
+fn open_database(backend: impl StorageBackend, cache_bytes: usize) -> Result<Database, StoreError> {
+    let mut builder = Builder::new();
+    builder.set_cache_size(cache_bytes).set_check_integrity_on_open(true);
+    builder.create_with_backend(backend).map_err(from_redb)
+}
+
+/// Opens or creates the `redb` file, and returns it with its metadata.
 fn open_tables(
     backend: impl StorageBackend,
     cache_bytes: usize,
 ) -> Result<(Database, Meta), StoreError> {
-    let database = Builder::new()
-        .set_cache_size(cache_bytes)
-        .set_check_integrity_on_open(true)
-        .create_with_backend(backend)
-        .map_err(|error| from_redb(error.into()))?;
+    let database = open_database(backend, cache_bytes)?;
     if let Some(meta) = tables::read_meta(&database)? {
         return Ok((database, meta));
     }
@@ -417,13 +395,7 @@ fn check_whole(
     found: &JournalContents,
     options: &StoreOptions,
 ) -> Result<(), StoreError> {
-    let overlay = Overlay::new(file.clone()).map_err(from_io)?;
-    let database = Builder::new()
-        .set_cache_size(options.cache_bytes)
-        .set_check_integrity_on_open(true)
-        .create_with_backend(overlay)
-        .map_err(|error| from_redb(error.into()));
-    let database = match database {
+    let database = match open_database(Overlay::new(file.clone())?, options.cache_bytes) {
         Err(StoreError::Foreign) if pages::holds_records(&file)? => {
             return Err(damaged("its header is damaged"));
         }
@@ -445,8 +417,8 @@ fn check_whole(
 /// Returns `true` if the database has yet to be created: the file is empty, or its creation was
 /// interrupted before it held any data.
 fn is_new(file: &impl StorageBackend, found: &JournalContents) -> Result<bool, StoreError> {
-    let len = file.len().map_err(from_io)?;
-    if len > 0 && !has_zero_magic(file).map_err(from_io)? {
+    let len = file.len()?;
+    if len > 0 && !has_zero_magic(file)? {
         return Ok(false);
     }
     if found.last().is_some() || (len > 0 && pages::holds_records(file)?) {

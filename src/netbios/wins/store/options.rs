@@ -1,6 +1,5 @@
 //! The format version, options and limits of the WINS database.
 
-use crate::wins::record::VersionId;
 use std::net::Ipv4Addr;
 
 /// The number of bytes by which the journal file grows at a time. The step is large enough that the
@@ -24,7 +23,7 @@ pub(super) const SERVED_CACHE_BYTES: usize = 32 << 20;
 ///
 /// The size is large enough that one checkpoint covers many commits. It is small enough that the
 /// changes fit easily in memory and can be replayed within a second.
-pub(super) const JOURNAL_BYTES: u64 = 16 << 20;
+const JOURNAL_BYTES: u64 = 16 << 20;
 
 /// The amount added to the version counter when the server cannot know which versions it has
 /// already assigned, for example after a restore from a backup.
@@ -43,9 +42,6 @@ pub struct CommitSummary {
     pub records: usize,
     /// The number of owners whose highest version was written.
     pub owners: usize,
-    /// The highest version ID that this commit reserved, or `None` if the commit reserved no
-    /// version IDs.
-    pub reserved: Option<VersionId>,
 }
 
 /// Options for opening the database of a real server with `WinsStore::open_journaled`.

@@ -6,7 +6,7 @@
 //! been read and found intact.
 
 use redb::StorageBackend;
-use std::collections::BTreeMap;
+use std::collections::btree_map::{BTreeMap, Entry};
 use std::io;
 use std::sync::{Mutex, MutexGuard};
 
@@ -70,12 +70,10 @@ impl<B: StorageBackend> StorageBackend for Overlay<B> {
         }
         for (page, start, range) in split_at_pages(offset, out.len()) {
             let out = &mut out[range];
+            let part = start..start + out.len();
             match above.pages.get(&page) {
-                Some(bytes) => out.copy_from_slice(&bytes[start..start + out.len()]),
-                None => {
-                    let bytes = self.load(page, above.below_len)?;
-                    out.copy_from_slice(&bytes[start..start + out.len()]);
-                }
+                Some(bytes) => out.copy_from_slice(&bytes[part]),
+                None => out.copy_from_slice(&self.load(page, above.below_len)?[part]),
             }
         }
         Ok(())
@@ -102,14 +100,12 @@ impl<B: StorageBackend> StorageBackend for Overlay<B> {
         let mut above = self.above();
         above.len = above.len.max(offset + data.len() as u64);
         for (page, start, range) in split_at_pages(offset, data.len()) {
-            if !above.pages.contains_key(&page) {
-                let bytes = self.load(page, above.below_len)?;
-                above.pages.insert(page, bytes);
-            }
-            let data = &data[range];
-            if let Some(bytes) = above.pages.get_mut(&page) {
-                bytes[start..start + data.len()].copy_from_slice(data);
-            }
+            let below_len = above.below_len;
+            let bytes = match above.pages.entry(page) {
+                Entry::Occupied(entry) => entry.into_mut(),
+                Entry::Vacant(entry) => entry.insert(self.load(page, below_len)?),
+            };
+            bytes[start..start + range.len()].copy_from_slice(&data[range]);
         }
         Ok(())
     }

@@ -4,7 +4,7 @@
 //! lengths and page numbers may be arbitrary in a damaged file, and a page counts only if its
 //! records match their own checksums.
 
-use super::error::{StoreError, from_io};
+use super::error::StoreError;
 use super::tables::unseal;
 use redb::StorageBackend;
 use std::collections::BTreeMap;
@@ -19,6 +19,7 @@ const LEAF: u8 = 1;
 const BRANCH: u8 = 2;
 /// The size in bytes of a checksum in a branch page.
 const CHECKSUM: usize = 16;
+/// The size in bytes of a page number in a branch page.
 const NUMBER: usize = 8;
 /// The maximum tree depth to follow. Even a tree of a billion records is no deeper.
 const DEPTH_MAX: u32 = 24;
@@ -28,7 +29,7 @@ const SLOTS: [usize; 2] = [64, 192];
 const HEADER: usize = 320;
 
 /// A range of keys that excludes `above` and includes `upto`. `None` means unbounded.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct KeyRange {
     pub above: Option<Vec<u8>>,
     pub upto: Option<Vec<u8>>,
@@ -52,6 +53,10 @@ pub(super) struct Widths {
     pub value: Option<usize>,
 }
 
+impl Widths {
+    pub(super) const VARIABLE: Widths = Widths { key: None, value: None };
+}
+
 /// The root of a table's tree.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Root {
@@ -70,10 +75,10 @@ pub(super) struct Pages<'a, B> {
 
 impl<'a, B: StorageBackend> Pages<'a, B> {
     pub(super) fn new(file: &'a B) -> Result<Pages<'a, B>, StoreError> {
-        let len = file.len().map_err(from_io)?;
+        let len = file.len()?;
         let mut header = vec![0; HEADER];
         let readable = len.min(HEADER as u64) as usize;
-        file.read(0, &mut header[..readable]).map_err(from_io)?;
+        file.read(0, &mut header[..readable])?;
         Ok(Pages { file, len, header })
     }
 
@@ -85,7 +90,7 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
     /// Reads from offset `at` up to the maximum page length or the end of the file.
     pub(super) fn read(&self, at: u64) -> Result<Vec<u8>, StoreError> {
         let mut bytes = vec![0; self.len.saturating_sub(at).min(WINDOW) as usize];
-        self.file.read(at, &mut bytes).map_err(from_io)?;
+        self.file.read(at, &mut bytes)?;
         Ok(bytes)
     }
 
@@ -100,25 +105,32 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
     }
 
     fn tables_of(&self, slot: usize) -> Option<BTreeMap<String, Root>> {
-        struct StoreTables(BTreeMap<String, Root>);
-        impl Visitor for StoreTables {
+        let slot = &self.header[slot..];
+        let root = Root { page: (slot[1] != 0).then_some(read_u64_le(slot, 8)?), entries: 0 };
+        self.read_named(root, Widths::VARIABLE, root_of).ok().filter(|tables| !tables.is_empty())
+    }
+
+    /// Reads a table with string keys, converting each value with `parse`. Damaged entries are
+    /// skipped.
+    pub(super) fn read_named<T>(
+        &self,
+        root: Root,
+        widths: Widths,
+        parse: fn(&[u8]) -> Option<T>,
+    ) -> Result<BTreeMap<String, T>, StoreError> {
+        struct Named<T>(BTreeMap<String, T>, fn(&[u8]) -> Option<T>);
+        impl<T> Visitor for Named<T> {
             fn leaf(&mut self, entries: &[(&[u8], &[u8])], whole: bool) -> bool {
-                for (name, definition) in entries {
-                    let root = root_of(definition);
-                    if let (Ok(name), Some(root)) = (std::str::from_utf8(name), root) {
-                        self.0.insert(name.to_owned(), root);
-                    }
+                for (key, value) in entries {
+                    self.0.extend(String::from_utf8(key.to_vec()).ok().zip(self.1(value)));
                 }
                 whole
             }
             fn missing(&mut self, _: KeyRange) {}
         }
-        let slot = &self.header[slot..];
-        let page = u64::from_le_bytes(*slot[8..].first_chunk()?);
-        let root = Root { page: (slot[1] != 0).then_some(page), entries: 0 };
-        let mut tables = StoreTables(BTreeMap::new());
-        self.walk(root, Widths { key: None, value: None }, &mut tables).ok()?;
-        (!tables.0.is_empty()).then_some(tables.0)
+        let mut named = Named(BTreeMap::new(), parse);
+        self.walk(root, widths, &mut named)?;
+        Ok(named.0)
     }
 
     /// Visits a tree in key order.
@@ -133,11 +145,8 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
         widths: Widths,
         visitor: &mut dyn Visitor,
     ) -> Result<(), StoreError> {
-        let everything = KeyRange { above: None, upto: None };
-        match root.page {
-            None => Ok(()),
-            Some(page) => self.walk_page(page, everything, widths, 0, visitor),
-        }
+        root.page
+            .map_or(Ok(()), |page| self.walk_page(page, KeyRange::default(), widths, 0, visitor))
     }
 
     fn walk_page(
@@ -205,7 +214,7 @@ pub(super) fn holds_records(file: &impl StorageBackend) -> Result<bool, StoreErr
     let pages = Pages::new(file)?;
     for at in pages.all() {
         let bytes = pages.read(at)?;
-        let (entries, _) = leaf(&bytes, Widths { key: None, value: None });
+        let (entries, _) = leaf(&bytes, Widths::VARIABLE);
         if entries.iter().any(|(key, sealed)| unseal(key, sealed).is_some()) {
             return Ok(true);
         }
@@ -216,8 +225,7 @@ pub(super) fn holds_records(file: &impl StorageBackend) -> Result<bool, StoreErr
 /// Extracts the root from a table definition, whose fields are the kind, the entry count, a
 /// has-root flag and the root page.
 fn root_of(definition: &[u8]) -> Option<Root> {
-    let entries = u64::from_le_bytes(*definition.get(1..)?.first_chunk()?);
-    let page = u64::from_le_bytes(*definition.get(10..)?.first_chunk()?);
+    let (entries, page) = (read_u64_le(definition, 1)?, read_u64_le(definition, 10)?);
     Some(Root { page: (*definition.get(9)? != 0).then_some(page), entries })
 }
 
@@ -276,7 +284,7 @@ fn branch(
     let mut children = Vec::new();
     let (mut above, mut start) = (range.above.clone(), keys);
     for n in 0..=count {
-        let number = u64::from_le_bytes(*bytes.get(numbers + NUMBER * n..)?.first_chunk()?);
+        let number = read_u64_le(bytes, numbers + NUMBER * n)?;
         let upto = match n == count {
             true => range.upto.clone(),
             false => {
@@ -295,6 +303,10 @@ fn branch(
         above = upto;
     }
     (count > 0).then_some(children)
+}
+
+pub(super) fn read_u64_le(bytes: &[u8], at: usize) -> Option<u64> {
+    Some(u64::from_le_bytes(*bytes.get(at..)?.first_chunk()?))
 }
 
 fn read_u32_le(bytes: &[u8], at: usize) -> Option<usize> {

@@ -13,13 +13,13 @@
 //! [`restore`] does the same on top of a backup. The backup is older than the journal, which holds
 //! the changes acknowledged since.
 
-use super::backup::BackupWriter;
+use super::backup::write_database;
 use super::changes::Changes;
-use super::error::{StoreError, from_io, from_redb};
+use super::error::{StoreError, from_redb};
 use super::journal::JournalContents;
 use super::options::{FORMAT, SERVED_CACHE_BYTES, StoreOptions, VERSION_JUMP};
 use super::overlay::Overlay;
-use super::pages::{KeyRange, Pages, Root, Visitor, Widths};
+use super::pages::{KeyRange, Pages, Root, Visitor, Widths, read_u64_le};
 use super::tables::{CHECK_KEY, FORMAT_KEY, ID_KEY, META, Meta, RECORDS, unseal};
 use super::{open_tables, pages, tables};
 use crate::wins::record::{NameRecord, Owner, VersionId};
@@ -46,9 +46,15 @@ pub struct SalvageReport {
     pub counter_jumped: bool,
 }
 
-/// A map from each record's key to the sequence number of the commit that wrote the record and the
-/// record's encoded body.
-type Records = BTreeMap<Vec<u8>, (u64, Vec<u8>)>;
+/// The encoded body of a record, and the sequence number of the commit that wrote it.
+#[derive(Debug)]
+struct Revision {
+    sequence: u64,
+    body: Vec<u8>,
+}
+
+/// The recovered records, by key.
+type Records = BTreeMap<Vec<u8>, Revision>;
 
 /// Copies everything intact in a damaged database and its journal to the empty file `target`. The
 /// originals are not modified.
@@ -70,13 +76,13 @@ pub fn salvage(
     let meta = read_meta(&pages, tables.get(META.name()))?;
     let records = tables.get(RECORDS.name());
     match records {
-        Some(&root) => pages.walk(root, VARIABLE_WIDTHS, &mut walk)?,
-        None => walk.missing.push(KeyRange { above: None, upto: None }),
+        Some(&root) => pages.walk(root, Widths::VARIABLE, &mut walk)?,
+        None => walk.missing.push(KeyRange::default()),
     }
     let expected = records.map(|root| root.entries);
     let mut salvaged =
         SalvageReport { damaged_pages: walk.missing.len() as u64, ..SalvageReport::default() };
-    let newest = walk.records.values().map(|&(sequence, _)| sequence).max().unwrap_or(0);
+    let newest = walk.records.values().map(|it| it.sequence).max().unwrap_or(0);
     let base = meta.map_or(newest, |meta| meta.sequence);
     salvaged.from_old_pages = search(&pages, &found, base, &mut walk)?;
     let in_tables = walk.records.len() as u64;
@@ -89,7 +95,7 @@ pub fn salvage(
     if meta.is_none() && in_tables == 0 && found.last().is_none() {
         return Err(StoreError::Foreign);
     }
-    let newest = walk.records.values().map(|&(sequence, _)| sequence).max().unwrap_or(0);
+    let newest = walk.records.values().map(|it| it.sequence).max().unwrap_or(0);
     let last = found.last().unwrap_or(0).max(meta.map_or(newest, |meta| meta.sequence));
     let journal_lost = meta.is_some_and(|meta| meta.journal)
         && found.last().is_none_or(|last| last < base || lost_commits > 0);
@@ -125,13 +131,9 @@ pub struct StoreIdentity {
 ///
 /// Returns an error if the file cannot be read or is in another format.
 pub fn identify(file: &impl StorageBackend) -> Result<Option<StoreIdentity>, StoreError> {
-    let pages = Pages::new(file)?;
-    let meta = read_meta(&pages, choose_tables(pages.tables()).get(META.name()))?;
-    Ok(meta.map(|meta| StoreIdentity {
-        address: meta.address,
-        is_backup: meta.backup,
-        id: meta.id,
-    }))
+    let identity =
+        |it: Meta| StoreIdentity { address: it.address, is_backup: it.backup, id: it.id };
+    Ok(meta_of(file)?.map(identity))
 }
 
 /// Searches every page of a damaged database, current or stale, for copies of its ID. The ID has no
@@ -147,7 +149,7 @@ pub fn salvage_ids(file: &impl StorageBackend) -> Result<Vec<u64>, StoreError> {
         let bytes = pages.read(at)?;
         let (entries, whole) = pages::leaf(&bytes, META_WIDTHS);
         let entry = entries.iter().find(|(key, _)| whole && *key == ID_KEY.as_bytes());
-        ids.extend(entry.and_then(|(_, id)| id.first_chunk()).map(|id| u64::from_le_bytes(*id)));
+        ids.extend(entry.and_then(|(_, id)| read_u64_le(id, 0)));
     }
     Ok(ids)
 }
@@ -162,8 +164,7 @@ pub fn last_commit(
     file: &impl StorageBackend,
     journal: &impl StorageBackend,
 ) -> Result<Option<u64>, StoreError> {
-    let pages = Pages::new(file)?;
-    let meta = read_meta(&pages, choose_tables(pages.tables()).get(META.name()))?;
+    let meta = meta_of(file)?;
     let journaled = JournalContents::read(journal)?.last();
     let complete = meta.filter(|meta| !meta.journal || journaled >= Some(meta.sequence));
     Ok(complete.map(|meta| meta.sequence.max(journaled.unwrap_or(0))))
@@ -188,10 +189,10 @@ pub fn restore(
     target: impl StorageBackend,
     options: &StoreOptions,
 ) -> Result<u64, StoreError> {
-    if super::has_zero_magic(&backup).map_err(from_io)? {
+    if super::has_zero_magic(&backup)? {
         return Err(StoreError::Foreign);
     }
-    let (copy, copied) = open_tables(Overlay::new(backup).map_err(from_io)?, SERVED_CACHE_BYTES)?;
+    let (copy, copied) = open_tables(Overlay::new(backup)?, SERVED_CACHE_BYTES)?;
     copied.check_owner(options)?;
     let found = JournalContents::read(journal)?;
     let pages = Pages::new(file)?;
@@ -201,7 +202,7 @@ pub fn restore(
     let meta = read_meta(&pages, tables.get(META.name())).unwrap_or_default();
     let root = tables.get(RECORDS.name());
     if let Some(&root) = root {
-        pages.walk(root, VARIABLE_WIDTHS, &mut walk)?;
+        pages.walk(root, Widths::VARIABLE, &mut walk)?;
     }
     let last = found.last().max(meta.map(|meta| meta.sequence)).unwrap_or(0);
     // A backup that is ahead comes from another incarnation of the database, unless the IDs prove
@@ -212,16 +213,16 @@ pub fn restore(
     let whole = root.is_some() && walk.missing.is_empty() && meta.as_ref().is_some_and(later);
     let mut records = Records::new();
     if !whole {
-        let snapshot = copy.begin_read().map_err(|error| from_redb(error.into()))?;
-        tables::each_record(&snapshot, &mut |key, sealed| {
-            let (sequence, body) = validate_record(key, sealed)
-                .ok_or_else(|| super::damaged("a record does not fit its checksum"))?;
-            records.insert(key.to_vec(), (if comparable { sequence } else { 0 }, body.to_vec()));
+        let snapshot = copy.begin_read().map_err(from_redb)?;
+        tables::each_record(&snapshot, &[], 0, &mut |key, sequence, body| {
+            NameRecord::decode(&[key, body].concat()).map_err(|_| tables::bad_record())?;
+            let sequence = if comparable { sequence } else { 0 };
+            records.insert(key.to_vec(), Revision { sequence, body: body.to_vec() });
             Ok(())
         })?;
     }
     for (key, stored) in walk.records {
-        if whole || !comparable || stored.0 > copied.sequence {
+        if whole || !comparable || stored.sequence > copied.sequence {
             records.insert(key, stored);
         }
     }
@@ -242,9 +243,9 @@ pub fn restore(
     })
 }
 
-const VARIABLE_WIDTHS: Widths = Widths { key: None, value: None };
 const META_WIDTHS: Widths = Widths { key: None, value: Some(8) };
 
+/// The intact records and the damaged key ranges found in the tree of records.
 #[derive(Debug, Default)]
 struct Walk {
     records: Records,
@@ -256,9 +257,7 @@ impl Visitor for Walk {
         let mut good = whole;
         for (key, sealed) in entries {
             match validate_record(key, sealed) {
-                Some((sequence, body)) => {
-                    self.records.insert(key.to_vec(), (sequence, body.to_vec()));
-                }
+                Some(revision) => drop(self.records.insert(key.to_vec(), revision)),
                 None => good = false,
             }
         }
@@ -269,11 +268,11 @@ impl Visitor for Walk {
     }
 }
 
-/// Returns the sequence number and body of a stored record if it matches its checksum and decodes.
-fn validate_record<'a>(key: &[u8], sealed: &'a [u8]) -> Option<(u64, &'a [u8])> {
+/// Returns the contents of a stored record if it matches its checksum and decodes.
+fn validate_record(key: &[u8], sealed: &[u8]) -> Option<Revision> {
     let (sequence, body) = unseal(key, sealed)?;
     NameRecord::decode(&[key, body].concat()).ok()?;
-    Some((sequence, body))
+    Some(Revision { sequence, body: body.to_vec() })
 }
 
 /// Chooses the database commit from which to salvage, and returns its tables. The current commit is
@@ -283,33 +282,24 @@ fn choose_tables(mut slots: Vec<BTreeMap<String, Root>>) -> BTreeMap<String, Roo
     good.map_or_else(BTreeMap::new, |slot| slots.swap_remove(slot))
 }
 
+fn meta_of(file: &impl StorageBackend) -> Result<Option<Meta>, StoreError> {
+    let pages = Pages::new(file)?;
+    read_meta(&pages, choose_tables(pages.tables()).get(META.name()))
+}
+
+/// Reads the metadata table at `root`. Returns `None` if the table is missing or damaged.
 fn read_meta(
     pages: &Pages<'_, impl StorageBackend>,
     root: Option<&Root>,
 ) -> Result<Option<Meta>, StoreError> {
-    #[derive(Default)]
-    struct Numbers(BTreeMap<String, u64>);
-    impl Visitor for Numbers {
-        fn leaf(&mut self, entries: &[(&[u8], &[u8])], whole: bool) -> bool {
-            for (key, number) in entries {
-                if let (Ok(key), Some(number)) = (std::str::from_utf8(key), number.first_chunk()) {
-                    self.0.insert(key.to_owned(), u64::from_le_bytes(*number));
-                }
-            }
-            whole
-        }
-        fn missing(&mut self, _: KeyRange) {}
-    }
     let Some(&root) = root else { return Ok(None) };
-    let mut numbers = Numbers::default();
-    pages.walk(root, META_WIDTHS, &mut numbers)?;
-    let meta = Meta::from_numbers(&numbers.0);
+    let numbers = pages.read_named(root, META_WIDTHS, |bytes| read_u64_le(bytes, 0))?;
     // An intact table in another format is not damage.
-    match numbers.0.get(FORMAT_KEY) {
-        Some(&found) if found != FORMAT && !numbers.0.contains_key(CHECK_KEY) => {
+    match numbers.get(FORMAT_KEY) {
+        Some(&found) if found != FORMAT && !numbers.contains_key(CHECK_KEY) => {
             Err(StoreError::OtherFormat { found })
         }
-        _ => Ok(meta),
+        _ => Ok(Meta::from_numbers(&numbers)),
     }
 }
 
@@ -327,35 +317,24 @@ fn search(
     if walk.missing.is_empty() {
         return Ok(0);
     }
+    let is_lost = |key: &[u8]| {
+        !walk.records.contains_key(key) && walk.missing.iter().any(|range| range.contains(key))
+    };
     let mut copies = Records::new();
     for at in pages.all() {
         let bytes = pages.read(at)?;
-        let (entries, _) = pages::leaf(&bytes, VARIABLE_WIDTHS);
-        for (key, sealed) in entries {
-            if walk.records.contains_key(key)
-                || !walk.missing.iter().any(|range| range.contains(key))
+        for (key, sealed) in pages::leaf(&bytes, Widths::VARIABLE).0 {
+            if is_lost(key)
+                && let Some(copy) = validate_record(key, sealed)
+                && copies.get(key).is_none_or(|known| known.sequence < copy.sequence)
             {
-                continue;
-            }
-            let Some((sequence, body)) = validate_record(key, sealed) else { continue };
-            if copies.get(key).is_none_or(|&(older, _)| older < sequence) {
-                copies.insert(key.to_vec(), (sequence, body.to_vec()));
+                copies.insert(key.to_vec(), copy);
             }
         }
     }
-    for (sequence, changes) in found.commits_up_to(base) {
-        for (key, body) in &changes.records {
-            let wanted = !walk.records.contains_key(&**key)
-                && walk.missing.iter().any(|range| range.contains(key))
-                && copies.get(&**key).is_none_or(|&(older, _)| older < sequence);
-            match body {
-                Some(body) if wanted => {
-                    copies.insert(key.to_vec(), (sequence, body.to_vec()));
-                }
-                None if wanted => drop(copies.remove(&**key)),
-                _ => {}
-            }
-        }
+    for (sequence, mut changes) in found.commits_up_to(base) {
+        changes.records.retain(|key, _| is_lost(key));
+        replay([(sequence, changes)], &mut copies);
     }
     let copied = copies.len() as u64;
     walk.records.append(&mut copies);
@@ -367,14 +346,16 @@ fn search(
 /// A change is skipped if the stored record comes from the same or a later commit. This check is
 /// needed when the database's metadata is lost, because it is then unknown which commits have
 /// already been applied.
-fn replay(commits: Vec<(u64, Changes)>, records: &mut Records) {
+fn replay(commits: impl IntoIterator<Item = (u64, Changes)>, records: &mut Records) {
     for (sequence, changes) in commits {
         for (key, body) in changes.records {
-            if records.get(&*key).is_some_and(|&(stored, _)| stored >= sequence) {
+            if records.get(&*key).is_some_and(|stored| stored.sequence >= sequence) {
                 continue;
             }
             match body {
-                Some(body) => drop(records.insert(key.into(), (sequence, body.into()))),
+                Some(body) => {
+                    drop(records.insert(key.into(), Revision { sequence, body: body.into() }))
+                }
                 None => drop(records.remove(&*key)),
             }
         }
@@ -389,7 +370,7 @@ fn write(
     meta: impl FnOnce(VersionId) -> Meta,
 ) -> Result<u64, StoreError> {
     let (mut highest, mut owners) = (VersionId::ZERO, BTreeMap::new());
-    for (key, (_, body)) in records {
+    for (key, Revision { body, .. }) in records {
         if let Ok(record) = NameRecord::decode(&[&**key, &**body].concat()) {
             highest = highest.max(record.version);
             // Reset each owner's highest version to zero, so that lost replicas are pulled again.
@@ -398,11 +379,8 @@ fn write(
     }
     let meta = meta(highest);
     owners.remove(&Owner(meta.address.unwrap_or(Ipv4Addr::UNSPECIFIED)));
-    let mut writer = BackupWriter::create(target)?;
-    writer.records(&mut |put| {
-        let mut each = records.iter();
-        each.try_for_each(|(key, (sequence, body))| put(key, (*sequence).min(meta.sequence), body))
+    let count = write_database(target, &owners, &meta, |put| {
+        records.iter().try_for_each(|(key, it)| put(key, it.sequence.min(meta.sequence), &it.body))
     })?;
-    writer.finish(&owners, &meta)?;
-    Ok(records.len() as u64)
+    Ok(count as u64)
 }

@@ -4,7 +4,7 @@
 use super::journal_tests::{StoreFiles, options, records};
 use super::pages::{Pages, Widths, leaf};
 use super::tables::unseal;
-use super::tests::{Memory, put, record};
+use super::tests::{Memory, loaded_server, put, record};
 use super::*;
 use crate::wins::NameRecord;
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,14 +47,8 @@ fn populated_store(close: bool) -> PopulatedStore {
     store.commit().unwrap();
     let content = records(&store);
     assert_eq!(content.len(), RECORDS as usize);
-    let pair = match close {
-        true => {
-            store.close().unwrap();
-            pair
-        }
-        // Take the files as a killed process would leave them.
-        false => pair.image(),
-    };
+    // Without a graceful close, take the files as a killed process would leave them.
+    let pair = if close { store.close().map(|()| pair).unwrap() } else { pair.image() };
     PopulatedStore { pair, stored, content }
 }
 
@@ -64,7 +58,7 @@ fn pages_by_record(used: &PopulatedStore) -> BTreeMap<Vec<u8>, BTreeSet<usize>> 
     let pages = Pages::new(&used.pair.file).unwrap();
     for at in pages.all() {
         let page = pages.read(at).unwrap();
-        for (key, sealed) in leaf(&page, Widths { key: None, value: None }).0 {
+        for (key, sealed) in leaf(&page, Widths::VARIABLE).0 {
             if let Some((_, body)) = unseal(key, sealed) {
                 let page = (at as usize) / PAGE;
                 places.entry([key, body].concat()).or_default().insert(page);
@@ -107,7 +101,7 @@ fn check_recovery(
     lost: &BTreeSet<Vec<u8>>,
     what: &str,
 ) -> bool {
-    let before = (damaged.file.bytes(), damaged.journal.bytes());
+    let before = damaged.contents();
     let target = Memory::default();
     let salvaged = salvage(&damaged.file, &damaged.journal, target.clone(), options().address);
     match salvaged {
@@ -123,15 +117,14 @@ fn check_recovery(
         }
         Err(error) => assert!(lost.len() == used.content.len(), "{what}: {error}"),
     }
-    assert_eq!((damaged.file.bytes(), damaged.journal.bytes()), before, "{what}: salvage wrote");
+    assert_eq!(damaged.contents(), before, "{what}: salvage wrote");
     match damaged.open() {
         Ok(store) => {
             assert!(records(&store) == used.content, "{what}: opened with other content");
             false
         }
         Err(StoreError::Damaged(_) | StoreError::Foreign) => {
-            let after = (damaged.file.bytes(), damaged.journal.bytes());
-            assert!(after == before, "{what}: the original was touched");
+            assert!(damaged.contents() == before, "{what}: the original was touched");
             true
         }
         Err(error) => panic!("{what}: {error}"),
@@ -202,19 +195,9 @@ fn replicas_are_asked_for_again_after_a_salvage() {
     let target = Memory::default();
     let other = Some(Ipv4Addr::new(10, 1, 1, 1));
     let found = salvage(&used.pair.file, &used.pair.journal, target.clone(), other).unwrap();
-    assert_eq!(
-        (found.recovered, found.lost, found.damaged_pages),
-        (u64::from(RECORDS), Some(0), 0)
-    );
+    assert_eq!((found.recovered, found.lost, found.damaged_pages), (RECORDS.into(), Some(0), 0));
     let loaded = WinsStore::open(target).unwrap().load().unwrap();
     assert_eq!(loaded.maxima, [(record(0, 0).owner, VersionId::ZERO)]);
-    let config = crate::wins::WinsConfig {
-        address: Ipv4Addr::new(10, 1, 1, 1),
-        profile: crate::wins::WinsProfile::default(),
-        partners: Vec::new(),
-    };
-    let rng = RngFactory::new(1).stream("wins");
-    let mut server = crate::wins::WinsServer::new(config, rng);
-    server.load(loaded);
+    let server = loaded_server(Ipv4Addr::new(10, 1, 1, 1), loaded);
     assert_eq!(server.core().names.maximum(record(0, 0).owner), VersionId::ZERO);
 }

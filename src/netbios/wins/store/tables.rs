@@ -6,11 +6,11 @@
 //! | `records` | the record's key | a sealed record: see [`seal`] |
 //! | `owners` | the owner's address as a number | the highest version seen from that owner |
 
-use super::super::record::{NameRecord, Owner, VersionId};
-use super::super::server::LoadedStore;
 use super::changes::Changes;
 use super::error::{StoreError, damaged, from_redb};
-use super::options::{CommitSummary, FORMAT, StoreOptions, VERSION_JUMP};
+use super::options::{FORMAT, StoreOptions, VERSION_JUMP};
+use crate::wins::record::{NameRecord, Owner, VersionId};
+use crate::wins::server::LoadedStore;
 use redb::{Database, ReadableDatabase, ReadableTable, Table, TableDefinition};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -23,14 +23,14 @@ pub(super) const OWNERS: TableDefinition<u32, u64> = TableDefinition::new("owner
 pub(super) const FORMAT_KEY: &str = "winstorm-wins-format";
 /// The `meta` table key for the end of the reserved version IDs. This server has never assigned a
 /// higher version.
-pub(super) const RESERVED_KEY: &str = "reserved-version";
+const RESERVED_KEY: &str = "reserved-version";
 /// The key of the owning server's address.
-pub(super) const ADDRESS_KEY: &str = "server-address";
+const ADDRESS_KEY: &str = "server-address";
 /// The key of the sequence number of the last commit in these tables.
-pub(super) const SEQUENCE_KEY: &str = "sequence";
+const SEQUENCE_KEY: &str = "sequence";
 /// The key of the journal state: 1 if a journal may hold later commits, 2 in a backup, and 0 if the
 /// file is complete by itself.
-pub(super) const JOURNAL_KEY: &str = "journal";
+const JOURNAL_KEY: &str = "journal";
 /// The `meta` table key for the random number that identifies a real server's database and its
 /// backups. The entry is optional and is not covered by the checksum, so that programs that do not
 /// know the entry can still read the file.
@@ -59,9 +59,7 @@ impl Meta {
             (SEQUENCE_KEY, self.sequence),
             (JOURNAL_KEY, if self.backup { 2 } else { u64::from(self.journal) }),
         ];
-        if let Some(address) = self.address {
-            numbers.push((ADDRESS_KEY, u64::from(address.to_bits())));
-        }
+        numbers.extend(self.address.map(|address| (ADDRESS_KEY, u64::from(address.to_bits()))));
         numbers.sort_unstable();
         numbers
     }
@@ -188,7 +186,7 @@ pub(super) fn write(
     changes: &Changes,
     meta: Option<&Meta>,
     sequence: u64,
-) -> Result<CommitSummary, redb::Error> {
+) -> Result<(), redb::Error> {
     let transaction = database.begin_write()?;
     {
         let mut table = transaction.open_table(RECORDS)?;
@@ -209,13 +207,7 @@ pub(super) fn write(
             meta.write(&mut transaction.open_table(META)?)?;
         }
     }
-    transaction.commit()?;
-    Ok(CommitSummary {
-        ticket: 0,
-        records: changes.records.len(),
-        owners: changes.owners.len(),
-        reserved: changes.reserved,
-    })
+    Ok(transaction.commit()?)
 }
 
 fn write_owners(
@@ -268,75 +260,63 @@ pub(super) fn read_meta(database: &Database) -> Result<Option<Meta>, StoreError>
 
 /// Loads all records and owners from the tables, with the changes in `newer` applied on top.
 pub(super) fn load(database: &Database, newer: &[&Changes]) -> Result<LoadedStore, StoreError> {
-    let mut loaded = LoadedStore::default();
-    let transaction = database.begin_read().map_err(|error| from_redb(error.into()))?;
-    let known = |key: &[u8]| newer.iter().any(|changes| changes.records.contains_key(key));
-    let mut bytes = Vec::new();
-    let mut take = |key: &[u8], body: &[u8]| -> Result<(), StoreError> {
+    let transaction = database.begin_read().map_err(from_redb)?;
+    let (mut records, mut bytes) = (Vec::new(), Vec::new());
+    each_record(&transaction, newer, 0, &mut |key, _, body| {
         bytes.clear();
         bytes.extend_from_slice(key);
         bytes.extend_from_slice(body);
-        let record = NameRecord::decode(&bytes).map_err(|what| damaged(what.to_string()))?;
-        loaded.records.push(record);
+        records.push(NameRecord::decode(&bytes).map_err(|error| damaged(error.to_string()))?);
         Ok(())
-    };
-    each_record(&transaction, &mut |key, sealed| {
-        if known(key) {
-            return Ok(());
-        }
-        match unseal(key, sealed) {
-            Some((_, body)) => take(key, body),
-            None => Err(damaged("a record does not fit its checksum")),
-        }
     })?;
-    let mut latest: BTreeMap<&[u8], Option<&[u8]>> = BTreeMap::new();
-    for changes in newer {
-        let records = changes.records.iter();
-        latest.extend(records.map(|(key, body)| (&**key, body.as_deref())));
-    }
-    for (key, body) in latest {
-        if let Some(body) = body {
-            take(key, body)?;
-        }
-    }
-    let mut owners = read_owners(&transaction).map_err(from_redb)?;
-    for changes in newer {
-        for (&owner, &maximum) in &changes.owners {
-            match maximum {
-                Some(maximum) => owners.insert(owner, maximum),
-                None => owners.remove(&owner),
-            };
-        }
-    }
-    loaded.maxima = owners.into_iter().collect();
-    Ok(loaded)
+    let maxima = read_owners(&transaction, newer).map_err(from_redb)?.into_iter().collect();
+    Ok(LoadedStore { records, maxima, ..LoadedStore::default() })
 }
 
-/// A callback that receives a record's key and its stored value, which includes the checksum and
-/// sequence number that `seal` adds.
-pub(super) type Visit<'a> = dyn FnMut(&[u8], &[u8]) -> Result<(), StoreError> + 'a;
+/// A callback that receives a record's key, the sequence number of its commit, and its body.
+pub(super) type RecordSink<'a> = dyn FnMut(&[u8], u64, &[u8]) -> Result<(), StoreError> + 'a;
 
-/// Calls `visit` for every record.
+/// Calls `visit` for every record in the table, with the changes in `newer` applied on top. The
+/// records from `newer` come last, and are given the sequence number `newer_sequence`.
 pub(super) fn each_record(
     transaction: &redb::ReadTransaction,
-    visit: &mut Visit<'_>,
+    newer: &[&Changes],
+    newer_sequence: u64,
+    visit: &mut RecordSink<'_>,
 ) -> Result<(), StoreError> {
-    let storage = |error: redb::StorageError| from_redb(error.into());
-    let table = transaction.open_table(RECORDS).map_err(|error| from_redb(error.into()))?;
-    for entry in table.iter().map_err(storage)? {
-        let (key, sealed) = entry.map_err(storage)?;
-        visit(key.value(), sealed.value())?;
+    let mut changed = BTreeMap::new();
+    changed.extend(newer.iter().flat_map(|it| &it.records).map(|(key, body)| (&**key, body)));
+    let table = transaction.open_table(RECORDS).map_err(from_redb)?;
+    for entry in table.iter().map_err(from_redb)? {
+        let (key, sealed) = entry.map_err(from_redb)?;
+        if !changed.contains_key(key.value()) {
+            let (sequence, body) = unseal(key.value(), sealed.value()).ok_or_else(bad_record)?;
+            visit(key.value(), sequence, body)?;
+        }
     }
-    Ok(())
+    let mut stored = changed.into_iter().filter_map(|(key, body)| Some((key, body.as_deref()?)));
+    stored.try_for_each(|(key, body)| visit(key, newer_sequence, body))
 }
 
+pub(super) fn bad_record() -> StoreError {
+    damaged("a record does not fit its checksum")
+}
+
+/// Reads the highest version of each owner, with the changes in `newer` applied on top.
 pub(super) fn read_owners(
     transaction: &redb::ReadTransaction,
+    newer: &[&Changes],
 ) -> Result<BTreeMap<Owner, VersionId>, redb::Error> {
     let mut owners = BTreeMap::new();
     for entry in transaction.open_table(OWNERS)?.iter()? {
         let (owner, maximum) = entry?;
         owners.insert(Owner(Ipv4Addr::from_bits(owner.value())), VersionId(maximum.value()));
+    }
+    for (&owner, &maximum) in newer.iter().flat_map(|changes| &changes.owners) {
+        match maximum {
+            Some(maximum) => owners.insert(owner, maximum),
+            None => owners.remove(&owner),
+        };
     }
     Ok(owners)
 }

@@ -1,15 +1,14 @@
 //! Tests of the store: the contents of a reopened database, and the files that it refuses to open.
 
-use super::super::{Member, Members, NameKind, NameRecord, Origin, RecordState, WinsServer};
 use super::tables::{FORMAT_KEY, META};
 use super::*;
-use crate::wins::{Owner, VersionId};
+use crate::wins::tests::unique_record;
+use crate::wins::{NameRecord, Owner, WinsConfig, WinsProfile, WinsServer};
 use redb::TableDefinition;
 use redb::backends::InMemoryBackend;
 use std::sync::{Arc, Mutex};
-use winstorm_base::WallTime;
-use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_base::RngFactory;
+use winstorm_wire::ScopeId;
 
 /// An in-memory file that outlives the database opened on it.
 #[derive(Clone, Debug, Default)]
@@ -48,19 +47,21 @@ impl StorageBackend for Memory {
 
 pub(super) fn record(n: u32, version: u64) -> NameRecord {
     let owner = Owner(Ipv4Addr::new(10, 9, 9, 9));
-    let address = Ipv4Addr::from_bits(0x0A00_0000 + n);
-    NameRecord {
-        name: NetbiosName::new(&format!("HOST-{n}"), Suffix::SERVER).unwrap(),
-        scope: ScopeId::none(),
-        kind: NameKind::Unique,
-        state: RecordState::Active,
-        origin: Origin::Dynamic,
-        node_type: NodeType::H,
-        owner,
-        version: VersionId(version),
-        stamp: WallTime(7),
-        members: Members::one(Member { address, owner, stamp: WallTime(7) }),
-    }
+    let mut record = NameRecord { owner, ..unique_record(&format!("HOST-{n}"), version) };
+    record.members[0].address = Ipv4Addr::from_bits(0x0A00_0000 + n);
+    record
+}
+
+pub(super) fn reserve(store: &mut WinsStore, upto: u64) {
+    store.apply(&StoreOp::ReserveVersions { upto: VersionId(upto) }, &Outbox::default());
+}
+
+/// Creates a server at `address` and loads `loaded` into it.
+pub(super) fn loaded_server(address: Ipv4Addr, loaded: LoadedStore) -> WinsServer {
+    let config = WinsConfig { address, profile: WinsProfile::default(), partners: Vec::new() };
+    let mut server = WinsServer::new(config, RngFactory::new(1).stream("wins"));
+    server.load(loaded);
+    server
 }
 
 pub(super) fn put(store: &mut WinsStore, record: &NameRecord) {
@@ -135,7 +136,7 @@ fn flipped_bytes_are_an_error_or_harmless_but_never_a_panic() {
     let whole = store.load().unwrap();
     drop(store);
     let image = memory.0.lock().unwrap().clone();
-    let mut rng = winstorm_base::RngFactory::new(1).stream("flips");
+    let mut rng = RngFactory::new(1).stream("flips");
     let written: Vec<usize> = (0..image.len()).filter(|&at| image[at] != 0).collect();
     let mut refused = 0;
     for round in 0..150 {
@@ -146,11 +147,8 @@ fn flipped_bytes_are_an_error_or_harmless_but_never_a_panic() {
             _ => written[rng.below(written.len() as u64) as usize],
         };
         bytes[at] ^= 1 << rng.below(8);
-        match WinsStore::open(Memory(Arc::new(Mutex::new(bytes)))) {
-            Ok(store) => match store.load() {
-                Ok(loaded) => assert!(loaded.records.len() <= whole.records.len()),
-                Err(_) => refused += 1,
-            },
+        match WinsStore::open(Memory(Arc::new(Mutex::new(bytes)))).and_then(|store| store.load()) {
+            Ok(loaded) => assert!(loaded.records.len() <= whole.records.len()),
             Err(_) => refused += 1,
         }
     }
@@ -160,16 +158,8 @@ fn flipped_bytes_are_an_error_or_harmless_but_never_a_panic() {
 #[test]
 fn a_loaded_server_continues_after_the_reserve() {
     let mut store = WinsStore::open(InMemoryBackend::new()).unwrap();
-    let mut out = Outbox::default();
-    out.push(WinsOutput::Store(StoreOp::ReserveVersions { upto: VersionId(2048) }));
-    store.apply_all(&out);
+    reserve(&mut store, 2048);
     store.commit().unwrap();
-    let config = crate::wins::WinsConfig {
-        address: Ipv4Addr::new(10, 9, 9, 9),
-        profile: crate::wins::WinsProfile::default(),
-        partners: Vec::new(),
-    };
-    let mut server = WinsServer::new(config, winstorm_base::RngFactory::new(1).stream("wins"));
-    server.load(store.load().unwrap());
+    let server = loaded_server(Ipv4Addr::new(10, 9, 9, 9), store.load().unwrap());
     assert_eq!(server.core().own_maximum(), VersionId(2048));
 }

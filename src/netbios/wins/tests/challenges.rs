@@ -1,22 +1,29 @@
 //! Tests of challenges: timing, outcomes and edge cases.
 
 use super::*;
-use NameKind::*;
-use Origin::*;
-use RecordState::*;
 
 /// Sets up a name that `holders` hold and host 2 claims. Also returns the version counter before
 /// the claim.
 fn contested(profile: WinsProfile, kind: NameKind, holders: &[u8]) -> (Bench, VersionId) {
-    let mut bench = Bench::new(profile);
-    let addresses: Vec<Ipv4Addr> = holders.iter().map(|&n| host(n)).collect();
-    bench.seed("A", (kind, Active, Dynamic), OWN, &addresses);
-    let before = bench.own_maximum();
-    (bench, before)
+    Bench::seeded(profile, "A", (kind, Active, Dynamic), OWN, holders)
 }
 
-fn millis(bench: &Bench, before: usize) -> Vec<(u64, u8)> {
-    let queries = bench.challenges(before);
+/// Asserts that host 2 is granted the name after exactly `millis`, and returns the challenges that
+/// were sent until then.
+fn granted_after(bench: &mut Bench, millis: u64) -> Vec<(u64, u8)> {
+    assert_eq!(bench.register(2, "A", Unique), Reply::Wack);
+    let sent = bench.sent.len();
+    bench.wait(SimDuration::from_millis(millis - 1));
+    let challenges = challenge_times(bench);
+    assert_eq!(bench.reply_since(sent, host(2)), Reply::Silence);
+    bench.wait(SimDuration::from_millis(1));
+    assert_eq!(bench.reply_since(sent, host(2)), Reply::Positive);
+    challenges
+}
+
+/// Returns the time in milliseconds and the destination host of each challenge.
+fn challenge_times(bench: &Bench) -> Vec<(u64, u8)> {
+    let queries = bench.challenges(0);
     queries.iter().map(|&(at, to, _)| (at.0 / 1_000_000, to.octets()[3])).collect()
 }
 
@@ -24,13 +31,7 @@ fn millis(bench: &Bench, before: usize) -> Vec<(u64, u8)> {
 #[test]
 fn a_silent_holder_is_asked_after_500_1000_and_2000_ms_with_the_hotfix() {
     let (mut bench, before) = contested(nt40(), Unique, &[1]);
-    assert_eq!(bench.register(2, "A", Unique), Reply::Wack);
-    let sent = bench.sent.len();
-    bench.wait(SimDuration::from_millis(3499));
-    assert_eq!(millis(&bench, 0), [(0, 1), (500, 1), (1500, 1)]);
-    assert_eq!(bench.reply_since(sent, host(2)), Reply::Silence);
-    bench.wait(SimDuration::from_millis(1));
-    assert_eq!(bench.reply_since(sent, host(2)), Reply::Positive);
+    assert_eq!(granted_after(&mut bench, 3500), [(0, 1), (500, 1), (1500, 1)]);
     assert_eq!(bench.describe("A", before), "Unique Active own new renewed [2]");
     assert_eq!(bench.server.next_deadline(), Some(SimTime::ZERO + SimDuration::from_hours(72)));
 }
@@ -40,32 +41,17 @@ fn a_silent_holder_is_asked_after_500_1000_and_2000_ms_with_the_hotfix() {
 fn before_the_hotfix_the_interval_stays_500_ms() {
     let profile = WinsProfile::new(WinsVersion::Nt40, 3);
     let (mut bench, _) = contested(profile, Unique, &[1]);
-    bench.register(2, "A", Unique);
-    let sent = bench.sent.len();
-    bench.wait(SimDuration::from_millis(1499));
-    assert_eq!(millis(&bench, 0), [(0, 1), (500, 1), (1000, 1)]);
-    assert_eq!(bench.reply_since(sent, host(2)), Reply::Silence);
-    bench.wait(SimDuration::from_millis(1));
-    assert_eq!(bench.reply_since(sent, host(2)), Reply::Positive);
+    assert_eq!(granted_after(&mut bench, 1500), [(0, 1), (500, 1), (1000, 1)]);
 }
 
 // rule: challenge/hotfix
 #[test]
 fn retries_and_interval_can_be_set() {
     // The example of Q173519: four retries at 1000 ms wait 1, 2, 4 and 8 seconds.
-    let profile = WinsProfile {
-        challenge_tries: 4,
-        challenge_interval: SimDuration::from_millis(1000),
-        ..nt40()
-    };
+    let challenge_interval = SimDuration::from_millis(1000);
+    let profile = WinsProfile { challenge_tries: 4, challenge_interval, ..nt40() };
     let (mut bench, _) = contested(profile, Unique, &[1]);
-    bench.register(2, "A", Unique);
-    let sent = bench.sent.len();
-    bench.wait(SimDuration::from_millis(14_999));
-    assert_eq!(millis(&bench, 0), [(0, 1), (1000, 1), (3000, 1), (7000, 1)]);
-    assert_eq!(bench.reply_since(sent, host(2)), Reply::Silence);
-    bench.wait(SimDuration::from_millis(1));
-    assert_eq!(bench.reply_since(sent, host(2)), Reply::Positive);
+    assert_eq!(granted_after(&mut bench, 15_000), [(0, 1), (1000, 1), (3000, 1), (7000, 1)]);
 }
 
 // rule: challenge/each-address
@@ -75,7 +61,7 @@ fn each_stored_address_is_asked_in_turn() {
     let (mut bench, before) = contested(profile, Multihomed, &[1, 5]);
     bench.register(2, "A", Unique);
     bench.wait(SimDuration::from_millis(1500));
-    assert_eq!(millis(&bench, 0), [(0, 1), (500, 1), (1000, 1), (1500, 5)]);
+    assert_eq!(challenge_times(&bench), [(0, 1), (500, 1), (1000, 1), (1500, 5)]);
     bench.holder_answers("A", Some(&[host(1), host(5)]));
     assert_eq!(bench.describe("A", before), "Multihomed Active own kept [1, 5]");
 }
@@ -201,20 +187,16 @@ fn challenges_are_bounded_and_further_requests_are_dropped() {
 #[test]
 fn release_demands_are_tried_three_times_or_until_answered() {
     let mut bench = Bench::new(nt40());
-    let demand = |n| ReleaseDemand {
-        name: name("A"),
-        scope: ScopeId::none(),
-        group: false,
-        address: host(n),
-    };
+    let (name, scope) = (name("A"), ScopeId::none());
+    let demand = |n| ReleaseDemand { name, scope: scope.clone(), group: false, address: host(n) };
     bench.server.core.demands_wanted.extend([demand(1), demand(2)]);
     bench.durable();
     assert_eq!(bench.sent.len(), 2);
     let (id, flags) = peek(&bench.sent[0].bytes).unwrap();
     assert_eq!(flags.0, 0x3000);
-    let (mut bytes, entry) = (Vec::new(), NbEntry { flags: NbFlags(0), address: host(1) });
-    compose::release_response(id, Rcode::Ok, &name("A"), &ScopeId::none(), entry, &mut bytes);
-    bench.give(WinsInput::Datagram { from: SocketAddrV4::new(host(1), PORT), bytes: &bytes });
+    let entry = NbEntry { flags: NbFlags(0), address: host(1) };
+    let bytes = encoded(|buf| compose::release_response(id, Rcode::Ok, &name, &scope, entry, buf));
+    bench.request(host(1), &bytes);
     bench.wait(SimDuration::from_secs(5));
     let to: Vec<u8> = bench.sent.iter().map(|sent| sent.to.ip().octets()[3]).collect();
     assert_eq!(to, [1, 2, 2, 2]);

@@ -3,16 +3,14 @@
 
 use super::*;
 
-const HOUR: SimDuration = SimDuration::from_hours(1);
-
 #[test]
 fn a_scavenger_that_starts_where_it_ended_leaves_old_records() {
     for wrong in [false, true] {
         let profile = WinsProfile { scavenger_starts_wrong: wrong, ..nt40() };
         let mut bench = Bench::new(profile);
-        bench.register(1, "OLD", NameKind::Unique);
+        bench.register(1, "OLD", Unique);
         bench.wait(HOUR * 73);
-        bench.register(1, "YOUNG", NameKind::Unique);
+        bench.register(1, "YOUNG", Unique);
         bench.wait(HOUR * 400);
         let active = |name: &str| bench.get(name).is_some_and(NameRecord::is_active);
         assert_eq!((active("OLD"), active("YOUNG")), (wrong, wrong), "Q149318");
@@ -25,7 +23,7 @@ fn a_scavenger_drops_static_replicas_beyond_a_number() {
         let profile = WinsProfile::new(WinsVersion::Nt40, pack);
         let mut bench = Bench::new(WinsProfile { statics_dropped_above: 3, ..profile });
         for (n, owner) in [(0, OTHER), (1, OTHER), (2, OWN), (3, OTHER), (4, OTHER), (5, OTHER)] {
-            let how = (NameKind::Unique, RecordState::Active, Origin::Static);
+            let how = (Unique, RecordState::Active, Origin::Static);
             bench.seed(&format!("N{n}"), how, owner, &[host(n)]);
         }
         bench.wait(HOUR * 73);

@@ -3,11 +3,7 @@
 use super::*;
 use crate::wins::core::Ctx;
 use crate::wins::replication::apply::{admit_replica, apply, to_wire};
-use NameKind::*;
-use Origin::*;
-use RecordState::*;
 use std::collections::BTreeSet;
-use winstorm_wire::name_service::Flags;
 
 fn harden(bench: &mut Bench, seed: u64) {
     bench.give(WinsInput::Stop);
@@ -25,30 +21,13 @@ fn hardened(seed: u64) -> Bench {
 
 /// Answers the last challenge for the name `A` from host `from`, with the correct transaction ID.
 fn answer(bench: &mut Bench, from: u8, positive: bool) {
-    let id = bench.challenges(0).last().unwrap().2;
-    let (mut bytes, name, scope) = (Vec::new(), name("A"), ScopeId::none());
-    let (node, query) = (Responder::EndNode, Flags::request(Opcode::Query));
-    if positive {
-        let entry = NbEntry { flags: NbFlags::new(false, NodeType::H), address: host(from) };
-        compose::positive_query_response(id, node, &name, &scope, 0, &[entry], &mut bytes);
-    } else {
-        compose::negative_query_response(
-            id,
-            node,
-            Rcode::NameError,
-            &name,
-            &scope,
-            query,
-            &mut bytes,
-        );
-    }
-    bench.request(host(from), &bytes);
+    bench.answer_challenge(host(from), "A", positive.then_some(&[host(from)]));
 }
 
 /// Returns a replica of `text` that maps to host 66.
 fn replica(text: &str, origin: Origin) -> NameRecord {
-    let mut other = Bench::new(nt40());
-    other.seed(text, (Unique, Active, origin), OTHER, &[host(66)]);
+    let (other, _) = Bench::seeded(nt40(), text, (Unique, Active, origin), OTHER, &[66]);
+
     other.get(text).unwrap().clone()
 }
 
@@ -149,10 +128,8 @@ fn no_spelling_of_a_static_only_name_can_be_registered() {
 fn a_static_only_name_is_answered_from_static_mappings_alone() {
     let mut bench = hardened(1);
     receive(&mut bench, replica("WPAD", Dynamic));
-    receive(
-        &mut bench,
-        NameRecord { scope: ScopeId::new(b"CORP").unwrap(), ..replica("WPAD", Dynamic) },
-    );
+    let scope = ScopeId::new(b"CORP").unwrap();
+    receive(&mut bench, NameRecord { scope, ..replica("WPAD", Dynamic) });
     assert_eq!((blocked(&bench), bench.server.core.names.len()), (2, 0));
     receive(&mut bench, replica("ISATAP", Static));
     assert_eq!(bench.query("ISATAP"), Some((false, vec![host(66)])));

@@ -2,11 +2,6 @@
 
 use super::*;
 use crate::wins::replication::Replication;
-use NameKind::*;
-use Origin::*;
-use RecordState::*;
-
-const HOUR: SimDuration = SimDuration::from_hours(1);
 
 fn backed_up(every: SimDuration, at_stop: bool) -> WinsProfile {
     WinsProfile { backup: Some(BackupSettings { every, at_stop }), ..nt40() }
@@ -66,15 +61,13 @@ fn the_last_scavenging_of_each_kind_is_dated() {
     bench.seed("R", (Unique, Active, Dynamic), OTHER, &[host(1)]);
     bench.wait(HOUR * 20);
     let manual = Some(bench.now.wall);
-    bench.give(WinsInput::Operator(OperatorAction::VerifyNow));
+    bench.operate(OperatorAction::VerifyNow);
     assert_eq!(last(&bench).scavenging_verify, manual);
     assert_eq!(last(&bench).scavenging_tombstones, periodic, "a verification touches none");
-    bench.give(WinsInput::Operator(OperatorAction::Scavenge { force: false }));
+    bench.operate(OperatorAction::Scavenge { force: false });
     assert_eq!(last(&bench).scavenging_tombstones, manual);
-    assert_eq!(
-        (last(&bench).scavenging_periodic, last(&bench).scavenging_admin),
-        (periodic, manual)
-    );
+    assert_eq!(last(&bench).scavenging_periodic, periodic);
+    assert_eq!(last(&bench).scavenging_admin, manual);
 }
 
 // rule: backup/period
@@ -88,7 +81,7 @@ fn a_backup_comes_a_day_after_the_end_of_the_last_one() {
     // The backup takes 90 minutes. The next one is delayed by as much, and none starts in the
     // meantime.
     bench.wait(HOUR + HOUR / 2);
-    bench.give(WinsInput::Operator(OperatorAction::Backup));
+    bench.operate(OperatorAction::Backup);
     bench.give(WinsInput::BackupDone { ok: true });
     bench.wait(HOUR * 24);
     bench.give(WinsInput::BackupDone { ok: true });
@@ -101,7 +94,7 @@ fn a_backup_comes_a_day_after_the_end_of_the_last_one() {
 #[test]
 fn a_backup_needs_a_path_and_logging() {
     let mut bench = Bench::new(nt40());
-    bench.give(WinsInput::Operator(OperatorAction::Backup));
+    bench.operate(OperatorAction::Backup);
     assert!(bench.saw(WinsEvent::BackupFailed) && bench.backups.is_empty());
     let mut bench = Bench::new(WinsProfile { logging: false, ..backed_up(HOUR * 24, true) });
     bench.wait(HOUR * 24);
@@ -110,7 +103,7 @@ fn a_backup_needs_a_path_and_logging() {
     assert_eq!(WinsEvent::BackupFailed.number(WinsVersion::Nt40), Some(4288));
     // With both settings the backup is made. A failed backup is retried a day later.
     let mut bench = Bench::new(backed_up(HOUR * 24, false));
-    bench.give(WinsInput::Operator(OperatorAction::Backup));
+    bench.operate(OperatorAction::Backup);
     assert_eq!(backups(&bench), [(0, BackupReason::Operator)]);
     bench.give(WinsInput::BackupDone { ok: false });
     assert!(bench.saw(WinsEvent::BackupFailed));
@@ -140,7 +133,7 @@ fn owners_without_records_are_forgotten_at_the_verification_interval() {
     bench.server.core.note_maximum(gone, VersionId(5), &mut bench.out);
     bench.seed("R", (Unique, Active, Dynamic), OTHER, &[host(1)]);
     bench.wait(HOUR * 575);
-    assert_eq!(bench.server.core().names.maximum(gone), VersionId(5));
+    assert_eq!(bench.names().maximum(gone), VersionId(5));
     bench.wait(HOUR);
     assert!(bench.saw(WinsEvent::OwnerRemoved));
     assert!(bench.stored.contains(&StoreOp::ForgetOwner { owner: gone }));
@@ -163,7 +156,7 @@ fn the_list_of_domain_masters_is_up_to_three_minutes_old() {
     assert_eq!(list(&mut bench), [(name("NORTH#1B"), host(1))]);
     bench.wait(SimDuration::from_secs(1));
     assert_eq!(list(&mut bench), [(name("SOUTH#1B"), host(2))]);
-    let all = winstorm_wire::NetbiosName::ALL_DOMAIN_MASTERS.to_string();
+    let all = NetbiosName::ALL_DOMAIN_MASTERS.to_string();
     assert_eq!(bench.query(&all), Some((false, vec![host(2)])));
 }
 
@@ -178,18 +171,16 @@ fn with_partner(profile: WinsProfile, interval: SimDuration) -> Bench {
 fn a_paused_server_answers_nothing_before_its_first_replication() {
     let paused = WinsProfile { pause_until_replicated: true, ..nt40() };
     let mut bench = with_partner(paused, HOUR);
-    let old = LoadedStore::default();
-    bench.server.load(old);
+    bench.server.load(LoadedStore::default());
     bench.give(WinsInput::Start);
     bench.seed("A", (Unique, Active, Dynamic), OWN, &[host(1)]);
     assert_eq!(bench.register(1, "B", Unique), Reply::Silence);
     assert_eq!(bench.release(1, "A", false), Reply::Silence);
-    let mut bytes = Vec::new();
-    compose::query(7, &name("A"), &ScopeId::none(), false, &mut bytes);
+    let bytes = query_packet(&name("A"), &ScopeId::none());
     assert_eq!(bench.request(host(3), &bytes), Reply::Silence);
     // Administrator commands still work while the server is paused.
     let mapping = StaticMapping::new(name("S"), StaticType::Unique, vec![host(4)]);
-    bench.give(WinsInput::Operator(OperatorAction::AddStatic(mapping)));
+    bench.operate(OperatorAction::AddStatic(mapping));
     assert!(bench.get("S").is_some());
     // Without the switch, the server answers from the old database immediately.
     let mut bench = with_partner(nt40(), HOUR);
@@ -268,16 +259,9 @@ fn an_early_answer_stores_nothing_and_sends_no_challenge() {
 fn releases_and_queries_are_never_answered_early() {
     let mut bench = Bench::new(nt40());
     bench.register(1, "A", Unique);
-    let mut bytes = Vec::new();
     let (name, scope) = (name("A"), ScopeId::none());
-    compose::query(9, &name, &scope, false, &mut bytes);
-    assert_eq!(overflow(&mut bench, 1, &bytes, 24_999), Reply::Positive);
-    let nb_flags = NbFlags::new(false, NodeType::H);
-    let (id, address) = (10, host(1));
-    bytes.clear();
-    let (name, scope) = (&name, &scope);
-    let claim = Claim { id, name, scope, nb_flags, address, ttl: 0, broadcast: false };
-    compose::release(&claim, &mut bytes);
+    assert_eq!(overflow(&mut bench, 1, &query_packet(&name, &scope), 24_999), Reply::Positive);
+    let bytes = encoded(|buf| compose::release(&claim(1, &name, &scope), buf));
     assert_eq!(overflow(&mut bench, 1, &bytes, 24_999), Reply::Positive);
     assert_eq!(bench.get("A").unwrap().state, Released);
 }
@@ -288,20 +272,15 @@ fn the_last_replication_of_each_kind_is_dated() {
     let mut bench = with_partner(nt40(), HOUR);
     bench.give(WinsInput::Start);
     let last = |bench: &Bench| bench.server.counters().last;
-    assert_eq!((last(&bench).replication_periodic, last(&bench).replication_admin), (None, None));
+    let times = |bench: &Bench| (last(bench).replication_periodic, last(bench).replication_admin);
+    assert_eq!(times(&bench), (None, None));
     bench.wait(HOUR);
     let periodic = Some(bench.now.wall);
-    assert_eq!(
-        (last(&bench).replication_periodic, last(&bench).replication_admin),
-        (periodic, None)
-    );
+    assert_eq!(times(&bench), (periodic, None));
     bench.wait(HOUR / 2);
-    bench.give(WinsInput::Operator(OperatorAction::PullNow { partner: None }));
+    bench.operate(OperatorAction::PullNow { partner: None });
     let admin = Some(bench.now.wall);
-    assert_eq!(
-        (last(&bench).replication_periodic, last(&bench).replication_admin),
-        (periodic, admin)
-    );
+    assert_eq!(times(&bench), (periodic, admin));
     assert_eq!(last(&bench).replication_network, None);
 }
 
@@ -379,29 +358,12 @@ fn the_list_of_domain_masters_is_of_one_scope_and_reports_truncation() {
     let sales = ScopeId::new(b"SALES").expect("a scope");
     bench.register(100, "NORTH#1B", Unique);
     for n in 1..=90 {
-        let claim = Claim {
-            id: n.into(),
-            name: &name(&format!("D{n}#1B")),
-            scope: &sales,
-            nb_flags: NbFlags::new(false, NodeType::H),
-            address: host(n),
-            ttl: 300_000,
-            broadcast: false,
-        };
-        let mut bytes = Vec::new();
-        compose::registration(&claim, &mut bytes);
+        let name = name(&format!("D{n}#1B"));
+        let bytes = encoded(|buf| compose::registration(&claim(n, &name, &sales), buf));
         bench.request(host(n), &bytes);
     }
     for (scope, count, is_cut) in [(ScopeId::none(), 1, false), (sales, 81, true)] {
-        let mut bytes = Vec::new();
-        compose::query(
-            1,
-            &winstorm_wire::NetbiosName::ALL_DOMAIN_MASTERS,
-            &scope,
-            false,
-            &mut bytes,
-        );
-        bench.request(host(200), &bytes);
+        bench.request(host(200), &query_packet(&NetbiosName::ALL_DOMAIN_MASTERS, &scope));
         let bytes = &bench.sent.last().expect("an answer").bytes;
         let record = NamePacket::decode(bytes).expect("a packet").answer.expect("a record");
         assert_eq!((record.entries().len(), bytes[2] & 2 != 0), (count, is_cut));

@@ -20,14 +20,16 @@ mod service;
 mod static_mappings;
 mod suffixes;
 
-use super::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
+use super::NameKind::*;
+use super::Origin::*;
+use super::RecordState::*;
 use super::*;
 use crate::wire::replication::Message;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Machine, Now, Outbox, RngFactory, SimDuration, SimTime, WallTime};
 use winstorm_wire::name_service::compose::{Claim, Responder};
 use winstorm_wire::name_service::{
-    NamePacket, NbEntry, NbFlags, NodeType, Opcode, PORT, Rcode, compose, peek,
+    Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, PORT, Rcode, compose, peek,
 };
 use winstorm_wire::{NetbiosName, ScopeId};
 
@@ -35,6 +37,8 @@ use winstorm_wire::{NetbiosName, ScopeId};
 const OWN: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 1);
 /// The address of another WINS server.
 const OTHER: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 2);
+
+const HOUR: SimDuration = SimDuration::from_hours(1);
 
 /// The server's wall-clock time at the start of a test.
 pub(super) const WALL: WallTime = WallTime(1_000_000_000_000_000);
@@ -50,6 +54,40 @@ fn name(text: &str) -> NetbiosName {
 
 fn nt40() -> WinsProfile {
     WinsProfile::new(WinsVersion::Nt40, 6)
+}
+
+/// Returns an active, dynamic, unique record that maps `text` to host 1 and is owned by `OWN`.
+pub(super) fn unique_record(text: &str, version: u64) -> NameRecord {
+    let (owner, stamp) = (Owner(OWN), WallTime(9));
+    NameRecord {
+        name: name(text),
+        scope: ScopeId::none(),
+        kind: Unique,
+        state: Active,
+        origin: Dynamic,
+        node_type: NodeType::H,
+        owner,
+        version: VersionId(version),
+        stamp,
+        members: Members::one(Member { address: host(1), owner, stamp }),
+    }
+}
+
+/// Returns the bytes that `write` produces.
+fn encoded(write: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    write(&mut bytes);
+    bytes
+}
+
+/// Returns the contents of a request by host `n` for a unique name.
+fn claim<'a>(n: u8, name: &'a NetbiosName, scope: &'a ScopeId) -> Claim<'a> {
+    let nb_flags = NbFlags::new(false, NodeType::H);
+    Claim { id: n.into(), name, scope, nb_flags, address: host(n), ttl: 300_000, broadcast: false }
+}
+
+fn query_packet(name: &NetbiosName, scope: &ScopeId) -> Vec<u8> {
+    encoded(|buf| compose::query(7, name, scope, false, buf))
 }
 
 /// The server's response to a request.
@@ -121,15 +159,39 @@ impl Bench {
         }
     }
 
+    /// Creates a started server that holds one record, as inserted by [`Bench::seed`]. Also returns
+    /// the server's highest version.
+    fn seeded(
+        profile: WinsProfile,
+        text: &str,
+        stored: (NameKind, RecordState, Origin),
+        owner: Ipv4Addr,
+        hosts: &[u8],
+    ) -> (Bench, VersionId) {
+        let mut bench = Bench::new(profile);
+        bench.seed(text, stored, owner, &Vec::from_iter(hosts.iter().map(|&n| host(n))));
+        let before = bench.own_maximum();
+        (bench, before)
+    }
+
+    fn names(&self) -> &NameTable {
+        &self.server.core().names
+    }
+
+    /// Returns the last octet of each address in the record for `text`.
+    fn members(&self, text: &str) -> Vec<u8> {
+        self.get(text).unwrap().addresses().map(|address| address.octets()[3]).collect()
+    }
+
     fn give(&mut self, input: WinsInput<'_>) {
         self.server.handle(input, self.now, &mut self.out);
         self.collect();
     }
 
     pub(super) fn collect(&mut self) {
-        let mut out = std::mem::take(&mut self.out);
+        let out = std::mem::take(&mut self.out);
         let before = self.tickets;
-        for item in out.items.drain(..).collect::<Vec<_>>() {
+        for item in out.items.iter().copied() {
             match item {
                 WinsOutput::Send { to, bytes, after_commit } => {
                     let bytes = out.bytes(bytes).to_vec();
@@ -161,8 +223,7 @@ impl Bench {
                 _ => {}
             }
         }
-        out.clear();
-        self.out = out;
+
         if self.tickets > before && self.disk_works {
             self.durable();
         }
@@ -197,11 +258,8 @@ impl Bench {
     }
 
     fn reply_since(&self, before: usize, to: Ipv4Addr) -> Reply {
-        let answers: Vec<&Sent> =
-            self.sent[before..].iter().filter(|sent| *sent.to.ip() == to).collect();
-        let Some((_, flags)) = answers.first().and_then(|sent| peek(&sent.bytes)) else {
-            return Reply::Silence;
-        };
+        let first = self.sent[before..].iter().find(|sent| *sent.to.ip() == to);
+        let Some((_, flags)) = first.and_then(|it| peek(&it.bytes)) else { return Reply::Silence };
         match (flags.is_response(), flags.opcode(), flags.rcode()) {
             (false, _, _) => Reply::Silence,
             (true, Opcode::Wack, _) => Reply::Wack,
@@ -227,40 +285,26 @@ impl Bench {
 
     fn claim(&mut self, from: u8, name: &NetbiosName, kind: NameKind, refresh: bool) -> Vec<u8> {
         let scope = ScopeId::none();
-        let claim = Claim {
-            id: self.next_id(),
-            name,
-            scope: &scope,
-            nb_flags: NbFlags::new(kind.is_group(), NodeType::H),
-            address: host(from),
-            ttl: 300_000,
-            broadcast: false,
-        };
-        let mut bytes = Vec::new();
-        match (kind, refresh) {
-            (_, true) => compose::refresh(&claim, &mut bytes),
-            (NameKind::Multihomed, _) => compose::multihomed_registration(&claim, &mut bytes),
-            _ => compose::registration(&claim, &mut bytes),
-        }
-        bytes
+        let nb_flags = NbFlags::new(kind.is_group(), NodeType::H);
+        let claim = Claim { id: self.next_id(), nb_flags, ..claim(from, name, &scope) };
+        encoded(|buf| match (kind, refresh) {
+            (_, true) => compose::refresh(&claim, buf),
+            (Multihomed, _) => compose::multihomed_registration(&claim, buf),
+            _ => compose::registration(&claim, buf),
+        })
     }
 
     fn release(&mut self, from: u8, text: &str, group: bool) -> Reply {
-        let (id, name, scope) = (self.next_id(), name(text), ScopeId::none());
-        let nb_flags = NbFlags::new(group, NodeType::H);
-        let (address, name, scope) = (host(from), &name, &scope);
-        let mut bytes = Vec::new();
-        let claim = Claim { id, name, scope, nb_flags, address, ttl: 0, broadcast: false };
-        compose::release(&claim, &mut bytes);
-        self.request(host(from), &bytes)
+        let (name, scope, nb_flags) =
+            (name(text), ScopeId::none(), NbFlags::new(group, NodeType::H));
+        let claim = Claim { id: self.next_id(), nb_flags, ttl: 0, ..claim(from, &name, &scope) };
+        self.request(host(from), &encoded(|buf| compose::release(&claim, buf)))
     }
 
     /// Queries a name. Returns the group bit and the addresses, or `None` for a negative response.
     fn query(&mut self, text: &str) -> Option<(bool, Vec<Ipv4Addr>)> {
-        let mut bytes = Vec::new();
-        compose::query(self.next_id(), &name(text), &ScopeId::none(), false, &mut bytes);
         let before = self.sent.len();
-        let reply = self.request(host(200), &bytes);
+        let reply = self.request(host(200), &query_packet(&name(text), &ScopeId::none()));
         if reply != Reply::Positive {
             assert_eq!(reply, Reply::Negative(Rcode::NameError));
             return None;
@@ -299,19 +343,9 @@ impl Bench {
             Origin::Dynamic => self.now.wall + SimDuration::from_hours(10),
         };
         let member = |&address: &Ipv4Addr| Member { address, owner: Owner(owner), stamp };
-        let record = NameRecord {
-            name: name(text),
-            scope: ScopeId::none(),
-            kind,
-            state,
-            origin,
-            node_type: NodeType::H,
-            owner: Owner(owner),
-            version,
-            stamp,
-            members: addresses.iter().map(member).collect(),
-        };
-        core.put(record, &mut self.out);
+        let (owner, members) = (Owner(owner), addresses.iter().map(member).collect());
+        let base = unique_record(text, version.0);
+        core.put(NameRecord { kind, state, origin, owner, stamp, members, ..base }, &mut self.out);
         self.collect();
     }
 
@@ -327,26 +361,22 @@ impl Bench {
 
     /// Responds to the last challenge: positively with `addresses`, or negatively if it is `None`.
     fn holder_answers(&mut self, text: &str, addresses: Option<&[Ipv4Addr]>) {
-        let &(_, holder, id) = self.challenges(0).last().expect("a challenge is under way");
-        let (mut bytes, name, scope) = (Vec::new(), name(text), ScopeId::none());
-        match addresses {
-            None => {
-                let request = winstorm_wire::name_service::Flags::request(Opcode::Query);
-                let code = Rcode::NameError;
-                let node = Responder::EndNode;
-                compose::negative_query_response(
-                    id, node, code, &name, &scope, request, &mut bytes,
-                );
-            }
-            Some(addresses) => {
-                let flags = NbFlags::new(false, NodeType::H);
-                let entries: Vec<NbEntry> =
-                    addresses.iter().map(|&address| NbEntry { flags, address }).collect();
-                let node = Responder::EndNode;
-                compose::positive_query_response(id, node, &name, &scope, 0, &entries, &mut bytes);
-            }
-        }
-        self.give(WinsInput::Datagram { from: SocketAddrV4::new(holder, PORT), bytes: &bytes });
+        let &(_, holder, _) = self.challenges(0).last().expect("a challenge is under way");
+        self.answer_challenge(holder, text, addresses);
+    }
+
+    /// Responds to the last challenge as [`Bench::holder_answers`] does, but from any address.
+    fn answer_challenge(&mut self, from: Ipv4Addr, text: &str, addresses: Option<&[Ipv4Addr]>) {
+        let &(.., id) = self.challenges(0).last().expect("a challenge is under way");
+        let (node, name, scope) = (Responder::EndNode, &name(text), &ScopeId::none());
+        let (code, query) = (Rcode::NameError, Flags::request(Opcode::Query));
+        let entry = |&address| NbEntry { flags: NbFlags::new(false, NodeType::H), address };
+        let bytes =
+            encoded(|buf| match addresses.map(|all| Vec::from_iter(all.iter().map(entry))) {
+                None => compose::negative_query_response(id, node, code, name, scope, query, buf),
+                Some(all) => compose::positive_query_response(id, node, name, scope, 0, &all, buf),
+            });
+        self.request(from, &bytes);
     }
 
     /// Describes the record for a name as text. `before` is an earlier value of the version
@@ -359,8 +389,7 @@ impl Bench {
         let fixed = if record.is_static() { "static " } else { "" };
         let renewed = record.stamp == self.now.wall + self.server.core().profile.renewal_interval;
         let stamp = if renewed { " renewed" } else { "" };
-        let addresses: Vec<u8> = record.addresses().map(|a| a.octets()[3]).collect();
-        let (kind, state) = (record.kind, record.state);
+        let (kind, state, addresses) = (record.kind, record.state, self.members(text));
         format!("{fixed}{kind:?} {state:?} {owner} {version}{stamp} {addresses:?}")
     }
 

@@ -1,7 +1,6 @@
 //! Tests of the manual changes that administrators make to records.
 
 use super::*;
-use NameKind::*;
 
 fn put(text: &str) -> PutRecord {
     PutRecord {
@@ -17,18 +16,14 @@ fn put(text: &str) -> PutRecord {
     }
 }
 
-fn operate(bench: &mut Bench, action: OperatorAction) {
-    bench.give(WinsInput::Operator(action));
-}
-
 #[test]
 fn an_own_record_put_in_takes_the_next_version_or_raises_the_counter() {
     let mut bench = Bench::new(nt40());
-    operate(&mut bench, OperatorAction::PutRecord(put("A")));
+    bench.operate(OperatorAction::PutRecord(put("A")));
     let first = bench.get("A").unwrap().version;
     assert_eq!(bench.own_maximum(), first);
     let version = Some(VersionId(1 << 40));
-    operate(&mut bench, OperatorAction::PutRecord(PutRecord { version, ..put("B") }));
+    bench.operate(OperatorAction::PutRecord(PutRecord { version, ..put("B") }));
     assert_eq!(bench.get("B").unwrap().version, VersionId(1 << 40));
     bench.register(2, "C", Unique);
     assert_eq!(bench.get("C").unwrap().version, VersionId((1 << 40) + 1));
@@ -46,18 +41,18 @@ fn a_record_of_another_owner_is_put_in_as_it_is_and_goes_with_its_owner() {
         addresses: Vec::new(),
         ..put("DOM#1C")
     };
-    operate(&mut bench, OperatorAction::PutRecord(foreign));
+    bench.operate(OperatorAction::PutRecord(foreign));
     let record = bench.get("DOM#1C").unwrap();
     assert_eq!((record.owner, record.version), (Owner(OTHER), VersionId(9)));
     assert!(record.members.is_empty() && record.is_active());
     assert_eq!(bench.server.core.names.maximum(Owner(OTHER)), VersionId(9));
-    operate(&mut bench, OperatorAction::DeleteOwner { owner: OTHER });
+    bench.operate(OperatorAction::DeleteOwner { owner: OTHER });
     assert!(bench.get("DOM#1C").is_none() && bench.get("OURS").is_some());
     assert_eq!(bench.server.core.names.maximum(Owner(OTHER)), VersionId::ZERO);
     assert!(bench.saw(WinsEvent::OwnerRemoved));
     // Deleting the server itself as an owner removes its records, but not its entry in the
     // owner-version map.
-    operate(&mut bench, OperatorAction::DeleteOwner { owner: OWN });
+    bench.operate(OperatorAction::DeleteOwner { owner: OWN });
     assert!(bench.get("OURS").is_none());
     assert!(bench.own_maximum() > VersionId::ZERO);
 }
@@ -66,7 +61,7 @@ fn a_record_of_another_owner_is_put_in_as_it_is_and_goes_with_its_owner() {
 fn the_name_of_the_servers_own_host_stays_static_regardless_of_migrate_on() {
     let mut bench = Bench::new(WinsProfile { migrate_on: true, ..nt40() });
     let with = |addresses| PutRecord { is_static: true, addresses, ..put("WINS") };
-    operate(&mut bench, OperatorAction::PutRecord(with(vec![host(7)])));
+    bench.operate(OperatorAction::PutRecord(with(vec![host(7)])));
     let claim = bench.claim(1, &name("WINS"), Unique, false);
     let mut own = claim.clone();
     // The claimed address is at the end of the packet.

@@ -1,15 +1,9 @@
 //! Tests of each row of the query table, and of the order of the `<1C>` list.
 
 use super::*;
-use NameKind::*;
-use Origin::*;
-use RecordState::*;
 
 fn seeded(text: &str, kind: NameKind, state: RecordState, hosts: &[u8]) -> Bench {
-    let mut bench = Bench::new(nt40());
-    let addresses: Vec<Ipv4Addr> = hosts.iter().map(|&n| host(n)).collect();
-    bench.seed(text, (kind, state, Dynamic), OWN, &addresses);
-    bench
+    Bench::seeded(nt40(), text, (kind, state, Dynamic), OWN, hosts).0
 }
 
 fn hosts(answer: Option<(bool, Vec<Ipv4Addr>)>) -> Vec<u8> {
@@ -183,8 +177,7 @@ fn the_order_is_the_same_for_every_asker() {
     let mut bench = Bench::new(nt40());
     let far = Ipv4Addr::new(172, 16, 0, 9);
     bench.seed("D#1C", (InternetGroup, Active, Dynamic), OWN, &[far, host(2)]);
-    let mut bytes = Vec::new();
-    compose::query(5, &name("D#1C"), &ScopeId::none(), false, &mut bytes);
+    let bytes = query_packet(&name("D#1C"), &ScopeId::none());
     for asker in [host(3), Ipv4Addr::new(172, 16, 0, 10)] {
         let before = bench.sent.len();
         assert_eq!(bench.request(asker, &bytes), Reply::Positive);

@@ -1,9 +1,6 @@
 //! Tests of the registration decision table, the checks that precede it, and the `<1C>` list.
 
 use super::*;
-use NameKind::*;
-use Origin::*;
-use RecordState::*;
 
 const POSITIVE: &str = "Positive";
 const ACT_ERR: &str = "Negative(Active)";
@@ -17,9 +14,7 @@ fn row(
     owner: Ipv4Addr,
     (kind, from): (NameKind, u8),
 ) -> String {
-    let mut bench = Bench::new(profile);
-    bench.seed(text, stored, owner, &[host(1)]);
-    let before = bench.own_maximum();
+    let (mut bench, before) = Bench::seeded(profile, text, stored, owner, &[1]);
     let reply = bench.register(from, text, kind);
     format!("{reply:?}: {}", bench.describe(text, before))
 }
@@ -134,21 +129,15 @@ fn static_internet_group_takes_members_but_never_evicts_a_static_one() {
     let fixed = (InternetGroup, Active, Static);
     let expected = "Positive: static InternetGroup Active own new [1, 2]";
     rows("FARM", fixed, OWN, 2, &[Group], expected);
-    rows(
-        "FARM",
-        fixed,
-        OWN,
-        2,
-        &[Unique],
-        "Negative(Active): static InternetGroup Active own kept [1]",
-    );
+    let expected = "Negative(Active): static InternetGroup Active own kept [1]";
+    rows("FARM", fixed, OWN, 2, &[Unique], expected);
     // With 24 static members and a dynamic one, the dynamic one is evicted.
     let mut bench = Bench::new(nt40());
     let members: Vec<Ipv4Addr> = (1..=24).map(host).collect();
     bench.seed("FARM", fixed, OWN, &members);
     assert_eq!(bench.register(50, "FARM", Group), Reply::Positive);
     assert_eq!(bench.register(51, "FARM", Group), Reply::Positive);
-    let stored: Vec<u8> = bench.get("FARM").unwrap().addresses().map(|a| a.octets()[3]).collect();
+    let stored: Vec<u8> = bench.members("FARM");
     assert_eq!(stored, (1..=24).chain([51]).collect::<Vec<u8>>());
     // With 25 static members, none is evicted.
     let mut bench = Bench::new(nt40());
@@ -201,7 +190,7 @@ fn special_group_same_member_is_restamped_or_taken_over() {
     let before = bench.own_maximum();
     bench.register(1, "D#1C", InternetGroup);
     assert_eq!(bench.describe("D#1C", before), "InternetGroup Active own new renewed [1]");
-    assert_eq!(bench.get("D#1C").unwrap().members.as_slice()[0].owner, Owner(OWN));
+    assert_eq!(bench.get("D#1C").unwrap().members[0].owner, Owner(OWN));
 }
 
 // rule: register/special-other, version/new/member-added, type/append-only-1c
@@ -320,24 +309,8 @@ fn a_scope_over_237_bytes_is_a_server_failure() {
         let mut text = [b'x'; 255];
         (0..255).step_by(50).skip(1).for_each(|at| text[at] = b'.');
         let scope = ScopeId::new(&text[..length]).unwrap();
-        let (name, nb_flags) = (&name("A"), NbFlags::new(false, NodeType::H));
-        let (id, scope, address) = (9, &scope, host(1));
-        let claim = Claim { id, name, scope, nb_flags, address, ttl: 0, broadcast: false };
-        let mut bytes = Vec::new();
-        compose::registration(&claim, &mut bytes);
-        let before = bench.sent.len();
-        let from = SocketAddrV4::new(host(1), PORT);
-        bench.server.handle(WinsInput::Datagram { from, bytes: &bytes }, bench.now, &mut bench.out);
-        let sends: Vec<WinsOutput> = bench.out.items.clone();
-        let WinsOutput::Send { to, bytes, after_commit } =
-            sends.into_iter().find(|o| matches!(o, WinsOutput::Send { .. })).unwrap()
-        else {
-            unreachable!()
-        };
-        let bytes = bench.out.bytes(bytes).to_vec();
-        bench.out.clear();
-        bench.sent.push(Sent { time: bench.now.time, to, bytes, after_commit });
-        assert_eq!(bench.reply_since(before, host(1)), expected, "{length} bytes of scope");
+        let bytes = encoded(|buf| compose::registration(&claim(1, &name("A"), &scope), buf));
+        assert_eq!(bench.request(host(1), &bytes), expected, "{length} bytes of scope");
     }
 }
 
@@ -375,7 +348,7 @@ fn special_suffixes_at_registration() {
     assert_eq!(kind("D#1D"), None);
     assert_eq!(kind("E#1D"), Some(Group));
     assert_eq!(kind("D#1E"), Some(Group));
-    assert_eq!(bench.server.core().names.len(), 4);
+    assert_eq!(bench.names().len(), 4);
 }
 
 /// Creates a domain with controllers 1 to `count`, registered one second apart.
@@ -388,21 +361,17 @@ fn domain(count: u8) -> Bench {
     bench
 }
 
-fn members(bench: &Bench) -> Vec<u8> {
-    bench.get("D#1C").unwrap().addresses().map(|a| a.octets()[3]).collect()
-}
-
 // rule: list-1c/capacity, list-1c/evict-oldest, type/list-full
 #[test]
 fn the_26th_and_27th_member_displace_the_oldest_local_ones() {
     let mut bench = domain(25);
-    assert_eq!(members(&bench), (1..=25).collect::<Vec<u8>>());
+    assert_eq!(bench.members("D#1C"), (1..=25).collect::<Vec<u8>>());
     // The first controller refreshes: now the second is the oldest.
     bench.register(1, "D#1C", InternetGroup);
     bench.register(26, "D#1C", InternetGroup);
-    assert_eq!(members(&bench), [1].into_iter().chain(3..=26).collect::<Vec<u8>>());
+    assert_eq!(bench.members("D#1C"), [1].into_iter().chain(3..=26).collect::<Vec<u8>>());
     bench.register(27, "D#1C", InternetGroup);
-    assert_eq!(members(&bench), [1].into_iter().chain(4..=27).collect::<Vec<u8>>());
+    assert_eq!(bench.members("D#1C"), [1].into_iter().chain(4..=27).collect::<Vec<u8>>());
     assert!(bench.saw(WinsEvent::ListFull));
     let (group, addresses) = bench.query("D#1C").unwrap();
     assert!(group && addresses.len() == 25 && addresses.contains(&host(27)));
@@ -418,7 +387,7 @@ fn a_replica_member_is_displaced_before_any_local_one() {
     record.members.push(Member { address: host(99), owner: Owner(OTHER), stamp });
     bench.server.core.put(record, &mut Outbox::default());
     bench.register(26, "D#1C", InternetGroup);
-    assert_eq!(members(&bench), (1..=24).chain([26]).collect::<Vec<u8>>());
+    assert_eq!(bench.members("D#1C"), (1..=24).chain([26]).collect::<Vec<u8>>());
 }
 
 // rule: list-1c/expiry, member/hidden, member/last-hidden
@@ -461,12 +430,11 @@ fn each_member_has_its_address_its_server_and_its_own_stamp() {
     let mut bench = domain(2);
     bench.seed("E#1C", (InternetGroup, Active, Dynamic), OTHER, &[host(9)]);
     bench.register(1, "E#1C", InternetGroup);
-    let stored = bench.get("D#1C").unwrap().members.as_slice().to_vec();
+    let stored = bench.get("D#1C").unwrap().members.to_vec();
     let second = SimDuration::from_secs(1);
     assert_eq!((stored[0].address, stored[1].address), (host(1), host(2)));
     assert_eq!(stored[0].stamp + second, stored[1].stamp, "registered a second apart");
-    let owners: Vec<Owner> =
-        bench.get("E#1C").unwrap().members.as_slice().iter().map(|m| m.owner).collect();
+    let owners: Vec<Owner> = bench.get("E#1C").unwrap().members.iter().map(|m| m.owner).collect();
     assert_eq!(owners, [Owner(OTHER), Owner(OWN)]);
 }
 

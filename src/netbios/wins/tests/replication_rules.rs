@@ -2,50 +2,17 @@
 //! verification and discovery.
 
 use super::scripted_partners::*;
-use super::{Bench, OWN, host, name, nt40};
+use super::*;
 use crate::wins::replication::{BACKOFF_INTERVALS, DISCOVERED_PARTNERS_MAX, NAME_LEN_MAX};
-use crate::wins::{
-    EventSubject, MulticastSettings, NameKind, OperatorAction, Owner, Partner, RecordState,
-    StoreOp, WinsEvent, WinsInput, WinsProfile, WinsVersion,
-};
+
 use crate::wire::discovery::Announcement;
 use crate::wire::replication::{
-    Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord,
-    ReplicationBody, Start, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
+    OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord, ReplicationBody, Start,
+    StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
 };
-use std::net::Ipv4Addr;
-use winstorm_base::SimDuration;
-use winstorm_wire::ScopeId;
 
 const SECOND: SimDuration = SimDuration::from_secs(1);
 const DAY: SimDuration = SimDuration::from_days(1);
-
-fn hours(n: u64) -> SimDuration {
-    SimDuration::from_hours(n)
-}
-
-fn notification(conn: Conn, persistent: bool, propagate: bool, owners: &[OwnerRecord]) -> Message {
-    let (owners, initiator) = (owners.to_vec(), A);
-    Message::notification(conn.handle, Notification { propagate, persistent, owners, initiator })
-}
-
-/// Requests the server's owner-version map over `conn` and returns it.
-fn map_of(bench: &mut Bench, conn: Conn) -> Vec<OwnerRecord> {
-    bench.send_message(conn.stream, &Message::map_request(conn.handle));
-    let ReplicationBody::MapResponse { owners, .. } = bench.take_one_message(conn.stream).body
-    else {
-        panic!()
-    };
-    owners
-}
-
-fn records_of(bench: &mut Bench, conn: Conn, wanted: OwnerRecord) -> Vec<ReplicaRecord> {
-    bench.send_message(conn.stream, &Message::records_request(conn.handle, wanted));
-    let ReplicationBody::RecordsResponse(records) = bench.take_one_message(conn.stream).body else {
-        panic!()
-    };
-    records
-}
 
 // rule: assoc/handle, assoc/wrong-handle, assoc/order, assoc/responder, peer/start
 #[test]
@@ -54,15 +21,13 @@ fn a_handle_is_good_on_its_own_connection_and_a_map_request_is_answered_where_it
     let (one, two) = (bench.associate(A, 5), bench.associate(A, 5));
     assert_ne!(one.handle, two.handle);
     bench.send_message(one.stream, &Message::start_request(PEER_HANDLE, 5));
-    let ReplicationBody::StartResponse(start) = bench.take_one_message(one.stream).body else {
-        panic!()
-    };
+    let ReplicationBody::StartResponse(start) = bench.receive(one) else { panic!() };
     assert_eq!(start.sender_handle, one.handle, "a second start gets the same handle");
     // With the other connection's handle, only map requests are answered, and on that other
     // connection.
     bench.send_message(two.stream, &Message::map_request(one.handle));
     assert!(bench.take_messages(two.stream).is_empty());
-    assert!(matches!(bench.take_one_message(one.stream).body, ReplicationBody::MapResponse { .. }));
+    assert!(matches!(bench.receive(one), ReplicationBody::MapResponse { .. }));
     bench.send_message(two.stream, &Message::records_request(one.handle, up_to(OWN, 9)));
     bench.send_message(two.stream, &Message::map_request(0));
     bench.send_message(two.stream, &Message::stop(one.handle, StopReason::Error));
@@ -98,11 +63,8 @@ fn only_the_major_version_two_is_answered_and_the_minor_one_is_never_kept() {
     let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
     let stream = bench.connect_from(A);
     let odd = Start { sender_handle: 1, major: 3, minor: 5 };
-    let message = Message {
-        body: ReplicationBody::StartRequest(odd),
-        ..Message::start_request(1, VERSION_MINOR_W2K)
-    };
-    bench.send_message(stream, &message);
+    let body = ReplicationBody::StartRequest(odd);
+    bench.send_message(stream, &Message { body, ..Message::start_request(1, VERSION_MINOR_W2K) });
     assert!(bench.streamed.is_empty() && bench.closed.is_empty());
     for (minor, persistent) in [(VERSION_MINOR_W2K, true), (4, false), (VERSION_MINOR_NT4, false)] {
         let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
@@ -129,7 +91,7 @@ fn strangers_are_turned_away() {
     let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
     let conn = bench.associate(STRANGER, 5);
     bench.send_message(conn.stream, &Message::map_request(conn.handle));
-    assert_eq!(bench.take_one_message(conn.stream).body, ReplicationBody::Stop(StopReason::Error));
+    assert_eq!(bench.receive(conn), ReplicationBody::Stop(StopReason::Error));
     assert!(bench.closed.contains(&conn.stream) && bench.saw(WinsEvent::PullRefused));
     let conn = bench.associate(STRANGER, 5);
     bench.send_message(conn.stream, &notification(conn, true, false, &[up_to(STRANGER, 9)]));
@@ -145,10 +107,10 @@ fn with_open_doors_strangers_get_dynamic_records_and_before_2003_static_ones_too
         let row = profile(version, 0);
         let open = WinsProfile { only_configured_partners: false, detailed_events: true, ..row };
         let mut bench = Bench::with_partners(open, Vec::new());
-        bench.register(1, "ALIVE#20", NameKind::Unique);
+        bench.register(1, "ALIVE#20", Unique);
         bench.operate(OperatorAction::ImportLmhosts { text: b"10.0.0.7 FIXED\n".to_vec() });
         let conn = bench.associate(STRANGER, 5);
-        let all = records_of(&mut bench, conn, OwnerRecord::new(OWN, 1, 0));
+        let all = bench.request_records(conn, OwnerRecord::new(OWN, 1, 0));
         let (fixed, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|r| r.is_static);
         assert_eq!((others.len(), !fixed.is_empty()), (1, with_statics == 2), "{version:?}");
         bench.send_message(conn.stream, &notification(conn, true, false, &[up_to(STRANGER, 9)]));
@@ -163,11 +125,11 @@ fn only_dynamic_records_go_to_a_partner_that_wants_no_others_in_the_order_of_ver
     dynamic.push.as_mut().unwrap().only_dynamic = true;
     let mut bench = Bench::with_partners(w2k3(), vec![dynamic]);
     for n in 1..5 {
-        bench.register(9 - n, &format!("HOST{n}#20"), NameKind::Unique);
+        bench.register(9 - n, &format!("HOST{n}#20"), Unique);
     }
     bench.operate(OperatorAction::ImportLmhosts { text: b"10.0.0.7 FIXED\n".to_vec() });
     let conn = bench.associate(A, 5);
-    let records = records_of(&mut bench, conn, OwnerRecord::new(OWN, 1, 99));
+    let records = bench.request_records(conn, OwnerRecord::new(OWN, 1, 99));
     let versions: Vec<u64> = records.iter().map(|r| r.version).collect();
     assert!(versions.len() == 4 && versions.is_sorted() && records.iter().all(|r| !r.is_static));
 }
@@ -177,11 +139,11 @@ fn only_dynamic_records_go_to_a_partner_that_wants_no_others_in_the_order_of_ver
 fn only_domain_names_replicate_when_configured_and_old_versions_ignore_the_setting() {
     let names = |profile: WinsProfile| {
         let mut bench = Bench::with_partners(profile, vec![partner(A)]);
-        bench.register(1, "CORP#1B", NameKind::Unique);
-        bench.register(2, "CORP#1C", NameKind::Group);
-        bench.register(3, "DESK#20", NameKind::Unique);
+        bench.register(1, "CORP#1B", Unique);
+        bench.register(2, "CORP#1C", Group);
+        bench.register(3, "DESK#20", Unique);
         let conn = bench.associate(A, 5);
-        let sent = records_of(&mut bench, conn, OwnerRecord::new(OWN, 1, 99)).len();
+        let sent = bench.request_records(conn, OwnerRecord::new(OWN, 1, 99)).len();
         let incoming = [unique("OTHER#20", 4, 4), unique("OTHER#1B", 5, 4)];
         bench.feed(A, A, &incoming);
         (sent, bench.get("OTHER#20").is_some(), bench.get("OTHER#1B").is_some(), bench)
@@ -201,33 +163,22 @@ fn each_owner_is_asked_of_the_partner_that_knows_most_and_only_for_what_is_new()
     let mut bench = Bench::with_partners(nt40(), vec![partner(A), partner(B)]);
     bench.operate(OperatorAction::PullNow { partner: None });
     let from_a = bench.take_connect(A, VERSION_MINOR_NT4);
-    bench.take_one_message(from_a.stream);
+    bench.receive(from_a);
     let map = vec![up_to(STRANGER, 5), up_to(A, 3)];
-    bench.send_message(from_a.stream, &Message::map_response(from_a.handle, map));
+    bench.send_map(from_a, map);
     let from_b = bench.take_connect(B, VERSION_MINOR_NT4);
-    bench.take_one_message(from_b.stream);
+    bench.receive(from_b);
     let map = vec![OwnerRecord::new(STRANGER, 4, 8), up_to(A, 2)];
-    bench.send_message(from_b.stream, &Message::map_response(from_b.handle, map));
-    let wanted = |message: Message| match message.body {
-        ReplicationBody::RecordsRequest(wanted) => {
-            (wanted.owner, wanted.version_min, wanted.version_max)
-        }
-        other => panic!("{other:?}"),
-    };
-    assert_eq!(wanted(bench.take_one_message(from_a.stream)), (A, 1, 3));
-    bench.send_message(
-        from_a.stream,
-        &Message::records_response(from_a.handle, vec![unique("A#20", 2, 2)]),
-    );
-    assert_eq!(wanted(bench.take_one_message(from_b.stream)), (STRANGER, 1, 8));
-    bench.send_message(from_b.stream, &Message::records_response(from_b.handle, Vec::new()));
+    bench.send_map(from_b, map);
+    let range = |wanted: OwnerRecord| (wanted.owner, wanted.version_min, wanted.version_max);
+    assert_eq!(range(bench.receive_request(from_a)), (A, 1, 3));
+    bench.send_records(from_a, vec![unique("A#20", 2, 2)]);
+    assert_eq!(range(bench.receive_request(from_b)), (STRANGER, 1, 8));
+    bench.send_records(from_b, Vec::new());
     assert_eq!((bench.maximum(A), bench.maximum(STRANGER)), (3, 8), "as announced, holes or not");
     assert!(bench.saw(WinsEvent::NoRecordsInRange));
     for conn in [from_a, from_b] {
-        assert_eq!(
-            bench.take_one_message(conn.stream).body,
-            ReplicationBody::Stop(StopReason::Normal)
-        );
+        assert_eq!(bench.receive(conn), ReplicationBody::Stop(StopReason::Normal));
         assert!(bench.closed.contains(&conn.stream));
     }
     // With no new versions, no records are requested.
@@ -241,12 +192,10 @@ fn an_empty_range_is_logged_and_was_an_error_in_35() {
     let ask = |profile| {
         let mut bench = Bench::with_partners(profile, vec![partner(A)]);
         let conn = bench.associate(A, 1);
-        bench.send_message(
-            conn.stream,
-            &Message::records_request(conn.handle, OwnerRecord::new(OWN, 5, 9)),
-        );
+        let wanted = OwnerRecord::new(OWN, 5, 9);
+        bench.send_message(conn.stream, &Message::records_request(conn.handle, wanted));
         assert!(bench.saw(WinsEvent::RangeEmpty));
-        bench.take_one_message(conn.stream).body
+        bench.receive(conn)
     };
     assert_eq!(ask(nt40()), ReplicationBody::RecordsResponse(Vec::new()));
     assert_eq!(ask(profile(WinsVersion::Nt35, 0)), ReplicationBody::Stop(StopReason::Error));
@@ -273,7 +222,7 @@ fn own_records_come_back_only_into_an_empty_database_and_raise_the_counter() {
 fn a_start_without_records_asks_each_partner_once_whatever_was_entered_before_it_answers() {
     let mut bench = Bench::with_partners(nt40(), vec![partner(A), partner(B)]);
     for (n, text) in (1..).zip(["SAME#20", "NEW#20", "MOVED#20"]) {
-        bench.register(n, text, NameKind::Unique);
+        bench.register(n, text, Unique);
     }
     let lost = [unique("SAME#20", 1, 1), unique("OLD#20", 2, 9), unique("MOVED#20", 3, 8)];
     bench.operate(OperatorAction::PullNow { partner: Some(A) });
@@ -313,7 +262,7 @@ fn entries_of_the_log_name_the_partner_and_the_name_they_are_about() {
     }
     // The log entry names the partner even though a client is served in the meantime.
     assert_eq!(bench.about(WinsEvent::NotificationSkipped), Some(EventSubject::peer(A)));
-    bench.register(1, "HELD#20", NameKind::Unique);
+    bench.register(1, "HELD#20", Unique);
     bench.release(2, "HELD#20", false);
     let about = EventSubject::name(name("HELD#20"), host(2));
     assert_eq!(bench.about(WinsEvent::ReleaseAddressMismatch), Some(about));
@@ -363,7 +312,7 @@ fn changes_until_notified(
     told.push.as_mut().unwrap().update_count = update_count;
     let mut bench = Bench::with_partners(profile, vec![told]);
     (1..=limit).find(|n| {
-        bench.register(*n, &format!("N{n}#20"), NameKind::Unique);
+        bench.register(*n, &format!("N{n}#20"), Unique);
         !bench.connects.is_empty()
     })
 }
@@ -385,33 +334,24 @@ fn a_notification_without_keeping_open_turns_the_roles_on_its_connection() {
     bench.feed(B, B, &[unique("B#20", 4, 4)]);
     bench.operate(OperatorAction::PushNow { partner: Some(A), propagate: false });
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-    let ReplicationBody::Notification(told) = bench.take_one_message(conn.stream).body else {
-        panic!()
-    };
+    let told = bench.receive_notification(conn);
     assert!(!told.persistent && !told.propagate && told.initiator == OWN);
     let owners: Vec<Ipv4Addr> = told.owners.iter().map(|o| o.owner).collect();
     assert_eq!(owners, [OWN, B], "all owners without propagation");
-    let records = records_of(&mut bench, conn, OwnerRecord::new(B, 1, 4));
+    let records = bench.request_records(conn, OwnerRecord::new(B, 1, 4));
     assert_eq!(records.len(), 1);
     bench.send_message(conn.stream, &Message::stop(conn.handle, StopReason::Normal));
     bench.operate(OperatorAction::PushNow { partner: Some(A), propagate: true });
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-    let ReplicationBody::Notification(told) = bench.take_one_message(conn.stream).body else {
-        panic!()
-    };
+    let told = bench.receive_notification(conn);
     assert!(told.propagate && told.owners.len() == 1 && told.owners[0].owner == OWN);
     // In the other direction, only the notifier is asked, and only for newer versions.
     let conn = bench.associate(A, VERSION_MINOR_NT4);
     bench.send_message(conn.stream, &notification(conn, false, false, &[up_to(A, 2), up_to(B, 4)]));
-    let ReplicationBody::RecordsRequest(wanted) = bench.take_one_message(conn.stream).body else {
-        panic!()
-    };
+    let wanted = bench.receive_request(conn);
     assert_eq!((wanted.owner, wanted.version_min, wanted.version_max), (A, 1, 2));
-    bench.send_message(
-        conn.stream,
-        &Message::records_response(conn.handle, vec![unique("A#20", 2, 2)]),
-    );
-    assert_eq!(bench.take_one_message(conn.stream).body, ReplicationBody::Stop(StopReason::Normal));
+    bench.send_records(conn, vec![unique("A#20", 2, 2)]);
+    assert_eq!(bench.receive(conn), ReplicationBody::Stop(StopReason::Normal));
 }
 
 // rule: partner/address-change, trigger/address-change
@@ -423,20 +363,17 @@ fn an_address_change_is_pushed_at_once_with_propagation_and_only_own_versions() 
         (push.on_address_change, push.update_count) = (told_of_addresses, None);
         let mut bench = Bench::with_partners(nt40(), vec![peer, partner(B)]);
         bench.feed(B, B, &[unique("B#20", 4, 4)]);
-        bench.register(1, "MOVER#20", NameKind::Unique);
+        bench.register(1, "MOVER#20", Unique);
         assert!(bench.connects.is_empty(), "a new name is no new address");
         // The old holder does not respond to the challenge, so the name moves.
-        bench.register(2, "MOVER#20", NameKind::Unique);
+        bench.register(2, "MOVER#20", Unique);
         bench.wait(SECOND * 20);
         let moved = bench.get("MOVER#20").expect("a record");
         assert_eq!(moved.addresses().collect::<Vec<_>>(), [host(2)]);
         assert_eq!(!bench.connects.is_empty(), told_of_addresses);
         if told_of_addresses {
             let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-            let ReplicationBody::Notification(told) = bench.take_one_message(conn.stream).body
-            else {
-                panic!()
-            };
+            let told = bench.receive_notification(conn);
             assert!(told.propagate && told.initiator == OWN);
             assert!(told.owners.len() == 1 && told.owners[0].owner == OWN);
         }
@@ -453,16 +390,14 @@ fn forwarded_notifications(
     let mut bench = Bench::with_partners(profile, vec![partner(A), partner(B)]);
     let conn = bench.associate(A, VERSION_MINOR_NT4);
     bench.send_message(conn.stream, &notification(conn, false, true, &[up_to(A, 2)]));
-    bench.take_one_message(conn.stream);
-    bench.send_message(conn.stream, &Message::records_response(conn.handle, records.to_vec()));
+    bench.receive(conn);
+    bench.send_records(conn, records.to_vec());
     assert!(bench.connects.iter().all(|&(.., to)| to == B), "never back to the sender");
     if bench.connects.is_empty() {
         return Vec::new();
     }
     let conn = bench.take_connect(B, VERSION_MINOR_NT4);
-    let ReplicationBody::Notification(told) = bench.take_one_message(conn.stream).body else {
-        panic!()
-    };
+    let told = bench.receive_notification(conn);
     assert!(told.propagate);
     vec![(told.initiator, told.owners.iter().map(|o| o.owner).collect())]
 }
@@ -470,11 +405,11 @@ fn forwarded_notifications(
 // rule: trigger/propagate, trigger/loop-stops
 #[test]
 fn propagation_continues_only_with_new_records_and_names_its_initiator() {
-    let event = [unique("A#20", 2, 2)];
-    assert_eq!(forwarded_notifications(nt40(), &event), [(A, vec![A])]);
+    let records = [unique("A#20", 2, 2)];
+    assert_eq!(forwarded_notifications(nt40(), &records), [(A, vec![A])]);
     assert_eq!(forwarded_notifications(nt40(), &[]), [], "nothing was pulled");
     // Q129816: version 3.5 loses the initiator, so a notification can circulate forever.
-    let circulating = forwarded_notifications(profile(WinsVersion::Nt35, 0), &event);
+    let circulating = forwarded_notifications(profile(WinsVersion::Nt35, 0), &records);
     assert_eq!(circulating, [(OWN, vec![OWN, A])]);
 }
 
@@ -513,14 +448,14 @@ fn a_name_field_that_is_too_long_costs_the_whole_response_from_windows_2000_on()
         let mut bench = Bench::with_partners(profile, vec![partner(A)]);
         bench.operate(OperatorAction::PullNow { partner: None });
         let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-        bench.take_one_message(conn.stream);
-        bench.send_message(conn.stream, &Message::map_response(conn.handle, vec![up_to(A, 2)]));
-        bench.take_one_message(conn.stream);
+        bench.receive(conn);
+        bench.send_map(conn, vec![up_to(A, 2)]);
+        bench.receive(conn);
         let mut long = unique("LONG#20", 2, 2);
         long.scope = ScopeId::replicated(&[b'x'; 250]).unwrap();
         assert!(long.name_len() > NAME_LEN_MAX);
         let records = vec![unique("SHORT#20", 1, 1), long];
-        bench.send_message(conn.stream, &Message::records_response(conn.handle, records));
+        bench.send_records(conn, records);
         (bench.get("SHORT#20").is_some(), bench.maximum(A))
     };
     assert_eq!(pull(nt40()), (true, 2));
@@ -530,22 +465,18 @@ fn a_name_field_that_is_too_long_costs_the_whole_response_from_windows_2000_on()
 /// Creates a server that has replicated three names from partner A and then verified them with A.
 /// During the verification, A returns only the records in `held`.
 fn verified(profile: WinsProfile, held: &[ReplicaRecord]) -> Bench {
-    let mut quiet = partner(A);
-    quiet.pull.as_mut().unwrap().interval = None;
-    let mut bench = Bench::with_partners(profile, vec![quiet]);
+    let mut bench = Bench::with_partners(profile, vec![unscheduled_partner(A)]);
     let old = [unique("SAME#20", 1, 1), unique("NEWER#20", 2, 2), unique("GONE#20", 3, 3)];
     bench.feed(A, A, &old);
     bench.streamed.clear();
-    bench.wait(hours(1));
+    bench.wait(HOUR);
     bench.connects.clear();
     bench.operate(OperatorAction::CheckConsistency);
     let conn = bench.take_connect(A, VERSION_MINOR_W2K);
-    let ReplicationBody::RecordsRequest(wanted) = bench.take_one_message(conn.stream).body else {
-        panic!()
-    };
+    let wanted = bench.receive_request(conn);
     assert_eq!((wanted.owner, wanted.version_min, wanted.version_max), (A, 1, 3));
-    bench.send_message(conn.stream, &Message::records_response(conn.handle, held.to_vec()));
-    assert_eq!(bench.take_one_message(conn.stream).body, ReplicationBody::Stop(StopReason::Normal));
+    bench.send_records(conn, held.to_vec());
+    assert_eq!(bench.receive(conn), ReplicationBody::Stop(StopReason::Normal));
     assert!(bench.closed.contains(&conn.stream), "never kept");
     bench
 }
@@ -559,7 +490,7 @@ fn verification_restamps_replaces_and_deletes() {
     let fresh = bench.now.wall + long.verification_interval;
     assert_eq!(bench.get("SAME#20").unwrap().stamp, fresh);
     let newer = bench.get("NEWER#20").unwrap();
-    assert_eq!((newer.version.0, newer.members.as_slice()[0].address), (9, host(7)));
+    assert_eq!((newer.version.0, newer.members[0].address), (9, host(7)));
     assert!(bench.get("GONE#20").is_none() && bench.get("OTHER#20").is_some());
     assert!(bench.saw(WinsEvent::SameVersionOtherName));
     assert!(bench.saw(WinsEvent::ConsistencyChecked));
@@ -576,20 +507,15 @@ fn checks_follow_the_clock_and_drift_before_sp4() {
         let checked =
             WinsProfile { consistency_check: Some(DAY), ..profile(WinsVersion::Nt40, sp) };
         let mut bench = Bench::with_partners(checked, vec![partner(A)]);
-        let mut quiet = bench.server.replication().partners()[0].clone();
-        quiet.pull.as_mut().unwrap().interval = None;
-        bench.operate(OperatorAction::SetPartners(vec![quiet]));
+        bench.operate(OperatorAction::SetPartners(vec![unscheduled_partner(A)]));
         bench.feed(A, A, &[unique("ONE#20", 1, 1)]);
         bench.streamed.clear();
         // The bench starts at 10:00.
-        assert_eq!(bench.wait_for_connect(DAY), Some(hours(16)), "at 02:00");
+        assert_eq!(bench.wait_for_connect(DAY), Some(HOUR * 16), "at 02:00");
         let conn = bench.take_connect(A, VERSION_MINOR_W2K);
-        bench.take_one_message(conn.stream);
+        bench.receive(conn);
         bench.wait(SECOND * 30);
-        bench.send_message(
-            conn.stream,
-            &Message::records_response(conn.handle, vec![unique("ONE#20", 1, 1)]),
-        );
+        bench.send_records(conn, vec![unique("ONE#20", 1, 1)]);
         bench.take_messages(conn.stream);
         bench.wait_for_connect(DAY * 2).unwrap() + SECOND * 30
     };
@@ -608,9 +534,7 @@ fn a_check_ends_after_the_owner_that_passes_the_maximum_and_goes_on_with_the_nex
         verify_with_partners: true,
         ..nt40()
     };
-    let mut quiet = partner(A);
-    quiet.pull.as_mut().unwrap().interval = None;
-    let mut bench = Bench::with_partners(checked, vec![quiet]);
+    let mut bench = Bench::with_partners(checked, vec![unscheduled_partner(A)]);
     let owners =
         [Ipv4Addr::new(10, 7, 0, 1), Ipv4Addr::new(10, 7, 0, 2), Ipv4Addr::new(10, 7, 0, 3)];
     let held = |n: usize| -> Vec<ReplicaRecord> {
@@ -625,13 +549,10 @@ fn a_check_ends_after_the_owner_that_passes_the_maximum_and_goes_on_with_the_nex
         bench.connects.clear();
         bench.wait_for_connect(DAY * 2).expect("a check");
         let conn = bench.take_connect(A, VERSION_MINOR_W2K);
-        let ReplicationBody::RecordsRequest(wanted) = bench.take_one_message(conn.stream).body
-        else {
-            panic!()
-        };
+        let wanted = bench.receive_request(conn);
         asked.push(wanted.owner);
         let n = owners.iter().position(|&o| o == wanted.owner).unwrap();
-        bench.send_message(conn.stream, &Message::records_response(conn.handle, held(n)));
+        bench.send_records(conn, held(n));
         assert!(bench.connects.is_empty(), "1001 records pass the least maximum, 1000");
     }
     assert_eq!(asked, [owners[0], owners[1], owners[2], owners[0]]);
@@ -644,23 +565,18 @@ fn announcements_leave_at_start_at_each_interval_and_at_stop() {
     let mut bench = Bench::with_partners(loud, Vec::new());
     bench.wait(SECOND * 2400);
     bench.give(WinsInput::Stop);
-    let said: Vec<(u64, u8, bool)> = bench
-        .multicast
-        .iter()
-        .map(|(at, ttl, bytes)| {
-            let announcement = Announcement::decode(bytes).unwrap();
-            assert_eq!(announcement.addresses, [OWN]);
-            (at.0 / SECOND.0, *ttl, announcement.up)
-        })
-        .collect();
-    assert_eq!(said, [(0, 6, true), (2400, 6, true), (2400, 6, false)]);
+    let announced = bench.multicast.iter().map(|(at, ttl, bytes)| {
+        let announcement = Announcement::decode(bytes).unwrap();
+        assert_eq!(announcement.addresses, [OWN]);
+        (at.0 / SECOND.0, *ttl, announcement.up)
+    });
+    assert_eq!(Vec::from_iter(announced), [(0, 6, true), (2400, 6, true), (2400, 6, false)]);
     assert!(Bench::with_partners(nt40(), Vec::new()).multicast.is_empty());
 }
 
 fn announce(bench: &mut Bench, up: bool, addresses: &[Ipv4Addr]) {
-    let mut bytes = Vec::new();
-    Announcement { up, addresses: addresses.to_vec() }.encode(&mut bytes);
-    let from = std::net::SocketAddrV4::new(addresses[0], 42);
+    let bytes = encoded(|buf| Announcement { up, addresses: addresses.to_vec() }.encode(buf));
+    let from = SocketAddrV4::new(addresses[0], 42);
     bench.give(WinsInput::Discovery { from, bytes: &bytes });
 }
 
@@ -718,7 +634,7 @@ fn start_and_changed_values_pull_and_start_notifies_where_configured() {
     lazy.push.as_mut().unwrap().at_start = true;
     let mut bench = Bench::with_partners(nt40(), vec![lazy]);
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-    assert!(matches!(bench.take_one_message(conn.stream).body, ReplicationBody::Notification(_)));
+    assert!(matches!(bench.receive(conn), ReplicationBody::Notification(_)));
 }
 
 // rule: partner/pull-interval, trigger/interval
@@ -728,9 +644,9 @@ fn pulls_follow_at_each_interval_and_drift_in_sp4() {
         let mut bench = Bench::with_partners(profile(WinsVersion::Nt40, sp), vec![partner(A)]);
         assert_eq!(bench.wait_for_connect(DAY), Some(INTERVAL));
         let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-        bench.take_one_message(conn.stream);
+        bench.receive(conn);
         bench.wait(SECOND * 40);
-        bench.send_message(conn.stream, &Message::map_response(conn.handle, Vec::new()));
+        bench.send_map(conn, Vec::new());
         bench.wait_for_connect(DAY).unwrap() + SECOND * 40
     };
     assert_eq!([3, 5].map(second), [INTERVAL; 2]);
@@ -761,7 +677,7 @@ fn an_impossible_record_ends_the_pull_before_sp4_only() {
     let mut bench = Bench::with_partners(nt40(), vec![partner(A)]);
     bench.feed(A, A, &[tombstone("DEAD#20", 1, 1)]);
     let record = bench.get("DEAD#20").unwrap();
-    assert_eq!((record.kind, record.state), (NameKind::Unique, RecordState::Tombstone));
+    assert_eq!((record.kind, record.state), (Unique, RecordState::Tombstone));
 }
 
 // rule: assoc/one-outstanding, assoc/timeout
@@ -791,11 +707,11 @@ fn a_partnership_known_on_one_side_only_is_logged() {
 #[test]
 fn the_map_holds_every_owner_with_its_maximum() {
     let mut bench = Bench::with_partners(nt40(), vec![partner(A)]);
-    bench.register(1, "ONE#20", NameKind::Unique);
+    bench.register(1, "ONE#20", Unique);
     bench.feed(A, STRANGER, &[unique("TWO#20", 9, 2)]);
     let conn = bench.associate(A, 1);
     let map: Vec<(Ipv4Addr, u64)> =
-        map_of(&mut bench, conn).iter().map(|o| (o.owner, o.version_max)).collect();
+        bench.request_map(conn).iter().map(|o| (o.owner, o.version_max)).collect();
     assert_eq!(map, [(OWN, 1), (STRANGER, 9)]);
 }
 
@@ -805,7 +721,7 @@ fn the_map_holds_every_owner_with_its_maximum() {
 #[test]
 fn a_replica_that_is_not_decided_is_pulled_again_after_a_restart() {
     let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
-    bench.register(7, "DESK", NameKind::Unique);
+    bench.register(7, "DESK", Unique);
     bench.feed(A, A, &[unique("OTHER", 5, 5), unique("DESK", 6, 8), unique("THIRD", 7, 9)]);
     assert_eq!((bench.maximum(A), bench.stored_maximum(A)), (7, 5));
     // The next pull neither requests the replica again nor forgets that it is undecided.
@@ -838,7 +754,7 @@ fn what_captured_partners_send_is_taken_and_answered_in_kind() {
     };
     let conn = Conn { stream, handle: start.sender_handle };
     let passed_on = records.map(|record| ReplicaRecord { replica: true, ..record });
-    assert_eq!(records_of(&mut bench, conn, OwnerRecord::new(A, 1, 0)), passed_on);
+    assert_eq!(bench.request_records(conn, OwnerRecord::new(A, 1, 0)), passed_on);
     bench.send_message(stream, &Message::records_request(conn.handle, OwnerRecord::new(A, 3, 0)));
     assert_eq!(bench.take_one_message(stream).padding.len(), 48);
 }

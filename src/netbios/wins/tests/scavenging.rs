@@ -2,11 +2,7 @@
 //! pass leaves alone.
 
 use super::*;
-use NameKind::*;
-use Origin::*;
-use RecordState::*;
-
-const HOUR: SimDuration = SimDuration::from_hours(1);
+use winstorm_test_support::FULL_SIZE;
 
 fn state(bench: &Bench, text: &str) -> Option<RecordState> {
     bench.get(text).map(|record| record.state)
@@ -113,7 +109,7 @@ fn replicas_to_verify_get_a_version_of_ours_before_nt40_sp4() {
 // rule: scavenge/replica-tombstone, start/replica-tombstones, replica/tombstone-end
 #[test]
 fn replica_tombstones_wait_for_three_days_of_uptime_from_w2k_on() {
-    for (version, deleted_at) in [(WinsVersion::Nt40, 10), (WinsVersion::W2k, 80)] {
+    for (version, expected) in [(WinsVersion::Nt40, 10), (WinsVersion::W2k, 72)] {
         let profile = WinsProfile { scavenge_every: Some(HOUR), ..WinsProfile::new(version, 6) };
         let mut bench = Bench::new(profile);
         bench.seed("A", (Unique, Tombstone, Dynamic), OTHER, &[host(1)]);
@@ -122,7 +118,7 @@ fn replica_tombstones_wait_for_three_days_of_uptime_from_w2k_on() {
             bench.wait(HOUR);
             gone = gone.or((bench.get("A").is_none()).then_some(hour));
         }
-        let expected = if deleted_at == 10 { 10 } else { 72 };
+
         assert_eq!(gone, Some(expected), "{version:?}");
         assert!(bench.saw(WinsEvent::TombstonesScavenged));
     }
@@ -134,9 +130,9 @@ fn an_administrator_can_force_replica_tombstones_out() {
     let mut bench = Bench::new(WinsProfile::new(WinsVersion::W2k3, 0));
     bench.seed("A", (Unique, Tombstone, Dynamic), OTHER, &[host(1)]);
     bench.wait(HOUR * 11);
-    bench.give(WinsInput::Operator(OperatorAction::Scavenge { force: false }));
+    bench.operate(OperatorAction::Scavenge { force: false });
     assert!(bench.get("A").is_some());
-    bench.give(WinsInput::Operator(OperatorAction::Scavenge { force: true }));
+    bench.operate(OperatorAction::Scavenge { force: true });
     assert!(bench.get("A").is_none());
     assert!(bench.saw(WinsEvent::TombstonesForced));
 }
@@ -161,8 +157,7 @@ fn a_pass_works_in_chunks_and_lets_requests_in_between() {
         bench.register(1, &format!("N{n}"), Unique);
     }
     bench.wait(HOUR * 144);
-    let released =
-        |bench: &Bench| bench.server.core().names.iter().filter(|r| r.state == Released).count();
+    let released = |bench: &Bench| bench.names().iter().filter(|r| r.state == Released).count();
     assert_eq!(released(&bench), 10);
     bench.refresh(1, "N34", Unique);
     bench.wait(SimDuration::from_secs(1));
@@ -171,9 +166,10 @@ fn a_pass_works_in_chunks_and_lets_requests_in_between() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_pass_waits_for_versions_and_loses_nothing() {
-    let mut bench = Bench::new(nt40());
+    // A stalled pass retries after every pause, so unoptimized builds use a longer pause.
+    let scavenge_pause = nt40().scavenge_pause * if FULL_SIZE { 1 } else { 20 };
+    let mut bench = Bench::new(WinsProfile { scavenge_pause, ..nt40() });
     for n in 0..3 {
         bench.register(1, &format!("N{n}"), Unique);
     }
@@ -184,14 +180,13 @@ fn a_pass_waits_for_versions_and_loses_nothing() {
         bench.server.core.assign_version(name("X"), &mut Outbox::default());
     }
     bench.wait(HOUR * 100);
-    let entombed =
-        |bench: &Bench| bench.server.core().names.iter().filter(|r| r.state == Tombstone).count();
-    assert_eq!(entombed(&bench), 1);
+    let tombstones = |bench: &Bench| bench.names().iter().filter(|r| r.state == Tombstone).count();
+    assert_eq!(tombstones(&bench), 1);
     bench.disk_works = true;
     bench.durable();
     bench.wait(SimDuration::from_secs(1));
-    assert_eq!(entombed(&bench), 3);
-    let mut versions: Vec<_> = bench.server.core().names.iter().map(|r| r.version).collect();
+    assert_eq!(tombstones(&bench), 3);
+    let mut versions: Vec<_> = bench.names().iter().map(|r| r.version).collect();
     versions.dedup();
     assert_eq!(versions.len(), 3);
 }
@@ -220,30 +215,23 @@ fn a_pass_goes_through_own_records_by_ascending_version() {
     bench.refresh(1, "E", Unique);
     bench.seen.clear();
     bench.wait(HOUR * 288);
-    let released: Vec<String> = bench
-        .seen
-        .iter()
-        .filter_map(|seen| match seen {
-            Observation::State { name, after: Some(Released), .. } => Some(name.to_string()),
-            _ => None,
-        })
-        .collect();
+    let (mut released, mut ranges) = (Vec::new(), Vec::new());
+    for seen in &bench.seen {
+        match seen {
+            Observation::State { name, after: Some(Released), .. } => {
+                released.push(name.to_string())
+            }
+            Observation::RangeScavenged { first, last } => ranges.push((first.0, last.0)),
+            _ => {}
+        }
+    }
     assert_eq!(released, ["D<20>", "C<20>", "B<20>", "A<20>", "E<20>"]);
-    let ranges: Vec<(u64, u64)> = bench
-        .seen
-        .iter()
-        .filter_map(|seen| match seen {
-            Observation::RangeScavenged { first, last } => Some((first.0, last.0)),
-            _ => None,
-        })
-        .collect();
+
     assert_eq!(ranges[..2], [(2, 3), (4, 5)]);
     // The tombstones received their new versions in the same order.
     let version = |text: &str| bench.get(text).unwrap().version;
-    assert!(
-        version("D") < version("C") && version("B") < version("D"),
-        "B and A come with the next pass"
-    );
+    assert!(version("D") < version("C"));
+    assert!(version("B") < version("D"), "B and A come with the next pass");
     for event in [
         WinsEvent::ScavengeStarted,
         WinsEvent::RangeToScavenge,
@@ -256,9 +244,8 @@ fn a_pass_goes_through_own_records_by_ascending_version() {
     assert!(!bench.saw(WinsEvent::ScavengeReplicaProgress));
     bench.seed("R", (Unique, Tombstone, Dynamic), OTHER, &[host(1)]);
     bench.wait(HOUR * 144);
-    assert!(
-        bench.saw(WinsEvent::ScavengeReplicaProgress) && bench.saw(WinsEvent::TombstonesScavenged)
-    );
+    assert!(bench.saw(WinsEvent::ScavengeReplicaProgress));
+    assert!(bench.saw(WinsEvent::TombstonesScavenged));
 }
 
 // rule: scavenge/special-group
@@ -287,14 +274,14 @@ fn what_an_administrator_asks_for_during_a_pass_waits_for_its_end() {
         bench.seen.iter().filter(|seen| matches!(seen, Observation::Scavenged { .. })).count()
     };
     // A verification-only pass changes nothing else.
-    bench.give(WinsInput::Operator(OperatorAction::VerifyNow));
+    bench.operate(OperatorAction::VerifyNow);
     bench.wait(SimDuration::from_secs(1));
     assert_eq!((passes(&bench), state(&bench, "N0")), (1, Some(Active)));
     let verified = Observation::Scavenged { released: 0, tombstoned: 0, deleted: 0, verified: 1 };
     assert!(bench.seen.contains(&verified));
     // Request a pass, then a forced pass before the first has ended.
-    bench.give(WinsInput::Operator(OperatorAction::Scavenge { force: false }));
-    bench.give(WinsInput::Operator(OperatorAction::Scavenge { force: true }));
+    bench.operate(OperatorAction::Scavenge { force: false });
+    bench.operate(OperatorAction::Scavenge { force: true });
     assert_eq!((state(&bench, "N0"), state(&bench, "N5")), (Some(Released), Some(Active)));
     bench.wait(SimDuration::from_secs(1));
     assert_eq!(passes(&bench), 3);

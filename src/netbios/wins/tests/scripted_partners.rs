@@ -3,8 +3,8 @@
 
 use super::*;
 use crate::wire::replication::{
-    OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState, ReplicationBody, StopReason,
-    VERSION_MINOR_W2K,
+    Notification, OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState, ReplicationBody,
+    StopReason, VERSION_MINOR_W2K,
 };
 
 /// The first partner of the server under test.
@@ -29,6 +29,24 @@ pub(super) fn partner(address: Ipv4Addr) -> Partner {
     let mut partner = Partner::both_ways(address, INTERVAL);
     partner.pull.as_mut().unwrap().at_start = false;
     partner
+}
+
+/// Returns a partner that is pulled from only on demand.
+pub(super) fn unscheduled_partner(address: Ipv4Addr) -> Partner {
+    let mut partner = partner(address);
+    partner.pull.as_mut().unwrap().interval = None;
+    partner
+}
+
+/// Returns a notification from partner `A` for the connection `conn`.
+pub(super) fn notification(
+    conn: Conn,
+    persistent: bool,
+    propagate: bool,
+    owners: &[OwnerRecord],
+) -> Message {
+    let (owners, initiator) = (owners.to_vec(), A);
+    Message::notification(conn.handle, Notification { propagate, persistent, owners, initiator })
 }
 
 /// Returns an active unique record for host `n`.
@@ -90,17 +108,52 @@ impl Bench {
     }
 
     pub(crate) fn send_message(&mut self, stream: StreamId, message: &Message) {
-        let mut bytes = Vec::new();
-        message.encode(&mut bytes);
-        self.give(WinsInput::StreamData { stream, bytes: &bytes });
+        self.give(WinsInput::StreamData { stream, bytes: &encoded(|buf| message.encode(buf)) });
+    }
+
+    pub(crate) fn send_map(&mut self, conn: Conn, owners: Vec<OwnerRecord>) {
+        self.send_message(conn.stream, &Message::map_response(conn.handle, owners));
+    }
+
+    pub(crate) fn send_records(&mut self, conn: Conn, records: Vec<ReplicaRecord>) {
+        self.send_message(conn.stream, &Message::records_response(conn.handle, records));
+    }
+
+    /// Removes the only message that the server has sent on `conn`, and returns its body.
+    pub(crate) fn receive(&mut self, conn: Conn) -> ReplicationBody {
+        self.take_one_message(conn.stream).body
+    }
+
+    pub(crate) fn receive_notification(&mut self, conn: Conn) -> Notification {
+        let ReplicationBody::Notification(notification) = self.receive(conn) else { panic!() };
+        notification
+    }
+
+    pub(crate) fn receive_request(&mut self, conn: Conn) -> OwnerRecord {
+        let ReplicationBody::RecordsRequest(wanted) = self.receive(conn) else { panic!() };
+        wanted
+    }
+
+    /// Requests the server's owner-version map over `conn` and returns it.
+    pub(crate) fn request_map(&mut self, conn: Conn) -> Vec<OwnerRecord> {
+        self.send_message(conn.stream, &Message::map_request(conn.handle));
+        let ReplicationBody::MapResponse { owners, .. } = self.receive(conn) else { panic!() };
+        owners
+    }
+
+    pub(crate) fn request_records(
+        &mut self,
+        conn: Conn,
+        wanted: OwnerRecord,
+    ) -> Vec<ReplicaRecord> {
+        self.send_message(conn.stream, &Message::records_request(conn.handle, wanted));
+        let ReplicationBody::RecordsResponse(records) = self.receive(conn) else { panic!() };
+        records
     }
 
     /// Removes and returns the messages sent on `stream` since the last call, in order.
     pub(crate) fn take_messages(&mut self, stream: StreamId) -> Vec<Message> {
-        let (mine, others) = self.streamed.drain(..).partition(|(on, _)| *on == stream);
-        self.streamed = others;
-        let mine: Vec<(StreamId, Message)> = mine;
-        mine.into_iter().map(|(_, message)| message).collect()
+        self.streamed.extract_if(.., |(on, _)| *on == stream).map(|(_, message)| message).collect()
     }
 
     pub(crate) fn take_one_message(&mut self, stream: StreamId) -> Message {
@@ -166,22 +219,12 @@ impl Bench {
             let (_, message) = self.streamed.remove(at);
             assert_eq!(message.handle, PEER_HANDLE);
             match message.body {
-                ReplicationBody::MapRequest => {
-                    self.send_message(
-                        conn.stream,
-                        &Message::map_response(conn.handle, map.to_vec()),
-                    );
-                }
+                ReplicationBody::MapRequest => self.send_map(conn, map.to_vec()),
                 ReplicationBody::RecordsRequest(wanted) => {
                     asked.push(wanted);
-                    let fitting = records
-                        .iter()
-                        .filter(|r| (wanted.version_min..=wanted.version_max).contains(&r.version));
-                    let records = fitting.cloned().collect();
-                    self.send_message(
-                        conn.stream,
-                        &Message::records_response(conn.handle, records),
-                    );
+                    let versions = wanted.version_min..=wanted.version_max;
+                    let fitting = records.iter().filter(|it| versions.contains(&it.version));
+                    self.send_records(conn, fitting.cloned().collect());
                 }
                 ReplicationBody::Stop(StopReason::Normal) => break,
                 other => panic!("{other:?}"),
@@ -195,11 +238,8 @@ impl Bench {
         let top = records.iter().map(|record| record.version).max().unwrap_or(0);
         self.operate(OperatorAction::PullNow { partner: Some(peer) });
         let map = [up_to(owner, top)];
-        let open = self
-            .streamed
-            .iter()
-            .find(|(_, m)| m.body == ReplicationBody::MapRequest)
-            .map(|(on, _)| *on);
+        let request = self.streamed.iter().find(|(_, it)| it.body == ReplicationBody::MapRequest);
+        let open = request.map(|(stream, _)| *stream);
         match self.opened.iter().find(|conn| Some(conn.stream) == open).copied() {
             Some(conn) => self.pulled_on(conn, &map, records),
             None => self.pulled(peer, &map, records),

@@ -2,7 +2,6 @@
 //! hostile input.
 
 use super::*;
-use NameKind::*;
 use proptest::prelude::*;
 
 #[test]
@@ -56,8 +55,7 @@ fn positive_answers_wait_for_the_disk_in_strict_mode_only() {
 fn versions_go_on_above_the_reserve_after_a_restart() {
     let mut bench = Bench::new(nt40());
     bench.register(1, "A", Unique);
-    let records: Vec<NameRecord> =
-        bench.server.core().names.iter().map(|it| it.into_owned()).collect();
+    let records: Vec<NameRecord> = bench.names().iter().map(|it| it.into_owned()).collect();
     // A power cut loses the latest writes but not the version reservation.
     let mut bench = Bench::stopped(nt40());
     let reserve = VersionId(VERSION_RESERVE);
@@ -67,7 +65,7 @@ fn versions_go_on_above_the_reserve_after_a_restart() {
     bench.register(2, "B", Unique);
     assert_eq!(bench.get("B").unwrap().version, VersionId(VERSION_RESERVE + 1));
     assert_eq!(bench.query("A"), Some((false, vec![host(1)])));
-    assert_eq!(bench.server.core().names.maximum(Owner(OTHER)), VersionId(9));
+    assert_eq!(bench.names().maximum(Owner(OTHER)), VersionId(9));
 }
 
 // rule: version/start, start/counter
@@ -86,11 +84,8 @@ fn a_partner_that_knows_more_of_us_raises_the_counter() {
     let mut bench = Bench::new(nt40());
     let mut out = Outbox::default();
     bench.server.core.repair_counter(VersionId(90_000), EventSubject::peer(OTHER), &mut out);
-    let logged = WinsOutput::Observe(Observation::Logged(
-        WinsEvent::CounterRaised,
-        EventSubject::peer(OTHER),
-    ));
-    assert!(out.items.contains(&logged));
+    let logged = Observation::Logged(WinsEvent::CounterRaised, EventSubject::peer(OTHER));
+    assert!(out.items.contains(&WinsOutput::Observe(logged)));
     bench.tickets += 1; // the reserve in `out`
     assert_eq!(bench.register(1, "A", Unique), Reply::Silence, "the new reserve is not durable");
     bench.durable();
@@ -106,7 +101,7 @@ fn versions_of_many_registrations_are_distinct_and_ascending() {
         assert_eq!(bench.register(1, &format!("N{n}"), Unique), Reply::Positive);
     }
     let own = Owner(OWN);
-    let all = bench.server.core().names.of_owner(own, VersionId::FIRST..=VersionId(u64::MAX));
+    let all = bench.names().of_owner(own, VersionId::FIRST..=VersionId(u64::MAX));
     let versions: Vec<u64> = all.map(|record| record.version.0).collect();
     assert_eq!(versions, (1..=3000).collect::<Vec<u64>>());
 }
@@ -157,7 +152,7 @@ proptest! {
     fn random_lmhosts_never_panic(text in "[ -~\n\"\\\\#]{0,200}") {
         let mut bench = Bench::new(nt40());
         let text = text.into_bytes();
-        bench.give(WinsInput::Operator(OperatorAction::ImportLmhosts { text }));
+        bench.operate(OperatorAction::ImportLmhosts { text });
     }
 
     #[test]

@@ -1,23 +1,20 @@
 //! Tests of static mappings, entered individually or imported from files.
 
 use super::*;
-use NameKind::*;
-use Origin::*;
-use RecordState::*;
 
 fn add(bench: &mut Bench, text: &str, kind: StaticType, hosts: &[u8]) {
     let addresses = hosts.iter().map(|&n| host(n)).collect();
     let mapping = StaticMapping::new(name(text), kind, addresses);
-    bench.give(WinsInput::Operator(OperatorAction::AddStatic(mapping)));
+    bench.operate(OperatorAction::AddStatic(mapping));
 }
 
 fn import(bench: &mut Bench, text: &str) {
     let text = text.as_bytes().to_vec();
-    bench.give(WinsInput::Operator(OperatorAction::ImportLmhosts { text }));
+    bench.operate(OperatorAction::ImportLmhosts { text });
 }
 
 fn names(bench: &Bench) -> Vec<String> {
-    bench.server.core().names.iter().map(|record| record.name.to_string()).collect()
+    bench.names().iter().map(|record| record.name.to_string()).collect()
 }
 
 // rule: static/type/unique, static/type/group, static/type/domain-name, static/type/internet-group
@@ -41,8 +38,7 @@ fn each_type_creates_its_suffixes() {
     assert_eq!(bench.query("C#1C"), Some((true, both.clone())));
     assert_eq!(bench.query("D"), Some((true, both.clone())));
     assert_eq!(bench.query("E"), Some((false, both)));
-    let versions: Vec<u64> =
-        bench.server.core().names.iter().map(|record| record.version.0).collect();
+    let versions: Vec<u64> = bench.names().iter().map(|record| record.version.0).collect();
     assert_eq!(versions, (1..=11).collect::<Vec<u64>>(), "each record has its own version");
 }
 
@@ -97,7 +93,7 @@ fn a_full_list_loses_the_oldest_dynamic_member_first() {
         bench.register(n, "D#1C", InternetGroup);
     }
     add(&mut bench, "D", StaticType::DomainName, &[77]);
-    let stored: Vec<u8> = bench.get("D#1C").unwrap().addresses().map(|a| a.octets()[3]).collect();
+    let stored: Vec<u8> = bench.members("D#1C");
     assert_eq!(stored, (2..=25).chain([77]).collect::<Vec<u8>>());
 }
 
@@ -117,7 +113,7 @@ fn a_file_creates_all_types_and_reports_what_it_skips() {
     assert_eq!(bench.query("GATE"), Some((false, vec![host(4), host(5)])));
     assert_eq!(bench.query("OFFICE#1E"), Some((true, vec![Ipv4Addr::BROADCAST])));
     assert_eq!(bench.query("FARM"), Some((true, vec![host(7)])));
-    assert!(bench.server.core().names.iter().all(|record| record.is_static()));
+    assert!(bench.names().iter().all(|record| record.is_static()));
     assert!(bench.seen.contains(&Observation::LmhostsLine { line: 6, fatal: false }));
     assert!(bench.saw(WinsEvent::LmhostsAddressSkipped));
 }
@@ -138,11 +134,11 @@ fn a_long_file_waits_for_versions_and_is_entered_whole() {
     let lines: Vec<String> =
         (0..25_000).map(|n| format!("10.1.{}.{} HOST{n}", n / 250, n % 250 + 1)).collect();
     import(&mut bench, &lines.join("\n"));
-    let first = bench.server.core().names.len();
+    let first = bench.names().len();
     assert!(first < 75_000 && first > 60_000, "{first}");
     bench.disk_works = true;
     bench.durable();
-    assert_eq!(bench.server.core().names.len(), 75_000);
+    assert_eq!(bench.names().len(), 75_000);
 }
 
 // rule: version/none/admin-delete, version/new/admin-tombstone, static/delete-everywhere
@@ -153,11 +149,11 @@ fn deleting_leaves_no_trace_and_tombstoning_travels() {
     bench.seed("R", (Unique, Active, Dynamic), OTHER, &[host(2)]);
     let before = bench.own_maximum();
     let (delete, scope) = (name("A"), ScopeId::none());
-    bench.give(WinsInput::Operator(OperatorAction::DeleteRecord { name: delete, scope }));
+    bench.operate(OperatorAction::DeleteRecord { name: delete, scope });
     assert_eq!(bench.describe("A", before), "nothing");
     assert_eq!(bench.own_maximum(), before);
     let (name, scope) = (name("R"), ScopeId::none());
-    bench.give(WinsInput::Operator(OperatorAction::TombstoneRecord { name, scope }));
+    bench.operate(OperatorAction::TombstoneRecord { name, scope });
     assert_eq!(bench.describe("R", before), "Unique Tombstone own new renewed [2]");
 }
 
@@ -168,13 +164,13 @@ fn replication_of_statics_needs_no_stamp() {
     add(&mut bench, "A", StaticType::Unique, &[1]);
     let record = bench.get("A").unwrap();
     assert_eq!(record.stamp, WallTime::NEVER);
-    assert_eq!(record.members.as_slice()[0].stamp, WallTime::NEVER);
+    assert_eq!(record.members[0].stamp, WallTime::NEVER);
 }
 
 fn delete_member(bench: &mut Bench, text: &str, n: u8) {
     let (name, scope, address) = (name(text), ScopeId::none(), host(n));
     let action = OperatorAction::DeleteStaticMember { name, scope, address };
-    bench.give(WinsInput::Operator(action));
+    bench.operate(action);
 }
 
 // rule: static/1c-delete-promotes
@@ -235,8 +231,7 @@ fn an_edited_static_mapping_has_new_versions() {
 fn a_query_with_a_scope_misses_a_static_mapping() {
     let mut bench = Bench::new(nt40());
     add(&mut bench, "A", StaticType::Unique, &[1]);
-    let (mut bytes, scope) = (Vec::new(), ScopeId::new(b"NORTH").unwrap());
-    compose::query(4, &name("A"), &scope, false, &mut bytes);
+    let bytes = query_packet(&name("A"), &ScopeId::new(b"NORTH").unwrap());
     assert_eq!(bench.request(host(9), &bytes), Reply::Negative(Rcode::NameError));
     assert_eq!(bench.query("A"), Some((false, vec![host(1)])));
 }
@@ -245,15 +240,13 @@ fn a_query_with_a_scope_misses_a_static_mapping() {
 #[test]
 fn names_above_15_characters_are_skipped_unless_quoted() {
     let mut bench = Bench::new(nt40());
-    import(
-        &mut bench,
-        "10.0.0.1 A_NAME_OF_TWENTY_1\n10.0.0.2 \"A_NAME_OF_15XXX\\0x20\"\n10.0.0.3 B\n",
-    );
+    let file = "10.0.0.1 A_NAME_OF_TWENTY_1\n10.0.0.2 \"A_NAME_OF_15XXX\\0x20\"\n10.0.0.3 B\n";
+    import(&mut bench, file);
     assert!(bench.saw(WinsEvent::LmhostsNameSkipped));
     assert_eq!(WinsEvent::LmhostsNameSkipped.number(WinsVersion::Nt35), Some(4278));
     assert_eq!(bench.query("A_NAME_OF_15XXX"), Some((false, vec![host(2)])));
     assert_eq!(bench.query("B"), Some((false, vec![host(3)])));
-    assert_eq!(bench.server.core().names.len(), 4, "20 of the quoted one, and three of B");
+    assert_eq!(bench.names().len(), 4, "20 of the quoted one, and three of B");
 }
 
 // rule: static/init
@@ -263,11 +256,11 @@ fn a_file_loaded_again_at_each_start_brings_back_what_was_changed() {
     let file = "10.0.0.1 A\n10.0.0.2 B\n";
     import(&mut bench, file);
     let (deleted, scope) = (name("A"), ScopeId::none());
-    bench.give(WinsInput::Operator(OperatorAction::DeleteRecord { name: deleted, scope }));
+    bench.operate(OperatorAction::DeleteRecord { name: deleted, scope });
     assert_eq!(bench.query("A"), None);
     bench.give(WinsInput::Stop);
     bench.give(WinsInput::Start);
     import(&mut bench, file);
     assert_eq!(bench.query("A"), Some((false, vec![host(1)])));
-    assert_eq!(bench.server.core().names.len(), 6);
+    assert_eq!(bench.names().len(), 6);
 }

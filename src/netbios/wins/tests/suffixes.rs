@@ -72,10 +72,8 @@ fn raw(base: &[u8], suffix: u8) -> NetbiosName {
 }
 
 fn ask(bench: &mut Bench, name: &NetbiosName) -> Option<Vec<Ipv4Addr>> {
-    let mut bytes = Vec::new();
-    compose::query(bench.next_id(), name, &ScopeId::none(), false, &mut bytes);
     let before = bench.sent.len();
-    let reply = bench.request(host(200), &bytes);
+    let reply = bench.request(host(200), &query_packet(name, &ScopeId::none()));
     let packet = NamePacket::decode(&bench.sent[before].bytes).unwrap();
     let answer = packet.answer.unwrap();
     assert_eq!(answer.name.as_ref().map(|(found, _)| found), Some(name), "the name as it was sent");
@@ -83,7 +81,7 @@ fn ask(bench: &mut Bench, name: &NetbiosName) -> Option<Vec<Ipv4Addr>> {
 }
 
 fn claim_raw(bench: &mut Bench, from: u8, name: &NetbiosName, group: bool) -> Reply {
-    let kind = if group { NameKind::Group } else { NameKind::Unique };
+    let kind = if group { Group } else { Unique };
     let bytes = bench.claim(from, name, kind, false);
     bench.request(host(from), &bytes)
 }
@@ -118,7 +116,7 @@ fn ordinary_suffixes_are_stored_according_to_their_group_bit() {
             let mut bench = Bench::new(nt40());
             let kind = StaticType::InternetGroup;
             let mapping = StaticMapping::new(name, kind, vec![host(1), host(2)]);
-            bench.give(WinsInput::Operator(OperatorAction::AddStatic(mapping)));
+            bench.operate(OperatorAction::AddStatic(mapping));
             assert_eq!(ask(&mut bench, &name), Some(vec![host(1), host(2)]), "{rule}");
         }
     }
@@ -126,7 +124,7 @@ fn ordinary_suffixes_are_stored_according_to_their_group_bit() {
     let mut bench = Bench::new(nt40());
     claim_raw(&mut bench, 1, &raw(b"Desk1", 2), false);
     assert_eq!(claim_raw(&mut bench, 2, &raw(b"DESK1", 2), false), Reply::Positive);
-    assert_eq!(bench.server.core().names.len(), 2);
+    assert_eq!(bench.names().len(), 2);
 }
 
 // rule: suffix/byte-exact
@@ -153,7 +151,7 @@ fn names_of_any_bytes_are_taken() {
         let name = raw(base, 0x20);
         assert_eq!(claim_raw(&mut bench, 1, &name, false), Reply::Positive, "{name}");
         assert_eq!(ask(&mut bench, &name), Some(vec![host(1)]), "{name}");
-        let stored = bench.server.core().names.get(&name, &ScopeId::none()).unwrap();
+        let stored = bench.names().get(&name, &ScopeId::none()).unwrap();
         assert_eq!(stored.name.as_bytes(), name.as_bytes());
     }
 }
@@ -163,14 +161,14 @@ fn names_of_any_bytes_are_taken() {
 fn a_client_of_a_domain_with_a_user_needs_six_records() {
     let mut bench = Bench::new(nt40());
     for text in ["PC#00", "PC#03", "PC#20"] {
-        assert_eq!(bench.register(1, text, NameKind::Unique), Reply::Positive);
+        assert_eq!(bench.register(1, text, Unique), Reply::Positive);
     }
-    assert_eq!(bench.server.core().names.len(), 3);
-    assert_eq!(bench.register(1, "ANNA#03", NameKind::Unique), Reply::Positive);
+    assert_eq!(bench.names().len(), 3);
+    assert_eq!(bench.register(1, "ANNA#03", Unique), Reply::Positive);
     for text in ["CORP#00", "CORP#1E"] {
-        assert_eq!(bench.register(1, text, NameKind::Group), Reply::Positive);
+        assert_eq!(bench.register(1, text, Group), Reply::Positive);
     }
-    assert_eq!(bench.server.core().names.len(), 6);
+    assert_eq!(bench.names().len(), 6);
 }
 
 // rule: type/select/mask
@@ -178,14 +176,14 @@ fn a_client_of_a_domain_with_a_user_needs_six_records() {
 fn a_mask_of_the_administrator_makes_special_groups() {
     let mask = GroupMask::parse("4641524D000000000000000000000000").unwrap();
     let mut bench = Bench::new(WinsProfile { special_group_masks: vec![mask], ..nt40() });
-    bench.register(1, "FARM7", NameKind::Group);
-    bench.register(2, "FARM7", NameKind::Group);
+    bench.register(1, "FARM7", Group);
+    bench.register(2, "FARM7", Group);
     assert_eq!(bench.query("FARM7"), Some((true, vec![host(1), host(2)])));
-    bench.register(1, "BARN7", NameKind::Group);
+    bench.register(1, "BARN7", Group);
     assert_eq!(bench.query("BARN7"), Some((true, vec![Ipv4Addr::BROADCAST])));
     // The mask applies only to group names. A matching unique name stays unique.
-    bench.register(1, "FARM8", NameKind::Unique);
-    assert_eq!(bench.get("FARM8").unwrap().kind, NameKind::Unique);
+    bench.register(1, "FARM8", Unique);
+    assert_eq!(bench.get("FARM8").unwrap().kind, Unique);
     for wrong in
         ["", "4641", "4641524D0000000000000000000000000", "zz41524D000000000000000000000000"]
     {
@@ -198,7 +196,7 @@ fn a_mask_of_the_administrator_makes_special_groups() {
 fn a_registration_with_more_than_25_addresses_is_not_taken() {
     let mut bench = Bench::new(WinsProfile::new(WinsVersion::Nt35, 0));
     for (count, expected) in [(25, Reply::Positive), (26, Reply::Silence)] {
-        let mut bytes = bench.claim(1, &name("A"), NameKind::Multihomed, false);
+        let mut bytes = bench.claim(1, &name("A"), Multihomed, false);
         let entry = bytes[62..68].to_vec();
         for n in 1..count {
             bytes.extend_from_slice(&entry[..5]);
@@ -217,7 +215,7 @@ fn a_registration_with_more_than_25_addresses_is_not_taken() {
 fn registration_and_refresh_run_the_same_procedure_under_four_opcodes() {
     for flags in [0x2900_u16, 0x4100, 0x4900, 0x7900] {
         let mut bench = Bench::new(nt40());
-        let mut bytes = bench.claim(1, &name("A"), NameKind::Unique, false);
+        let mut bytes = bench.claim(1, &name("A"), Unique, false);
         bytes[2..4].copy_from_slice(&flags.to_be_bytes());
         bytes[0..2].copy_from_slice(&[0xAB, 0xCD]);
         assert_eq!(bench.request(host(1), &bytes), Reply::Positive, "{flags:04X}");
@@ -237,7 +235,7 @@ fn registration_and_refresh_run_the_same_procedure_under_four_opcodes() {
 fn the_node_type_is_not_answered_and_the_ttl_of_queries_is_a_parameter() {
     for ttl in [0, 77] {
         let mut bench = Bench::new(WinsProfile { query_ttl: ttl, ..nt40() });
-        bench.register(1, "A", NameKind::Unique);
+        bench.register(1, "A", Unique);
         assert_eq!(bench.get("A").unwrap().node_type, NodeType::H);
         let before = bench.sent.len();
         bench.query("A");
@@ -252,12 +250,12 @@ fn the_node_type_is_not_answered_and_the_ttl_of_queries_is_a_parameter() {
 #[test]
 fn a_malformed_packet_ends_the_service_before_sp4() {
     let mut bench = Bench::new(WinsProfile::new(WinsVersion::Nt40, 3));
-    bench.register(1, "A", NameKind::Unique);
+    bench.register(1, "A", Unique);
     bench.request(host(9), &[0; 7]);
     assert!(bench.saw(WinsEvent::MalformedPacket) && !bench.server.is_running());
-    assert_eq!(bench.register(1, "A", NameKind::Unique), Reply::Silence);
+    assert_eq!(bench.register(1, "A", Unique), Reply::Silence);
     assert_eq!(bench.server.next_deadline(), None);
     let mut bench = Bench::new(WinsProfile::new(WinsVersion::Nt40, 4));
     bench.request(host(9), &[0; 7]);
-    assert_eq!(bench.register(1, "A", NameKind::Unique), Reply::Positive);
+    assert_eq!(bench.register(1, "A", Unique), Reply::Positive);
 }

@@ -69,24 +69,11 @@ fn backup_is_absent_or_complete(disk: &Disk, left: &RunState) -> Result<(), Stri
 /// servers.
 fn restarted(setup: Setup, disk: &Disk, store: WinsStore, left: RunState) -> Result<(), String> {
     let setup = Setup { injected_bug: InjectedBug::Nothing, ..setup };
-    let blank = WinsServer::new(config(SUBJECT, setup.commit), rng(SUBJECT));
-    let mut world = World {
-        setup,
-        disk: disk.clone(),
-        store,
-        servers: [blank, left.partner],
-        now: left.now + SimDuration::from_secs(60),
-        partner_tickets: left.partner_tickets,
-        in_flight: VecDeque::new(),
-        ends: BTreeMap::new(),
-        accepted: 1000,
-        histories: BTreeMap::new(),
-        held: Vec::new(),
-        highest_version: VersionId::ZERO,
-        backups: 0,
-        commits: 0,
-        running_checkpoint: None,
-    };
+    let mut world = World::stopped(setup, disk, store);
+    world.servers[1] = left.partner;
+    world.now = left.now + SimDuration::from_secs(60);
+    world.partner_tickets = left.partner_tickets;
+    world.streams.accepted = 1000;
     world.break_streams();
     world.start_subject().ok_or("the disk works again")?;
     world.register(0, 99);
@@ -112,11 +99,8 @@ fn restarted(setup: Setup, disk: &Disk, store: WinsStore, left: RunState) -> Res
                 continue;
             }
             let copy = there.get(&record.name, &ScopeId::none());
-            let same = copy.as_ref().is_some_and(|copy| {
-                (copy.owner, copy.version, copy.state)
-                    == (record.owner, record.version, record.state)
-            });
-            if !same {
+            let revision = |it: &NameRecord| (it.owner, it.version, it.state);
+            if copy.as_deref().map(revision) != Some(revision(&record)) {
                 return Err(format!("{} of {owner} is missed: {copy:?}", record.name));
             }
         }

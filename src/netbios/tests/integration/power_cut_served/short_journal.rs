@@ -33,7 +33,7 @@ fn every_write_and_sync_while_the_journal_is_used_again_and_again() {
     let journal = disk.open("wins.db.journal").len().expect("the disk never stops");
     let filled = world.commits as u64 * 512;
     assert!(filled > 3 * journal, "{filled} bytes of frames went into a journal of {journal}");
-    every_cut(short(), 2..3);
+    every_cut(short(), 1, 2..3);
 }
 
 #[test]
@@ -43,9 +43,7 @@ fn a_full_disk_loses_nothing_that_was_answered() {
         for full_after in 0..commits(setup) {
             let disk = Disk::new(DiskParams::default());
             let setup = Setup { full_after: Some(full_after), ..setup };
-            let Some((left, whole)) = run(setup, &disk) else {
-                panic!("full before the first commit")
-            };
+            let (left, whole) = run(setup, &disk).expect("the first commit succeeds");
             stopped += u32::from(!whole);
             // Restart while the disk is still full, and then with a larger disk.
             disk.program_stopped();
