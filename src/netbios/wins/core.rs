@@ -32,7 +32,7 @@ pub struct Core {
     /// Whether the server is ignoring requests until its first pull from a partner
     /// (`InitTimePause`, Q193887). Replication clears the flag.
     pub paused: bool,
-    /// Changes to owned records since replication last checked.
+    /// The changes to owned records that replication has not yet counted for its notifications.
     pub changes: OwnChanges,
     /// Challenges requested by replication, to be started after the current input.
     pub challenges_wanted: Vec<ReplicaChallenge>,
@@ -48,6 +48,7 @@ pub struct Core {
     /// The names that can only have static mappings.
     pub(super) static_only: Vec<String>,
     versions: VersionCounter,
+    /// The number of operations submitted to the database, which is the latest ticket.
     store_ops: u64,
     /// Received replicas that are neither stored nor rejected yet, because they wait for a
     /// challenge or for a version.
@@ -304,7 +305,7 @@ impl Core {
         forgotten
     }
 
-    /// Raises this server's version counter above `seen` if the counter is lower, and logs
+    /// Raises this server's version counter to `seen` if the counter is lower, and logs
     /// event 4295. `seen` is the highest version that a partner knows for this server's records.
     pub(crate) fn repair_counter(
         &mut self,

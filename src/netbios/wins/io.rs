@@ -307,7 +307,7 @@ impl EventSubject {
     }
 }
 
-/// An event that the server reports for metrics and logs. Observing never changes a run.
+/// An event that the server reports for metrics and logs. The caller may ignore it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Observation {
     /// A request was answered.
@@ -356,7 +356,7 @@ pub enum Observation {
     },
     /// The addresses of a group or multihomed record changed, with or without a new version.
     MembersChanged { name: NetbiosName },
-    /// This server assigned a version ID to a record, which must now reach every partner.
+    /// This server assigned a new version ID to a record, so partners will pull the record.
     VersionAssigned {
         name: NetbiosName,
         /// This server.

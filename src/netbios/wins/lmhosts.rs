@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_read_in_whatever_it_is_written() {
+    fn a_file_is_read_in_any_encoding() {
         let text = "10.0.0.1 müller#PRE\r\n10.0.0.2 B\r\n";
         let units = || text.encode_utf16();
         let little: Vec<u8> =

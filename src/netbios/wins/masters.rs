@@ -5,7 +5,6 @@
 //! that long.
 
 use super::core::Core;
-
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_base::{Now, SimDuration, SimTime};

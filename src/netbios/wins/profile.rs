@@ -47,7 +47,7 @@ pub(crate) struct MulticastSettings {
 /// The backup settings (Q160471, Q167806). A profile without them has no backup path.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct BackupSettings {
-    /// Time from the end of one backup to the next. Zero disables periodic backups.
+    /// The time from the end of one backup to the next. Zero disables periodic backups.
     pub every: SimDuration,
     /// `DoBackupOnTerm`: also make a backup when the service stops.
     pub at_stop: bool,
@@ -320,7 +320,8 @@ profile! {
     answers_strange_messages: bool = from(W2k, 0);
     /// `PersonaNonGrata`: owners whose records are never pulled (Q135922).
     persona_non_grata: Vec<Ipv4Addr> = Vec::new();
-    /// `PersonaGrata` with `PersonaMode` (W2K SP1 on, Q312964): the only owners whose records are pulled.
+    /// `PersonaGrata` with `PersonaMode` (W2K SP1 and later, Q312964): the only owners whose
+    /// records are pulled.
     persona_grata: Option<Vec<Ipv4Addr>> = None;
     /// The longest `PersonaNonGrata` list with which the service still starts (Q191775, 99 until
     /// 4.0 SP3).

@@ -5,7 +5,8 @@
 //! value  1 kind | state << 2 | static << 4 | node type << 5,  4 owner,  8 version,  8 stamp,
 //!        1 member count, then per member 4 address, 4 owner, 8 stamp
 //! ```
-//! Numbers are big-endian. The key comes first, so a database can split the bytes at [`NameRecord::key_len`].
+//! Numbers are big-endian. The key comes first, so a database can split the bytes at
+//! [`NameRecord::key_len`].
 
 use super::members::{MEMBERS_MAX, Members};
 use super::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};

@@ -11,7 +11,6 @@ use super::registration::remove_expired_members;
 use super::reply::NameRequest;
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
-
 use winstorm_wire::Suffix;
 use winstorm_wire::name_service::Rcode;
 

@@ -6,7 +6,6 @@ use super::io::{Observation, RequestKind, WinsOutput};
 use super::profile::{CommitMode, WinsProfile};
 use super::record::NameKind;
 use std::net::{Ipv4Addr, SocketAddrV4};
-
 use winstorm_wire::name_service::{
     CLASS_IN, Flags, NamePacket, NbEntry, NbFlags, Opcode, Rcode, TYPE_NB, compose,
 };

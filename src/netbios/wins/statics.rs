@@ -12,7 +12,6 @@ use super::members::Members;
 use super::record::{Member, NameKind, NameRecord, Origin, RecordState, VersionId};
 use super::registration::{GROUP_ADDRESS, list_full, remove_expired_members};
 use super::server::WinsServer;
-
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -104,7 +103,6 @@ impl Ctx<'_> {
         let own = self.core.own;
         let kind = mapping.kind.kind();
         let stored = self.core.names.get(&name, &mapping.scope);
-
         let mut members = Members::none();
         if let Some(stored) = stored
             && kind.has_member_list()

@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_large_database_has_a_version_ahead_for_each_record() {
+    fn a_large_database_reserves_a_version_for_each_record() {
         let mut counter = VersionCounter::after(VersionId(0));
         counter.reservation_requested(counter.next_reservation(0).unwrap(), 1);
         counter.on_durable(1);

@@ -9,7 +9,6 @@ use winstorm_netbios::wins::{
     VersionId, WinsInput, WinsOutput, WinsProfile, WinsServer, WinsStore,
 };
 use winstorm_sim::disk::{Disk, DiskLoss, DiskParams};
-
 use winstorm_wire::name_service::{NamePacket, NodeType, Rcode, compose};
 use winstorm_wire::{NetbiosName, ScopeId};
 

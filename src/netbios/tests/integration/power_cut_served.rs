@@ -294,7 +294,6 @@ impl World {
     fn commit(&mut self) -> Option<()> {
         let committed = self.store.commit().ok()?;
         self.submit();
-
         for history in self.histories.values_mut() {
             history.promised = history.states.len() - 1;
         }

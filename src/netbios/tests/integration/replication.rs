@@ -10,7 +10,6 @@ use winstorm_netbios::wins::{
     NameKind, NameRecord, OperatorAction, Owner, Partner, RecordState, VersionId, WinsInput,
     WinsOutput, WinsProfile, WinsServer, WinsVersion,
 };
-
 use winstorm_wire::name_service::{NamePacket, Opcode, compose};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
@@ -88,7 +87,6 @@ impl Lan {
         for item in &out.items {
             match *item {
                 WinsOutput::Store(_) => stored += 1,
-
                 WinsOutput::Send { to, bytes, .. } => {
                     self.client(server, *to.ip(), out.bytes(bytes))
                 }
@@ -359,7 +357,7 @@ fn a_list_that_grows_by_a_replica_travels_on_from_nt351_sp4() {
 }
 
 #[test]
-fn a_list_is_taken_over_for_ever_only_with_the_fault() {
+fn a_list_changes_owner_forever_only_with_the_bug() {
     let sound = WinsProfile::new(WinsVersion::Nt40, 4);
     let faulty = WinsProfile { merge_always_takes_ownership: true, ..sound.clone() };
     assert_eq!(chain_of_controllers(&sound).1, 0);

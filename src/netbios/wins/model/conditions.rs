@@ -228,15 +228,14 @@ fn count_condition(
     found: impl Fn(String, u64) -> String + Send + Sync + 'static,
 ) -> Condition {
     let (about, all) = (hosts_of(&servers, &builder.plan), servers.clone());
-    let count = move |server, view: &View<'_>| wins_at(server, view.plan, view.world).map(count);
+    let count = move |at, view: &View<'_>| wins_at(at, view.plan, view.world).map_or(0, count);
     let now = move |view: &View<'_>| {
-        all.iter()
-            .try_fold(true, |holds, &server| Some(within.holds(count(server, view)?) && holds))
+        let runs = |server: &HostRef| wins_at(*server, view.plan, view.world).is_some();
+        all.iter().all(runs).then(|| all.iter().all(|server| within.holds(count(*server, view))))
     };
     Condition::level(description, about, affects_records, now, move |view| {
-        let count = |server| count(server, view).unwrap_or(0);
-        let server = first_mismatch(&servers, |server| within.holds(count(server)))?;
-        Some(found(view.plan.server_name(server), count(server)))
+        let server = first_mismatch(&servers, |server| within.holds(count(server, view)))?;
+        Some(found(view.plan.server_name(server), count(server, view)))
     })
 }
 

@@ -2,7 +2,6 @@
 
 use super::plan::WinsPlanExt;
 use crate::wire::replication::{FrameReader, Message, OwnerRecord, PORT, ReplicationBody};
-
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::PacketDescription;
@@ -24,7 +23,7 @@ pub(super) fn packet(
     let mut frames = FrameReader::default();
     frames.feed(payload);
     let message = frames.next_frame().ok().flatten().and_then(|it| Message::decode(it).ok());
-    // Only a list of records is long enough to be split across packets.
+    // A packet without a whole message is taken to be part of a long list of records.
     let Some(message) = message.filter(Message::is_wins) else {
         let text = format!("{} bytes of a long list of records", payload.len());
         return described("pulled records", &text);

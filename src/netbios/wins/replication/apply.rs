@@ -372,21 +372,21 @@ fn merge_groups(
     ctx: &mut Ctx<'_>,
 ) -> ApplyOutcome {
     let is_own = stored.owner == ctx.core.own;
-    let (members, merged_owner) =
-        match merge(rules.merge_takes_over, ctx.core.own, &stored, &incoming) {
-            // The bug of Q190506: the record is taken over with a new version although the list did not
-            // grow.
-            Merge::Keep if ctx.core.profile.merge_always_takes_ownership => {
-                (stored.members.clone(), MergedOwner::Own)
-            }
-            Merge::Keep => return keep(&incoming, ctx),
-            // The bug of Q140978: the list grows but keeps the version that partners already have.
-            Merge::Joined { members, .. } if ctx.core.profile.merge_keeps_version && is_own => {
-                (members, MergedOwner::Stored)
-            }
-            Merge::Replace => return store(Some(&stored), incoming, ctx),
-            Merge::Joined { members, owner } => (members, owner),
-        };
+    let merged = merge(rules.merge_takes_over, ctx.core.own, &stored, &incoming);
+    let (members, merged_owner) = match merged {
+        // The bug of Q190506: the record is taken over with a new version although the list did not
+        // grow.
+        Merge::Keep if ctx.core.profile.merge_always_takes_ownership => {
+            (stored.members.clone(), MergedOwner::Own)
+        }
+        Merge::Keep => return keep(&incoming, ctx),
+        // The bug of Q140978: the list grows but keeps the version that partners already have.
+        Merge::Joined { members, .. } if ctx.core.profile.merge_keeps_version && is_own => {
+            (members, MergedOwner::Stored)
+        }
+        Merge::Replace => return store(Some(&stored), incoming, ctx),
+        Merge::Joined { members, owner } => (members, owner),
+    };
     let (owner, version) = match merged_owner {
         MergedOwner::Own => match ctx.core.assign_version(stored.name, ctx.out) {
             Some(version) => (ctx.core.own, version),

@@ -3,7 +3,6 @@
 use super::*;
 use crate::wins::profile::{WinsProfile, WinsVersion};
 use crate::wins::tests::{Bench, WALL, host, unique_record};
-
 use winstorm_wire::{NetbiosName, Suffix};
 
 const OWN: Owner = Owner(Ipv4Addr::new(10, 9, 9, 1));
@@ -116,7 +115,7 @@ fn a_long_scope_is_cut_at_237_bytes() {
 
 // rule: state/reserved, state/bad-replica
 #[test]
-fn a_replica_in_no_good_state_is_not_stored() {
+fn a_replica_in_an_invalid_state_is_not_stored() {
     let mut bench = Bench::isolated(WinsVersion::W2k3, 0);
     let mut record = unique("A", 7, 1);
     record.state = ReplicaState::Reserved;

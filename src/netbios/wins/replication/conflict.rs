@@ -67,7 +67,8 @@ pub enum Cell {
 ///
 /// Rows are the kind (unique, normal group, special group, multihomed) and state (active, released,
 /// tombstone) of the stored record. Columns are the kind and state (active, tombstone) of the
-/// incoming record.
+/// incoming record. The labels in the tables below are the initial letters of the kind and the
+/// state.
 pub type ConflictTable = [[Cell; 8]; 12];
 
 /// The rules by which a WINS version resolves conflicts between records of different owners.

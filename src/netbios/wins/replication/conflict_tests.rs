@@ -130,7 +130,7 @@ fn every_cell_against_our_own_record() {
 
 // rule: conflict/nt35/multihomed-sticks, conflict/merge/sp5, trigger/1c-tombstone
 #[test]
-fn faults_of_old_versions_differ_in_exactly_their_cells() {
+fn bugs_of_old_versions_change_only_their_cells() {
     let decision = |version, pack, stored: &NameRecord, code| {
         let rules = ConflictRules::for_profile(&WinsProfile::new(version, pack));
         decide(&rules, false, OWN, Some(stored), &record(code, B, &[(2, B)]))

@@ -256,7 +256,6 @@ impl Replication {
     fn fetch_rest(&mut self, fetch: Fetch, records: &[ReplicaRecord]) -> Option<VersionId> {
         let last = records.iter().map(|record| record.version).max().unwrap_or(0);
         let partial = records.len() >= RESPONSE_RECORDS_MAX && last < fetch.max.0;
-
         if !partial || last < fetch.min.0 {
             return None;
         }

@@ -13,7 +13,6 @@
 use super::{Ctx, NOTIFIED_PEER_TIMEOUT, Purpose, Replication};
 use crate::wins::core::OwnChanges;
 use crate::wins::io::{EventSubject, Observation, WinsEvent};
-
 use crate::wire::replication::{Message, Notification};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;

@@ -177,7 +177,7 @@ fn parse(bytes: &[u8], at: usize) -> Option<(u64, JournalFrame)> {
     let payload = head.u32().ok()? as usize;
     let len = HEADER + payload;
     // There is no length limit other than the file's, since a frame is as long as its commit. The
-    // checksum decides.
+    // checksum detects a damaged length.
     if len > bytes.len() {
         return None;
     }
@@ -230,7 +230,7 @@ impl StoreJournal {
         self.last
     }
 
-    /// Returns the size in bytes of the frames that the database does not hold yet.
+    /// Returns the size in bytes of the frames whose changes are not in the database file yet.
     pub(super) fn used(&self) -> u64 {
         self.segments.iter().map(|segment| segment.end - segment.start).sum()
     }

@@ -10,8 +10,8 @@
 //! pages. The version counter starts above every version that may have been assigned. All records
 //! of other servers are requested again, so lost replicas return with the next pull.
 //!
-//! [`restore`] does the same on top of a backup. The backup is older than the journal, which holds
-//! the changes acknowledged since.
+//! [`restore`] starts from a backup instead, and adds the newer changes that are still intact in
+//! the damaged database and its journal.
 
 use super::backup::write_database;
 use super::changes::Changes;

@@ -27,7 +27,6 @@ fn answer(bench: &mut Bench, from: u8, positive: bool) {
 /// Returns a replica of `text` that maps to host 66.
 fn replica(text: &str, origin: Origin) -> NameRecord {
     let (other, _) = Bench::seeded(nt40(), text, (Unique, Active, origin), OTHER, &[66]);
-
     other.get(text).unwrap().clone()
 }
 

@@ -136,7 +136,7 @@ fn an_open_server_serves_non_partners_and_withholds_statics_from_2003_on() {
 
 // rule: static/only-dynamic, partner/only-dynamic
 #[test]
-fn a_partner_set_so_gets_no_static_records() {
+fn a_partner_with_only_dynamic_set_gets_no_static_records() {
     for (only_dynamic, expected) in
         [(false, vec!["A<20>", "T<20>", "S<20>"]), (true, vec!["A<20>", "T<20>"])]
     {
@@ -161,7 +161,7 @@ fn a_partner_of_domain_names_gets_1b_names_and_special_groups_only() {
 
 // rule: assoc/turned, pull/notified, pull/up-to-date
 #[test]
-fn after_a_plain_notification_the_roles_turn_on_its_connection() {
+fn after_a_plain_notification_the_server_pulls_on_the_same_connection() {
     let mut bench = populated(nt40(), vec![partner(A)]);
     let conn = notify(&mut bench, 1, false);
     let request = bench.take_one_message(conn.stream);
@@ -244,7 +244,7 @@ fn replicas_are_compared_with_what_their_owner_holds() {
 
 // rule: verify/random-partner
 #[test]
-fn with_the_switch_a_pull_partner_is_asked_about_an_owner_that_is_none() {
+fn with_use_rpl_pnrs_a_pull_partner_is_asked_instead_of_the_owner() {
     for (switch, expected) in [(false, A), (true, B)] {
         let profile = WinsProfile { verify_with_partners: switch, ..nt40() };
         let bench = due(profile, vec![unscheduled_partner(B)]);

@@ -454,7 +454,7 @@ fn a_multihomed_host_sends_its_addresses_one_by_one() {
 
 // rule: register/bug-static-overwritten
 #[test]
-fn a_group_takes_the_address_of_a_static_unique_by_fault() {
+fn a_group_overwrites_a_static_unique_address_with_the_bug() {
     let profile = WinsProfile { group_overwrites_static: true, ..nt40() };
     let happened = row(profile, "A", (Unique, Active, Static), OWN, (Group, 2));
     assert_eq!(happened, "Positive: static Unique Active own new [2]");

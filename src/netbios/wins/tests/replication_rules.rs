@@ -4,7 +4,6 @@
 use super::scripted_partners::*;
 use super::*;
 use crate::wins::replication::{BACKOFF_INTERVALS, DISCOVERED_PARTNERS_MAX, NAME_LEN_MAX};
-
 use crate::wire::discovery::Announcement;
 use crate::wire::replication::{
     OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord, ReplicationBody, Start,
@@ -41,7 +40,7 @@ fn a_handle_is_good_on_its_own_connection_and_a_map_request_is_answered_where_it
 
 // rule: repl-wire/reserved-bits, event/4196-none
 #[test]
-fn a_message_without_the_bits_of_wins_is_answered_strangely_or_logged() {
+fn a_message_without_the_wins_marker_bits_is_answered_or_logged() {
     let strange = |profile| {
         let mut bench = Bench::with_partners(profile, vec![partner(A)]);
         let conn = bench.associate(A, 5);
@@ -87,7 +86,7 @@ fn only_the_major_version_two_is_answered_and_the_minor_one_is_never_kept() {
 // rule: peer/stranger-pull, peer/stranger-notification, partner/only-configured, event/4121-4126
 // rule: event/4119-4124
 #[test]
-fn strangers_are_turned_away() {
+fn servers_that_are_not_partners_are_refused() {
     let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
     let conn = bench.associate(STRANGER, 5);
     bench.send_message(conn.stream, &Message::map_request(conn.handle));
@@ -100,7 +99,7 @@ fn strangers_are_turned_away() {
 
 // rule: peer/open-house, peer/stranger-statics, pull/states-sent, assoc/max-zero, event/4120-4125
 #[test]
-fn with_open_doors_strangers_get_dynamic_records_and_before_2003_static_ones_too() {
+fn with_any_partner_allowed_non_partners_get_static_records_only_before_2003() {
     for (version, with_statics) in
         [(WinsVersion::Nt40, 2), (WinsVersion::W2k, 2), (WinsVersion::W2k3, 1)]
     {
@@ -329,7 +328,7 @@ fn twenty_changes_at_least_notify_and_each_one_in_35() {
 
 // rule: trigger/admin, pull/notified, assoc/turned
 #[test]
-fn a_notification_without_keeping_open_turns_the_roles_on_its_connection() {
+fn a_non_persistent_notification_reverses_the_roles_on_its_connection() {
     let mut bench = Bench::with_partners(nt40(), vec![partner(A), partner(B)]);
     bench.feed(B, B, &[unique("B#20", 4, 4)]);
     bench.operate(OperatorAction::PushNow { partner: Some(A), propagate: false });

@@ -168,7 +168,7 @@ fn a_pass_works_in_chunks_and_lets_requests_in_between() {
 #[test]
 fn a_pass_waits_for_versions_and_loses_nothing() {
     // A stalled pass retries after every pause, so unoptimized builds use a longer pause.
-    let scavenge_pause = nt40().scavenge_pause * if FULL_SIZE { 1 } else { 20 };
+    let scavenge_pause = nt40().scavenge_pause * if FULL_SIZE { 1 } else { 4 };
     let mut bench = Bench::new(WinsProfile { scavenge_pause, ..nt40() });
     for n in 0..3 {
         bench.register(1, &format!("N{n}"), Unique);
@@ -226,7 +226,6 @@ fn a_pass_goes_through_own_records_by_ascending_version() {
         }
     }
     assert_eq!(released, ["D<20>", "C<20>", "B<20>", "A<20>", "E<20>"]);
-
     assert_eq!(ranges[..2], [(2, 3), (4, 5)]);
     // The tombstones received their new versions in the same order.
     let version = |text: &str| bench.get(text).unwrap().version;

@@ -119,7 +119,7 @@ fn a_file_creates_all_types_and_reports_what_it_skips() {
 }
 
 #[test]
-fn one_line_that_cannot_be_understood_keeps_no_other_out() {
+fn an_invalid_line_does_not_prevent_importing_the_others() {
     let mut bench = Bench::new(nt40());
     import(&mut bench, "10.0.0.1 A\n10.0.0.2 \"B\n10.0.0.3 C\n");
     assert_eq!(bench.query("A"), Some((false, vec![host(1)])));
@@ -143,7 +143,7 @@ fn a_long_file_waits_for_versions_and_is_entered_whole() {
 
 // rule: version/none/admin-delete, version/new/admin-tombstone, static/delete-everywhere
 #[test]
-fn deleting_leaves_no_trace_and_tombstoning_travels() {
+fn deleting_assigns_no_version_and_tombstoning_does() {
     let mut bench = Bench::new(nt40());
     add(&mut bench, "A", StaticType::Unique, &[1]);
     bench.seed("R", (Unique, Active, Dynamic), OTHER, &[host(2)]);
