@@ -68,6 +68,19 @@ fn it_is_no_partner_of_itself_and_its_nodes_run_no_other() {
     assert!(errors.contains("node `node-1` runs a WINS server of its own"), "{errors}");
 }
 
+#[test]
+fn put_record_needs_no_version_if_the_owner_is_the_virtual_address() {
+    let put = |owner: &str| {
+        let record = format!("name = \"A#20\", addresses = [\"desk\"], owner = \"{owner}\"");
+        let step =
+            format!("[[step]]\nat = \"00:15\"\nput_record = {{ server = \"names\", {record} }}");
+        read(&scenario_text("names", &step)).err()
+    };
+    assert_eq!([put("names"), put("10.1.0.50")], [None, None]);
+    let errors = put("node-1").expect("a node's own address is another owner");
+    assert!(errors.contains("a record of another owner needs its `version`"), "{errors}");
+}
+
 /// Partners are stored under a checkpointed registry key, so a change on one node takes effect on
 /// the other.
 #[test]

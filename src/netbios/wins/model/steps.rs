@@ -338,7 +338,7 @@ fn replicate(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
 
 fn put_record(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let server = server_of(builder, table);
-    let own = server.map(|server| builder.plan.hosts[server.index()].address);
+    let own = server.map(|server| builder.plan.server_address(server));
     let mut address = |key| table.optional(key, |node| Some(builder.address_of(node)?.0));
     let (owner, member_owner) = (address("owner"), address("member_owner"));
     let addresses = builder.addresses_of(table.items("addresses"));
