@@ -24,6 +24,9 @@ use winstorm_wire::name_service::{
 /// Maximum number of outstanding release demands. Further demands are not sent, as they are only a
 /// courtesy.
 const DEMANDS_MAX: usize = 256;
+/// Maximum number of challenges in progress, whatever the profile allows. Every challenge and
+/// release demand needs its own 16-bit transaction ID.
+const CHALLENGES_MAX: usize = (1 << 16) - DEMANDS_MAX;
 /// Number of times a release demand is sent. The tries are half a second apart, as observed on
 /// W2K3.
 const DEMAND_TRIES: u8 = 3;
@@ -41,7 +44,7 @@ impl WinsServer {
         now: Now,
         out: &mut Outbox<WinsOutput>,
     ) {
-        if self.challenges.len() >= self.core.profile.challenges_max {
+        if self.room_for_challenges() == 0 {
             return Ctx { core: &mut self.core, now, out }.drop_request(&request);
         }
         let stored = self.core.names.get(&request.name, &request.scope);
@@ -63,8 +66,7 @@ impl WinsServer {
         if self.core.challenges_wanted.is_empty() && self.core.demands_wanted.is_empty() {
             return;
         }
-        let room = self.core.profile.challenges_max.saturating_sub(self.challenges.len());
-        let count = room.min(self.core.challenges_wanted.len());
+        let count = self.room_for_challenges().min(self.core.challenges_wanted.len());
         let batch: Vec<ReplicaChallenge> = self.core.challenges_wanted.drain(..count).collect();
         for wanted in batch {
             let addresses = wanted.addresses.clone();
@@ -77,6 +79,11 @@ impl WinsServer {
                 self.begin(Cause::Demand(demand), vec![address], now, out);
             }
         }
+    }
+
+    /// Returns the number of further challenges that may be started.
+    fn room_for_challenges(&self) -> usize {
+        self.core.profile.challenges_max.min(CHALLENGES_MAX).saturating_sub(self.challenges.len())
     }
 
     /// Starts a challenge or release demand that contacts `addresses` in order.

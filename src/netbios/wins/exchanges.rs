@@ -95,8 +95,7 @@ impl Challenges {
     }
 
     pub(super) fn insert(&mut self, exchange: Exchange) -> u16 {
-        // The loop ends because there are far fewer exchanges (`challenges_max`, `DEMANDS_MAX`)
-        // than IDs.
+        // The loop ends because the limits `CHALLENGES_MAX` and `DEMANDS_MAX` leave a free ID.
         loop {
             self.last_id = match &mut self.random_ids {
                 Some(ids) => ids.next_u64() as u16,

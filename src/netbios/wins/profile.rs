@@ -148,7 +148,7 @@ profile! {
     /// address, as observed on W2K3. If `false`, the record is unchanged.
     challenge_joins: bool = true;
     /// Maximum number of challenges in progress. A request that needs another one is dropped, and
-    /// the client retries.
+    /// the client retries. Values above 65,280 act as 65,280, because transaction IDs have 16 bits.
     challenges_max: usize = 1024;
     /// The base TTL, in seconds, of a WACK, the response that tells a registering client to wait
     /// during a challenge.

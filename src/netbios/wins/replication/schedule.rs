@@ -91,7 +91,7 @@ impl Replication {
     pub(super) fn reschedule_drifting(&mut self, ctx: &mut Ctx<'_>) {
         for (partner, state) in self.partners.iter().zip(&mut self.states) {
             if std::mem::take(&mut state.drifts) {
-                let every = partner.pull.as_ref().and_then(|pull| pull.interval);
+                let every = partner.pull.as_ref().and_then(PullPartner::period);
                 state.next_pull = every.map(|every| ctx.now.time + every);
             }
         }

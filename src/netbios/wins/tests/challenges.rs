@@ -183,6 +183,19 @@ fn challenges_are_bounded_and_further_requests_are_dropped() {
     assert_eq!(bench.register(4, "A", Unique), Reply::Wack);
 }
 
+#[test]
+fn the_highest_challenge_limit_leaves_transaction_ids_for_release_demands() {
+    let (mut bench, _) = contested(WinsProfile { challenges_max: 65_535, ..nt40() }, Unique, &[1]);
+    let (incoming, address) = (unique_record("A", 1), host(1));
+    let demand = ReleaseDemand { name: name("A"), scope: ScopeId::none(), group: false, address };
+    let core = &mut bench.server.core;
+    core.challenges_wanted = vec![ReplicaChallenge { incoming, addresses: vec![address] }; 65_535];
+    core.demands_wanted = vec![demand; 256];
+    bench.durable();
+    assert_eq!((bench.server.challenges_in_progress(), bench.sent.len()), (65_280, 65_536));
+    assert_eq!(bench.register(2, "A", Unique), Reply::Silence);
+}
+
 // rule: challenge/release-demand, challenge/demand-timing
 #[test]
 fn release_demands_are_tried_three_times_or_until_answered() {

@@ -652,6 +652,17 @@ fn pulls_follow_at_each_interval_and_drift_in_sp4() {
     assert_eq!(second(4), INTERVAL + SECOND * 40, "Q196209");
 }
 
+#[test]
+fn a_start_time_with_an_interval_of_zero_pulls_once_in_sp4() {
+    let mut once = partner(A);
+    let pull = once.pull.as_mut().unwrap();
+    (pull.first_at, pull.interval) = (Some(HOUR * 12), Some(SimDuration::ZERO));
+    let mut bench = Bench::with_partners(profile(WinsVersion::Nt40, 4), vec![once]);
+    assert_eq!(bench.wait_for_connect(DAY), Some(HOUR * 2));
+    bench.pulled(A, &[], &[]);
+    assert_eq!(bench.wait_for_connect(DAY), None);
+}
+
 // rule: event/4162-4183
 #[test]
 fn a_partner_without_a_start_time_was_an_error_in_40() {
