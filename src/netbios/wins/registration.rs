@@ -337,6 +337,8 @@ impl Ctx<'_> {
         let own = self.core.own;
         let stamp = self.now.wall + self.core.profile.renewal_interval;
         record.members.retain(|member| listed.contains(&member.address));
+        // The record may still hold the requested address as an expired member.
+        record.members.remove(request.address);
         while record.members.len() >= self.core.profile.members_max {
             let about = EventSubject::name(request.name, *request.from.ip());
             self.log_about(WinsEvent::MultihomedListFull, about);

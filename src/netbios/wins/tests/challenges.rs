@@ -129,6 +129,16 @@ fn outcome_held_with_the_address_becomes_multihomed() {
     assert_eq!(bench.describe("A", before), "Unique Active own kept [1]");
 }
 
+#[test]
+fn an_expired_address_that_rejoins_a_multihomed_record_is_listed_once() {
+    let (mut bench, _) = contested(nt40(), Multihomed, &[1, 2]);
+    bench.refresh(1, "A", Multihomed);
+    bench.wait(HOUR * 11);
+    assert_eq!(bench.register(2, "A", Multihomed), Reply::Wack);
+    bench.holder_answers("A", Some(&[host(1), host(2)]));
+    assert_eq!(bench.members("A"), [1, 2]);
+}
+
 // rule: register/outcome-changed, challenge/frozen-record
 #[test]
 fn outcome_changed_meanwhile_refuses() {
