@@ -225,7 +225,8 @@ mod tests {
             1..100,
         )) {
             let pool = RecordPool::default();
-            let mut pairs = [(); 3].map(|()| [NameTable::default(), NameTable::default().sharing(&pool)]);
+            let mut pairs =
+                [(); 3].map(|()| [NameTable::default(), NameTable::default().sharing(&pool)]);
             for (server, name, version, stamp, members) in steps {
                 let new = record(name, version * 40, stamp, &members);
                 let [plain, shared] = pairs[server].each_mut().map(|table| match stamp {
