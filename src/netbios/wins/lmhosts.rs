@@ -54,8 +54,10 @@ pub fn parse_lmhosts(
     for (line, read) in read_lines(text, page)? {
         match read {
             Ok(LmhostsLine::Mapping(mapping)) => add_entries(line, mapping, &mut entries),
-            Ok(LmhostsLine::Include(_)) => skips
-                .push(LmhostsSkip::Other(LmhostsError { line, kind: LmhostsErrorKind::Include })),
+            Ok(LmhostsLine::Include(_)) => {
+                let kind = LmhostsErrorKind::Include;
+                skips.push(LmhostsSkip::Other(LmhostsError { line, kind }));
+            }
             Ok(LmhostsLine::BeginAlternate | LmhostsLine::EndAlternate) => {}
             Err(skip) => skips.push(skip),
         }
@@ -201,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_read_in_whatever_it_is_written() {
+    fn a_file_is_read_in_any_encoding() {
         let text = "10.0.0.1 müller#PRE\r\n10.0.0.2 B\r\n";
         let units = || text.encode_utf16();
         let little: Vec<u8> =

@@ -5,7 +5,8 @@
 //! value  1 kind | state << 2 | static << 4 | node type << 5,  4 owner,  8 version,  8 stamp,
 //!        1 member count, then per member 4 address, 4 owner, 8 stamp
 //! ```
-//! Numbers are big-endian. The key comes first, so a database can split the bytes at [`NameRecord::key_len`].
+//! Numbers are big-endian. The key comes first, so a database can split the bytes at
+//! [`NameRecord::key_len`].
 
 use super::members::{MEMBERS_MAX, Members};
 use super::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
@@ -75,7 +76,7 @@ impl NameRecord {
         buf.extend_from_slice(&self.owner.0.octets());
         buf.extend_from_slice(&self.version.0.to_be_bytes());
         buf.extend_from_slice(&self.stamp.0.to_be_bytes());
-        let members = &self.members.as_slice()[..self.members.len().min(MEMBERS_MAX)];
+        let members = &self.members[..self.members.len().min(MEMBERS_MAX)];
         buf.push(members.len() as u8);
         for member in members {
             buf.extend_from_slice(&member.address.octets());
