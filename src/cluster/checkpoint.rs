@@ -23,11 +23,11 @@
 //! (Q316772, Q192493). The next save then overwrites the good file with those contents. If the file
 //! is missing, nothing is restored.
 
-use super::step::{ClusterContext, Notice, Proposer};
+use super::context::{Context, Notice, Proposer};
 use crate::wire::{QuorumFileOperation, QuorumFileResult, errors};
 use crate::{
-    ClusterError, ClusterEvent, ClusterInjectedBugs, ClusterObservation, DbChange, Part,
-    RegistryAction, RegistryReply, ResourceId, SaveCause, Ticket, Update,
+    ClusterError, ClusterEvent, ClusterObservation, DbChange, Part, RegistryAction, RegistryReply,
+    ResourceId, SaveCause, Ticket, Update,
 };
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime, hash_bytes};
@@ -55,7 +55,7 @@ pub(super) struct ListedCheckpoint {
 
 /// The operation in progress on a checkpoint.
 #[derive(Clone, PartialEq, Eq, Debug)]
-enum CheckpointActivity {
+enum Activity {
     Idle,
     /// The file is being read for a restore.
     Reading,
@@ -69,9 +69,9 @@ enum CheckpointActivity {
 
 /// The run-time state of one checkpoint.
 #[derive(Clone, Debug)]
-struct CheckpointSlot {
+struct Slot {
     listed: ListedCheckpoint,
-    activity: CheckpointActivity,
+    activity: Activity,
     /// The ticket number of the operation in progress.
     ticket: u32,
     /// The cause of the current or most recent save.
@@ -83,13 +83,6 @@ struct CheckpointSlot {
     due: Option<SimTime>,
     /// Whether the registry key must be saved one last time after the current operation finishes.
     last_save: bool,
-}
-
-/// The checkpoint operation that a resource is waiting for.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Wait {
-    Restore,
-    Save,
 }
 
 /// A key that is being added to a resource's checkpoint list.
@@ -105,8 +98,10 @@ struct PendingAdd {
 /// The registry checkpoints of one node.
 #[derive(Debug, Default)]
 pub(super) struct Checkpoints {
-    slots: Vec<Option<CheckpointSlot>>,
-    waits: BTreeMap<ResourceId, Wait>,
+    slots: Vec<Option<Slot>>,
+    /// The notice to raise for each resource once all its keys have been restored or saved.
+    waits: BTreeMap<ResourceId, Notice>,
+    /// The keys that are being added, by the ticket number of their first read.
     adding: BTreeMap<u32, PendingAdd>,
     /// The requester that is waiting for each checkpoint's first save, keyed by the checkpoint's
     /// index in `slots`.
@@ -128,32 +123,31 @@ impl Checkpoints {
         &mut self,
         listed: Vec<ListedCheckpoint>,
         holds_quorum: bool,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         for at in 0..self.slots.len() {
             let Some(slot) = &self.slots[at] else { continue };
             if !listed.contains(&slot.listed) {
-                let file = slot.listed.file.clone();
-                let saves = slot.watched || slot.activity != CheckpointActivity::Idle;
-                self.unwatch(at, step);
-                self.slots[at] = None;
+                let saves = slot.watched || slot.activity != Activity::Idle;
+                self.unwatch(at, cx);
                 if holds_quorum || saves {
-                    self.file(None, file, QuorumFileOperation::Delete, step);
+                    self.file(at, QuorumFileOperation::Delete, cx);
                 }
+                self.slots[at] = None;
             }
         }
         for listed in listed {
-            if !self.slots.iter().flatten().any(|slot| slot.listed == listed) {
+            if self.position(|slot| slot.listed == listed).is_none() {
                 self.insert(listed);
             }
         }
-        self.complete_waits(step);
+        self.complete_waits(cx);
     }
 
     fn insert(&mut self, listed: ListedCheckpoint) {
-        let slot = CheckpointSlot {
+        let slot = Slot {
             listed,
-            activity: CheckpointActivity::Idle,
+            activity: Activity::Idle,
             ticket: 0,
             cause: SaveCause::Added,
             watched: false,
@@ -168,78 +162,63 @@ impl Checkpoints {
     }
 
     fn slots_of(&self, resource: ResourceId) -> Vec<usize> {
-        let there = |slot: &Option<CheckpointSlot>| {
-            slot.as_ref().is_some_and(|slot| slot.listed.resource == resource)
-        };
-        (0..self.slots.len()).filter(|&at| there(&self.slots[at])).collect()
+        let belongs = |slot: &Slot| slot.listed.resource == resource;
+        (0..self.slots.len()).filter(|&at| self.slots[at].as_ref().is_some_and(belongs)).collect()
     }
 
-    fn slot(&mut self, at: usize) -> &mut CheckpointSlot {
-        self.slots[at].as_mut().expect("slots are only named while they are there")
+    /// Returns the index of the first slot that satisfies `predicate`.
+    fn position(&self, predicate: impl Fn(&Slot) -> bool) -> Option<usize> {
+        self.slots.iter().position(|slot| slot.as_ref().is_some_and(&predicate))
+    }
+
+    fn slot(&mut self, at: usize) -> &mut Slot {
+        self.slots[at].as_mut().expect("an index refers to an occupied slot")
     }
 
     /// Restores the resource's registry keys from their checkpoint files. Queues a
     /// `Notice::Restored` once every key has been processed.
-    pub(crate) fn restore(&mut self, resource: ResourceId, step: &mut ClusterContext<'_>) {
-        self.waits.insert(resource, Wait::Restore);
+    pub(crate) fn restore(&mut self, resource: ResourceId, cx: &mut Context<'_>) {
+        self.waits.insert(resource, Notice::Restored { resource });
         for at in self.slots_of(resource) {
-            self.unwatch(at, step);
-            let slot = self.slot(at);
-            (slot.changed, slot.due) = (false, None);
+            self.unwatch(at, cx);
             self.abandon(at);
-            let slot = self.slot(at);
-            slot.activity = CheckpointActivity::Reading;
-            let file = slot.listed.file.clone();
-            self.file(Some(at), file, QuorumFileOperation::Read, step);
+            self.slot(at).activity = Activity::Reading;
+            self.file(at, QuorumFileOperation::Read, cx);
         }
-        self.complete_waits(step);
+        self.complete_waits(cx);
     }
 
     /// Starts watching the resource's checkpointed registry keys for changes. Keys that are already
     /// watched, as they normally are after a restore, are skipped.
-    pub(crate) fn watch(&mut self, resource: ResourceId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn watch(&mut self, resource: ResourceId, cx: &mut Context<'_>) {
         for at in self.slots_of(resource) {
             if !self.slot(at).watched {
-                self.arm(at, step);
+                self.arm(at, cx);
             }
         }
     }
 
     /// Stops watching the resource's keys, after a final save if `save` is set. Completes with a
     /// `Saved` notice.
-    pub(crate) fn close(
-        &mut self,
-        resource: ResourceId,
-        save: bool,
-        step: &mut ClusterContext<'_>,
-    ) {
-        self.waits.insert(resource, Wait::Save);
+    pub(crate) fn close(&mut self, resource: ResourceId, save: bool, cx: &mut Context<'_>) {
+        self.waits.insert(resource, Notice::Saved { resource });
         for at in self.slots_of(resource) {
-            self.unwatch(at, step);
+            self.unwatch(at, cx);
             let slot = self.slot(at);
-            (slot.changed, slot.due) = (false, None);
             match slot.activity {
                 _ if !save => self.abandon(at),
-                CheckpointActivity::Saving | CheckpointActivity::Writing(_) => {
-                    slot.last_save = true
-                }
-                CheckpointActivity::Idle
-                | CheckpointActivity::Reading
-                | CheckpointActivity::Restoring(_) => {
-                    self.save(at, SaveCause::Offline, step);
-                }
+                Activity::Saving | Activity::Writing(_) => slot.last_save = true,
+                _ => self.save(at, SaveCause::Offline, cx),
             }
         }
-        self.complete_waits(step);
+        self.complete_waits(cx);
     }
 
     /// Abandons the operation in progress on a checkpoint.
     fn abandon(&mut self, at: usize) {
         let slot = self.slot(at);
         slot.last_save = false;
-        if let CheckpointActivity::Writing(digest) =
-            std::mem::replace(&mut slot.activity, CheckpointActivity::Idle)
-        {
+        if let Activity::Writing(digest) = std::mem::replace(&mut slot.activity, Activity::Idle) {
             let write = (slot.ticket, (slot.listed.resource, slot.listed.number, digest));
             self.abandoned_writes.insert(write.0, write.1);
         }
@@ -247,11 +226,11 @@ impl Checkpoints {
 
     /// Saves every checkpointed registry key of the given resources again. The ClusterRecovery tool
     /// does this to recreate lost checkpoint files.
-    pub(crate) fn save_all(&mut self, resources: &[ResourceId], step: &mut ClusterContext<'_>) {
+    pub(crate) fn save_all(&mut self, resources: &[ResourceId], cx: &mut Context<'_>) {
         for &resource in resources {
             for at in self.slots_of(resource) {
-                if self.slot(at).activity == CheckpointActivity::Idle {
-                    self.save(at, SaveCause::Recovered, step);
+                if self.slot(at).activity == Activity::Idle {
+                    self.save(at, SaveCause::Recovered, cx);
                 }
             }
         }
@@ -267,11 +246,10 @@ impl Checkpoints {
         listed: ListedCheckpoint,
         changes: Vec<DbChange>,
         online: bool,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        let number = self.ticket();
-        let ticket = Ticket { part: Part::Checkpoints, number };
-        step.registry(ticket, RegistryAction::Save(listed.key.clone()));
+        let number = self.next_number();
+        cx.registry(ticket(number), RegistryAction::Save(listed.key.clone()));
         let bytes = Vec::new();
         self.adding.insert(number, PendingAdd { asker, listed, changes, online, bytes });
     }
@@ -281,55 +259,45 @@ impl Checkpoints {
         &mut self,
         number: u32,
         result: Result<(), ClusterError>,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        let Some(adding) = self.adding.remove(&number) else { return };
-        let there = |slot: &Option<CheckpointSlot>| {
-            slot.as_ref().is_some_and(|slot| slot.listed == adding.listed)
-        };
-        let at = self.slots.iter().position(there);
-        match (result, at) {
+        let adding = self.adding.remove(&number).expect("a proposal is answered once");
+        match (result, self.position(|slot| slot.listed == adding.listed)) {
             (Ok(()), Some(at)) => {
                 self.asked.insert(at, adding.asker);
                 if adding.online {
-                    self.arm(at, step);
+                    self.arm(at, cx);
                     // The key may have changed since it was first read.
-                    self.save(at, SaveCause::Added, step);
+                    self.save(at, SaveCause::Added, cx);
                 } else {
-                    self.write(at, adding.bytes, step);
+                    self.write(at, adding.bytes, cx);
                 }
             }
-            (Ok(()), None) => answer(adding.asker, Err(errors::FILE_NOT_FOUND), step),
-            (Err(error), _) => answer(adding.asker, Err(error), step),
+            (Ok(()), None) => answer(adding.asker, Err(errors::FILE_NOT_FOUND), cx),
+            (Err(error), _) => answer(adding.asker, Err(error), cx),
         }
     }
 
     /// Handles a reply from the registry.
-    pub(crate) fn registry(
-        &mut self,
-        ticket: Ticket,
-        reply: RegistryReply,
-        step: &mut ClusterContext<'_>,
-    ) {
+    pub(crate) fn registry(&mut self, ticket: Ticket, reply: RegistryReply, cx: &mut Context<'_>) {
         if ticket.number & WATCH != 0 {
-            return self.signalled((ticket.number & !WATCH) as usize, step);
+            return self.signalled((ticket.number & !WATCH) as usize, cx);
         }
         if self.adding.contains_key(&ticket.number) {
-            return self.first_read(ticket.number, reply, step);
+            return self.first_read(ticket.number, reply, cx);
         }
+        // The operation may have been abandoned, or its checkpoint removed.
         let Some(at) = self.slot_for_ticket(ticket.number) else { return };
         let slot = self.slot(at);
         match (slot.activity.clone(), reply) {
-            (CheckpointActivity::Saving, RegistryReply::Saved(Ok(bytes))) => {
-                self.write(at, bytes, step)
-            }
-            (CheckpointActivity::Saving, RegistryReply::Saved(Err(_))) => {
+            (Activity::Saving, RegistryReply::Saved(Ok(bytes))) => self.write(at, bytes, cx),
+            (Activity::Saving, RegistryReply::Saved(Err(_))) => {
                 // The key is gone or the service lacks access, so there is nothing to save.
-                slot.activity = CheckpointActivity::Idle;
-                self.finish_save(at, Err(errors::FILE_NOT_FOUND), step);
+                slot.activity = Activity::Idle;
+                self.finish_save(at, Err(errors::FILE_NOT_FOUND), cx);
             }
-            (CheckpointActivity::Restoring(digest), RegistryReply::Restored(result)) => {
-                self.restored(at, result.is_ok().then_some(digest), step);
+            (Activity::Restoring(digest), RegistryReply::Restored(result)) => {
+                self.restored(at, result.is_ok().then_some(digest), cx);
             }
             _ => {}
         }
@@ -337,20 +305,20 @@ impl Checkpoints {
 
     /// Handles the first read of a key that is being added: proposes the database update, or
     /// reports the error.
-    fn first_read(&mut self, number: u32, reply: RegistryReply, step: &mut ClusterContext<'_>) {
-        let Some(adding) = self.adding.get_mut(&number) else { return };
+    fn first_read(&mut self, number: u32, reply: RegistryReply, cx: &mut Context<'_>) {
+        let adding = self.adding.get_mut(&number).expect("the caller found the entry");
         match reply {
             RegistryReply::Saved(Ok(bytes)) => {
                 adding.bytes = bytes;
                 let update = Update::Database(adding.changes.clone());
-                step.notice(Notice::Propose { asker: Proposer::Checkpoints(number), update });
+                cx.notice(Notice::Propose { asker: Proposer::Checkpoints(number), update });
             }
             RegistryReply::Saved(Err(error)) => {
                 let asker = adding.asker;
                 self.adding.remove(&number);
                 let is_denied = matches!(error, RegistryError::AccessDenied { .. });
                 let error = if is_denied { errors::ACCESS_DENIED } else { errors::FILE_NOT_FOUND };
-                answer(asker, Err(error), step);
+                answer(asker, Err(error), cx);
             }
             RegistryReply::Restored(_) | RegistryReply::Changed => {}
         }
@@ -361,194 +329,181 @@ impl Checkpoints {
         &mut self,
         ticket: Ticket,
         result: QuorumFileResult,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         if let Some((resource, number, digest)) = self.abandoned_writes.remove(&ticket.number) {
             if result == QuorumFileResult::Done {
-                step.observe(ClusterObservation::CheckpointSaved { resource, number, digest });
+                cx.observe(ClusterObservation::CheckpointSaved { resource, number, digest });
             }
             return;
         }
+        // The operation may have been abandoned, or its checkpoint removed.
         let Some(at) = self.slot_for_ticket(ticket.number) else { return };
         match (self.slot(at).activity.clone(), result) {
-            (CheckpointActivity::Reading, QuorumFileResult::Content(bytes)) => {
-                let checked = step.config.profile.checkpoint_checked;
+            (Activity::Reading, QuorumFileResult::Content(bytes)) => {
+                let checked = cx.config.profile.checkpoint_checked;
                 let digest = hash_bytes(&bytes);
-                let number = self.ticket();
+                let number = self.next_number();
                 let slot = self.slot(at);
-                (slot.activity, slot.ticket) = (CheckpointActivity::Restoring(digest), number);
+                (slot.activity, slot.ticket) = (Activity::Restoring(digest), number);
                 let key = slot.listed.key.clone();
-                let ticket = Ticket { part: Part::Checkpoints, number };
-                step.registry(ticket, RegistryAction::Restore { key, bytes, checked });
+                cx.registry(self::ticket(number), RegistryAction::Restore { key, bytes, checked });
             }
-            (CheckpointActivity::Reading, QuorumFileResult::Missing) => {
+            (Activity::Reading, QuorumFileResult::Missing) => {
                 // The file was lost with its disk or folder. The node keeps its current key and
                 // logs nothing.
-                self.slot(at).activity = CheckpointActivity::Idle;
-                self.begin_watch(at, step);
-                self.complete_waits(step);
+                self.slot(at).activity = Activity::Idle;
+                self.begin_watch(at, cx);
+                self.complete_waits(cx);
             }
-            (CheckpointActivity::Reading, _) => self.restored(at, None, step),
-            (CheckpointActivity::Writing(digest), QuorumFileResult::Done) => {
+            (Activity::Reading, _) => self.restored(at, None, cx),
+            (Activity::Writing(digest), QuorumFileResult::Done) => {
                 let slot = self.slot(at);
-                slot.activity = CheckpointActivity::Idle;
+                slot.activity = Activity::Idle;
                 let (resource, number) = (slot.listed.resource, slot.listed.number);
-                step.observe(ClusterObservation::CheckpointSaved { resource, number, digest });
-                self.finish_save(at, Ok(()), step);
+                cx.observe(ClusterObservation::CheckpointSaved { resource, number, digest });
+                self.finish_save(at, Ok(()), cx);
             }
-            (CheckpointActivity::Writing(_), result) => {
+            (Activity::Writing(_), result) => {
                 let full = result == QuorumFileResult::Full;
                 let error = if full { errors::DISK_FULL } else { errors::FILE_NOT_FOUND };
                 let slot = self.slot(at);
-                slot.activity = CheckpointActivity::Idle;
+                slot.activity = Activity::Idle;
                 if slot.watched {
                     slot.changed = true;
-                    slot.due = Some(step.now.time + RETRY);
+                    slot.due = Some(cx.now.time + RETRY);
                 }
-                step.log(ClusterEvent::QuorumWriteFailed { error });
-                self.finish_save(at, Err(error), step);
+                cx.log(ClusterEvent::QuorumWriteFailed { error });
+                self.finish_save(at, Err(error), cx);
             }
             _ => {}
         }
     }
 
-    fn restored(&mut self, at: usize, digest: Option<u64>, step: &mut ClusterContext<'_>) {
+    fn restored(&mut self, at: usize, digest: Option<u64>, cx: &mut Context<'_>) {
         let slot = self.slot(at);
-        slot.activity = CheckpointActivity::Idle;
+        slot.activity = Activity::Idle;
         let (resource, number) = (slot.listed.resource, slot.listed.number);
         if digest.is_none() {
             let key = slot.listed.key.clone();
-            step.log(ClusterEvent::CheckpointNotRestored { resource, key });
+            cx.log(ClusterEvent::CheckpointNotRestored { resource, key });
         }
-        step.observe(ClusterObservation::CheckpointRestored { resource, number, digest });
-        self.begin_watch(at, step);
-        self.complete_waits(step);
+        cx.observe(ClusterObservation::CheckpointRestored { resource, number, digest });
+        self.begin_watch(at, cx);
+        self.complete_waits(cx);
     }
 
     /// Starts watching the registry key of the checkpoint at index `at` for changes. This happens
     /// after the key is restored and before the resource starts.
     ///
     /// Does nothing if the `restore_after_online` bug is injected.
-    fn begin_watch(&mut self, at: usize, step: &mut ClusterContext<'_>) {
-        let ClusterInjectedBugs { restore_after_online, .. } = step.config.profile.planted;
-        if !restore_after_online {
-            self.arm(at, step);
+    fn begin_watch(&mut self, at: usize, cx: &mut Context<'_>) {
+        if !cx.config.profile.planted.restore_after_online {
+            self.arm(at, cx);
         }
     }
 
-    fn arm(&mut self, at: usize, step: &mut ClusterContext<'_>) {
-        let slot = self.slot(at);
-        let key = slot.listed.key.clone();
-        if !std::mem::replace(&mut slot.watched, true) {
-            let (resource, number) = (slot.listed.resource, slot.listed.number);
-            step.observe(ClusterObservation::CheckpointWatched { resource, number, watched: true });
-        }
-        let ticket = Ticket { part: Part::Checkpoints, number: WATCH | at as u32 };
-        step.registry(ticket, RegistryAction::Watch(key));
+    /// Sets the registry watch, which fires once.
+    fn arm(&mut self, at: usize, cx: &mut Context<'_>) {
+        self.set_watched(at, true, cx);
+        let key = self.slot(at).listed.key.clone();
+        cx.registry(ticket(WATCH | at as u32), RegistryAction::Watch(key));
     }
 
-    fn unwatch(&mut self, at: usize, step: &mut ClusterContext<'_>) {
+    /// Cancels the registry watch and any save that is due.
+    fn unwatch(&mut self, at: usize, cx: &mut Context<'_>) {
         let slot = self.slot(at);
-        if std::mem::replace(&mut slot.watched, false) {
-            let (resource, number) = (slot.listed.resource, slot.listed.number);
-            step.observe(ClusterObservation::CheckpointWatched {
-                resource,
-                number,
-                watched: false,
-            });
-            let ticket = Ticket { part: Part::Checkpoints, number: WATCH | at as u32 };
-            step.registry(ticket, RegistryAction::Unwatch);
+        (slot.changed, slot.due) = (false, None);
+        if slot.watched {
+            self.set_watched(at, false, cx);
+            cx.registry(ticket(WATCH | at as u32), RegistryAction::Unwatch);
+        }
+    }
+
+    fn set_watched(&mut self, at: usize, watched: bool, cx: &mut Context<'_>) {
+        let slot = self.slot(at);
+        if std::mem::replace(&mut slot.watched, watched) != watched {
+            let ListedCheckpoint { resource, number, .. } = slot.listed;
+            cx.observe(ClusterObservation::CheckpointWatched { resource, number, watched });
         }
     }
 
     /// Schedules a save of the checkpoint at index `at` after its registry key has changed, and
     /// resumes watching the key.
-    fn signalled(&mut self, at: usize, step: &mut ClusterContext<'_>) {
+    fn signalled(&mut self, at: usize, cx: &mut Context<'_>) {
+        // A signal can arrive after its watch has been cancelled.
         let Some(slot) = self.slots.get_mut(at).and_then(Option::as_mut) else { return };
         if !slot.watched {
             return;
         }
         slot.changed = true;
-        if slot.due.is_none() {
-            slot.due = Some(step.now.time + step.config.profile.checkpoint_save_delay);
-        }
-        if !step.config.profile.planted.late_rearm {
-            self.arm(at, step);
+        slot.due.get_or_insert(cx.now.time + cx.config.profile.checkpoint_save_delay);
+        if !cx.config.profile.planted.late_rearm {
+            self.arm(at, cx);
         }
     }
 
-    fn save(&mut self, at: usize, cause: SaveCause, step: &mut ClusterContext<'_>) {
-        let number = self.ticket();
+    fn save(&mut self, at: usize, cause: SaveCause, cx: &mut Context<'_>) {
+        let number = self.next_number();
         let slot = self.slot(at);
         slot.cause = cause;
         (slot.changed, slot.due, slot.last_save) = (false, None, false);
-        (slot.activity, slot.ticket) = (CheckpointActivity::Saving, number);
+        (slot.activity, slot.ticket) = (Activity::Saving, number);
         let key = slot.listed.key.clone();
-        step.registry(Ticket { part: Part::Checkpoints, number }, RegistryAction::Save(key));
+        cx.registry(ticket(number), RegistryAction::Save(key));
     }
 
-    fn write(&mut self, at: usize, bytes: Vec<u8>, step: &mut ClusterContext<'_>) {
+    fn write(&mut self, at: usize, bytes: Vec<u8>, cx: &mut Context<'_>) {
         let digest = hash_bytes(&bytes);
-        let operation = match step.config.profile.checkpoint_atomic {
+        let operation = match cx.config.profile.checkpoint_atomic {
             true => QuorumFileOperation::Replace(bytes),
             false => QuorumFileOperation::Overwrite(bytes),
         };
         let slot = self.slot(at);
-        slot.activity = CheckpointActivity::Writing(digest);
+        slot.activity = Activity::Writing(digest);
         let (resource, number, cause) = (slot.listed.resource, slot.listed.number, slot.cause);
-        let file = slot.listed.file.clone();
-        step.observe(ClusterObservation::CheckpointSaving { resource, number, cause, digest });
-        self.file(Some(at), file, operation, step);
+        cx.observe(ClusterObservation::CheckpointSaving { resource, number, cause, digest });
+        self.file(at, operation, cx);
     }
 
     /// Finishes a save: answers the requester and starts or schedules the next save, if any.
-    fn finish_save(
-        &mut self,
-        at: usize,
-        result: Result<(), ClusterError>,
-        step: &mut ClusterContext<'_>,
-    ) {
+    fn finish_save(&mut self, at: usize, result: Result<(), ClusterError>, cx: &mut Context<'_>) {
         if let Some(asker) = self.asked.remove(&at) {
-            answer(asker, result, step);
+            answer(asker, result, cx);
         }
         if std::mem::take(&mut self.slot(at).last_save) {
-            return self.save(at, SaveCause::Offline, step);
+            return self.save(at, SaveCause::Offline, cx);
         }
         let slot = self.slot(at);
         if slot.changed && slot.due.is_none() {
-            slot.due = Some(step.now.time + step.config.profile.checkpoint_save_delay);
+            slot.due = Some(cx.now.time + cx.config.profile.checkpoint_save_delay);
         }
-        if step.config.profile.planted.late_rearm && slot.watched {
-            self.arm(at, step);
+        if cx.config.profile.planted.late_rearm && slot.watched {
+            self.arm(at, cx);
         }
-        self.complete_waits(step);
+        self.complete_waits(cx);
     }
 
     /// Sends a notice for each waiting resource whose keys have all been restored or saved.
-    fn complete_waits(&mut self, step: &mut ClusterContext<'_>) {
-        let waiting: Vec<(ResourceId, Wait)> = self.waits.iter().map(|(&r, &w)| (r, w)).collect();
-        for (resource, wait) in waiting {
-            let busy =
-                |slot: &CheckpointSlot| slot.activity != CheckpointActivity::Idle || slot.last_save;
+    fn complete_waits(&mut self, cx: &mut Context<'_>) {
+        let busy = |slot: &Slot| slot.activity != Activity::Idle || slot.last_save;
+        self.waits.retain(|&resource, notice| {
             let slots = self.slots.iter().flatten();
-            if slots.filter(|slot| slot.listed.resource == resource).any(busy) {
-                continue;
+            let waits = slots.filter(|slot| slot.listed.resource == resource).any(busy);
+            if !waits {
+                cx.notice(notice.clone());
             }
-            self.waits.remove(&resource);
-            step.notice(match wait {
-                Wait::Restore => Notice::Restored { resource },
-                Wait::Save => Notice::Saved { resource },
-            });
-        }
+            waits
+        });
     }
 
     /// Starts the saves that are due.
-    pub(crate) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
+    pub(crate) fn on_deadline(&mut self, cx: &mut Context<'_>) {
         for at in 0..self.slots.len() {
-            let due = |slot: &CheckpointSlot| slot.due.is_some_and(|due| due <= step.now.time);
+            let due = |slot: &Slot| slot.due.is_some_and(|due| due <= cx.now.time);
             if self.slots[at].as_ref().is_some_and(due) {
                 match self.slot(at).activity {
-                    CheckpointActivity::Idle => self.save(at, SaveCause::Changed, step),
+                    Activity::Idle => self.save(at, SaveCause::Changed, cx),
                     // An earlier operation is still running. `finish_save` schedules the save again.
                     _ => self.slot(at).due = None,
                 }
@@ -562,37 +517,30 @@ impl Checkpoints {
     }
 
     fn slot_for_ticket(&self, ticket: u32) -> Option<usize> {
-        let there = |slot: &Option<CheckpointSlot>| {
-            slot.as_ref().is_some_and(|slot| {
-                slot.activity != CheckpointActivity::Idle && slot.ticket == ticket
-            })
-        };
-        self.slots.iter().position(there)
+        self.position(|slot| slot.activity != Activity::Idle && slot.ticket == ticket)
     }
 
-    fn ticket(&mut self) -> u32 {
+    fn next_number(&mut self) -> u32 {
         self.tickets = (self.tickets + 1) & !WATCH;
         self.tickets
     }
 
-    fn file(
-        &mut self,
-        slot: Option<usize>,
-        path: String,
-        operation: QuorumFileOperation,
-        step: &mut ClusterContext<'_>,
-    ) {
-        let number = self.ticket();
-        if let Some(at) = slot {
-            self.slot(at).ticket = number;
-        }
-        let ticket = Ticket { part: Part::Checkpoints, number };
-        step.notice(Notice::QuorumFile { ticket, path, operation });
+    /// Starts an operation on the file of the checkpoint at index `at`.
+    fn file(&mut self, at: usize, operation: QuorumFileOperation, cx: &mut Context<'_>) {
+        let number = self.next_number();
+        let slot = self.slot(at);
+        slot.ticket = number;
+        let path = slot.listed.file.clone();
+        cx.notice(Notice::QuorumFile { ticket: ticket(number), path, operation });
     }
 }
 
-fn answer(asker: Proposer, result: Result<(), ClusterError>, step: &mut ClusterContext<'_>) {
-    step.notice(Notice::Proposed { asker, result });
+fn ticket(number: u32) -> Ticket {
+    Ticket { part: Part::Checkpoints, number }
+}
+
+fn answer(asker: Proposer, result: Result<(), ClusterError>, cx: &mut Context<'_>) {
+    cx.notice(Notice::Proposed { asker, result });
 }
 
 #[cfg(test)]

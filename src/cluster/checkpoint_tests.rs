@@ -4,16 +4,10 @@
 use super::*;
 use crate::unit_tests::devices::{ME, NodeKeys, path};
 use crate::unit_tests::lab::{Harness, Lab, cluster};
-use crate::wire::{QuorumFileOperation, QuorumFileResult, errors};
-use crate::{
-    ClusterError, ClusterOutput, ClusterProfile, NodeId, RegistryReply, ResourceId, Ticket, Update,
-};
+use crate::{ClusterOutput, ClusterProfile, NodeId};
 use std::collections::VecDeque;
-use winstorm_base::{RngFactory, RngStream};
+use winstorm_base::RngFactory;
 use winstorm_registry::{Registry, RestoreOptions, Rights, SecurityDescriptor, Value};
-
-/// An operation on the checkpoints under test.
-type Act<'a> = Box<dyn FnOnce(&mut Checkpoints, &mut ClusterContext<'_>) + 'a>;
 
 /// The part of a write that has reached the disk when the power fails.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -24,11 +18,11 @@ enum Tear {
     Whole,
 }
 
-type CheckpointLab = Lab<CheckpointEnvironment>;
+type CheckpointLab = Lab<Environment>;
 
 #[derive(Default)]
-struct CheckpointEnvironment {
-    parts: Checkpoints,
+struct Environment {
+    checkpoints: Checkpoints,
     files: BTreeMap<String, Vec<u8>>,
     /// File operations queued at the disk.
     disk: VecDeque<(Ticket, String, QuorumFileOperation)>,
@@ -40,15 +34,15 @@ struct CheckpointEnvironment {
     keys: NodeKeys,
 }
 
-impl Harness for CheckpointEnvironment {
+impl Harness for Environment {
     type Event = ();
 
     fn handle_event(lab: &mut CheckpointLab, (): ()) {
-        lab.act(|parts, step| parts.on_deadline(step));
+        lab.act(|it, cx| it.on_deadline(cx));
     }
 
     fn deadline(&self) -> Option<(SimTime, ())> {
-        self.parts.next_deadline().map(|at| (at, ()))
+        self.checkpoints.next_deadline().map(|at| (at, ()))
     }
 }
 
@@ -56,18 +50,13 @@ const KEY: &str = "Software\\Inventory";
 const R: ResourceId = ResourceId(3);
 
 fn listed(number: u32, key: &str) -> ListedCheckpoint {
-    ListedCheckpoint {
-        resource: R,
-        number,
-        key: path(key),
-        file: format!("MSCS\\{{3}}\\{number:08}.CPT"),
-    }
+    let file = format!("MSCS\\{{3}}\\{number:08}.CPT");
+    ListedCheckpoint { resource: R, number, key: path(key), file }
 }
 
 impl CheckpointLab {
     fn new(profile: ClusterProfile, keys: &[&str]) -> CheckpointLab {
-        let mut lab =
-            Lab::with_harness(CheckpointEnvironment::default(), cluster(1, 0, 0, profile), 0);
+        let mut lab = Lab::with_harness(Environment::default(), cluster(1, 0, 0, profile), 0);
         lab.listed = (1..).zip(keys).map(|(number, key)| listed(number, key)).collect();
         lab.load();
         lab
@@ -75,15 +64,16 @@ impl CheckpointLab {
 
     fn load(&mut self) {
         let listed = self.listed.clone();
-        self.act(|parts, step| parts.load(listed, true, step));
+        self.act(|it, cx| it.load(listed, true, cx));
     }
 
-    fn act<'a>(&mut self, act: impl FnOnce(&mut Checkpoints, &mut ClusterContext<'_>) + 'a) {
-        self.act_boxed(Box::new(act));
+    fn act(&mut self, act: impl FnOnce(&mut Checkpoints, &mut Context<'_>)) {
+        let (out, notices) = self.turn(NodeId(1), |harness, cx| act(&mut harness.checkpoints, cx));
+        self.react(out.items, notices);
     }
 
-    fn act_boxed(&mut self, act: Act<'_>) {
-        let (out, notices) = self.turn(NodeId(1), |around, step| act(&mut around.parts, step));
+    /// Plays the part of the other components and of the registry.
+    fn react(&mut self, outputs: Vec<ClusterOutput>, notices: VecDeque<Notice>) {
         for notice in notices {
             match notice {
                 Notice::QuorumFile { ticket, path, operation } => {
@@ -96,19 +86,19 @@ impl CheckpointLab {
                 }
                 Notice::Propose { asker: Proposer::Checkpoints(number), update } => {
                     assert_eq!(update, Update::Database(Vec::new()));
-                    let number = (number, self.listed.len() as u32 + 1);
-                    self.listed.push(listed(number.1, "Software\\Added"));
+                    let next = self.listed.len() as u32 + 1;
+                    self.listed.push(listed(next, "Software\\Added"));
                     self.load();
-                    self.act(|parts, step| parts.proposed(number.0, Ok(()), step));
+                    self.act(|it, cx| it.proposed(number, Ok(()), cx));
                 }
                 other => panic!("{other:?}"),
             }
         }
-        for output in &out.items {
+        for output in &outputs {
             match output {
                 ClusterOutput::Registry { ticket, action } => {
                     if let Some(reply) = self.keys.act(*ticket, action) {
-                        self.act(|parts, step| parts.registry(*ticket, reply, step));
+                        self.act(|it, cx| it.registry(*ticket, reply, cx));
                     }
                 }
                 ClusterOutput::Log(_) | ClusterOutput::Observe(_) => {}
@@ -119,7 +109,7 @@ impl CheckpointLab {
 
     fn signals(&mut self) {
         for ticket in self.keys.signals() {
-            self.act(|parts, step| parts.registry(ticket, RegistryReply::Changed, step));
+            self.act(|it, cx| it.registry(ticket, RegistryReply::Changed, cx));
         }
     }
 
@@ -150,11 +140,10 @@ impl CheckpointLab {
     fn disk_step(&mut self) -> bool {
         let Some((ticket, path, operation)) = self.disk.pop_front() else { return false };
         let result = match operation {
-            QuorumFileOperation::Read => self
-                .files
-                .get(&path)
-                .cloned()
-                .map_or(QuorumFileResult::Missing, QuorumFileResult::Content),
+            QuorumFileOperation::Read => match self.files.get(&path) {
+                Some(bytes) => QuorumFileResult::Content(bytes.clone()),
+                None => QuorumFileResult::Missing,
+            },
             QuorumFileOperation::Replace(_) | QuorumFileOperation::Overwrite(_) if self.full => {
                 QuorumFileResult::Full
             }
@@ -167,7 +156,7 @@ impl CheckpointLab {
                 QuorumFileResult::Done
             }
         };
-        self.act(|parts, step| parts.file_done(ticket, result, step));
+        self.act(|it, cx| it.file_done(ticket, result, cx));
         true
     }
 
@@ -195,8 +184,8 @@ impl CheckpointLab {
 
     /// Starts the save that is due, leaving its write queued at the disk.
     fn begin_save(&mut self) {
-        self.now = self.parts.next_deadline().expect("a save");
-        self.act(|parts, step| parts.on_deadline(step));
+        self.now = self.checkpoints.next_deadline().expect("a save");
+        self.act(|it, cx| it.on_deadline(cx));
         assert_eq!(self.disk.len(), 1);
     }
 
@@ -216,10 +205,10 @@ impl CheckpointLab {
 
     fn online_of(&mut self, resource: ResourceId) {
         let before = self.restored.len();
-        self.act(|parts, step| parts.restore(resource, step));
+        self.act(|it, cx| it.restore(resource, cx));
         while self.disk_step() {}
         assert_eq!(self.restored.len(), before + 1, "the resource waits for its keys for ever");
-        self.act(|parts, step| parts.watch(resource, step));
+        self.act(|it, cx| it.watch(resource, cx));
     }
 
     fn offline(&mut self, save: bool) {
@@ -228,7 +217,7 @@ impl CheckpointLab {
 
     fn offline_of(&mut self, resource: ResourceId, save: bool) {
         let before = self.saved.len();
-        self.act(|parts, step| parts.close(resource, save, step));
+        self.act(|it, cx| it.close(resource, save, cx));
         while self.disk_step() {}
         assert_eq!(self.saved.len(), before + 1, "the resource waits for its keys for ever");
     }
@@ -242,8 +231,13 @@ impl CheckpointLab {
         let bytes = self.files.get(file)?;
         let mut other = Registry::with_hives();
         other.restore(&path(KEY), bytes, &RestoreOptions::new(ME)).expect("a whole file");
-        other.get(&path(KEY), value).map(|value| value.as_dword().expect("a number"))
+        number(&other, value)
     }
+}
+
+/// Returns a numeric value of the test key.
+fn number(registry: &Registry, name: &str) -> Option<u32> {
+    registry.get(&path(KEY), name).map(|value| value.as_dword().expect("a number"))
 }
 
 /// Returns the mixture of old and new contents that a torn in-place write leaves.
@@ -270,8 +264,8 @@ fn lab() -> CheckpointLab {
 fn the_four_conditions() {
     let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
     lab.set("Software\\Added", 1);
-    lab.act(|parts, step| {
-        parts.add(Proposer::Control(77), listed(1, "Software\\Added"), Vec::new(), false, step);
+    lab.act(|it, cx| {
+        it.add(Proposer::Control(77), listed(1, "Software\\Added"), Vec::new(), false, cx);
     });
     lab.rest();
     assert_eq!((lab.saved_value(1), lab.answers.as_slice()), (Some(1), [(77, Ok(()))].as_slice()));
@@ -293,9 +287,7 @@ fn a_change_during_a_save_is_saved_too() {
     lab.online();
     for value in 10..15 {
         lab.set(KEY, value);
-        let due = lab.parts.next_deadline().expect("a save");
-        lab.now = due;
-        lab.act(|parts, step| parts.on_deadline(step));
+        lab.begin_save();
         // The subtree has been read, and its write is queued at the disk.
         lab.set(KEY, value + 100);
         lab.rest();
@@ -311,8 +303,7 @@ fn a_watch_that_is_armed_late_misses_a_change() {
     lab.set(KEY, 1);
     lab.online();
     lab.set(KEY, 10);
-    lab.now = lab.parts.next_deadline().expect("a save");
-    lab.act(|parts, step| parts.on_deadline(step));
+    lab.begin_save();
     lab.set(KEY, 11);
     lab.rest();
     assert_eq!(lab.saved_value(1), Some(10), "this is the planted mistake");
@@ -325,9 +316,7 @@ fn many_changes_cost_one_save() {
     for value in 0..100 {
         lab.set(KEY, value);
     }
-    lab.now = lab.parts.next_deadline().expect("a save");
-    lab.act(|parts, step| parts.on_deadline(step));
-    assert_eq!(lab.disk.len(), 1);
+    lab.begin_save();
     lab.rest();
     assert_eq!(lab.saved_value(1), Some(99));
 }
@@ -367,8 +356,7 @@ fn a_full_disk_is_event_1080_and_tried_again() {
     lab.online();
     lab.full = true;
     lab.set(KEY, 5);
-    lab.now = lab.parts.next_deadline().expect("a save");
-    lab.act(|parts, step| parts.on_deadline(step));
+    lab.begin_save();
     while lab.disk_step() {}
     assert_eq!(lab.event_ids(), [1080]);
     lab.full = false;
@@ -412,7 +400,7 @@ fn cut_at(profile: &ClusterProfile, save: u32, tear: Tear) -> ([u64; 2], Checkpo
         lab.fill(value);
         held = [held[1], lab.digest()];
         match value {
-            3 => lab.act(|parts, step| parts.close(R, true, step)),
+            3 => lab.act(|it, cx| it.close(R, true, cx)),
             _ => lab.begin_save(),
         }
         if value == save {
@@ -452,13 +440,7 @@ fn a_power_cut_on_nt40_leaves_an_undetected_mixture() {
             (Tear::Whole, save, save),
         ] {
             let (_, other) = cut_at(&ClusterProfile::nt40(6), save, tear);
-            let value = |name| {
-                other
-                    .keys
-                    .registry
-                    .get(&path(KEY), name)
-                    .map(|value| value.as_dword().expect("a number"))
-            };
+            let value = |name| number(&other.keys.registry, name);
             assert_eq!([value("a"), value("p")], [Some(a), Some(p)], "save {save}, {tear:?}");
             assert_eq!(other.event_ids(), [0; 0], "save {save}, {tear:?}");
         }
@@ -485,11 +467,7 @@ fn a_damaged_file_is_event_1024_or_on_nt40_loaded_as_it_is() {
             lab.log.clear();
             lab.online();
             if at < known {
-                assert_eq!(
-                    (lab.digest(), lab.event_ids().as_slice()),
-                    (own, &[1024][..]),
-                    "byte {at}"
-                );
+                assert_eq!((lab.digest(), lab.event_ids()), (own, vec![1024]), "byte {at}");
             } else {
                 assert_ne!(lab.digest(), own, "byte {at}");
                 assert_eq!(lab.event_ids(), [0; 0], "byte {at}");
@@ -527,10 +505,8 @@ fn two_resources_with_one_key_overwrite_each_other() {
     lab.load();
     lab.online_of(S);
     lab.rest();
-    let mine = |lab: &CheckpointLab| {
-        lab.keys.registry.get(&path(KEY), "mine").map(|value| value.as_dword().expect("a number"))
-    };
-    assert_eq!((lab.get(KEY), mine(&lab)), (Some(100), None), "it is overwritten");
+    let mine = number(&lab.keys.registry, "mine");
+    assert_eq!((lab.get(KEY), mine), (Some(100), None), "it is overwritten");
     assert_eq!(lab.saved_value(1), Some(2), "but not yet in the file of the first");
     lab.set(KEY, 101);
     lab.rest();
@@ -568,7 +544,7 @@ fn a_node_still_saving_a_deleted_checkpoint_deletes_its_file() {
         if !watches {
             lab.offline(true);
         }
-        lab.act(|parts, step| parts.load(Vec::new(), false, step));
+        lab.act(|it, cx| it.load(Vec::new(), false, cx));
         lab.rest();
         assert_eq!(lab.files.len(), left, "watches: {watches}");
     }
@@ -577,8 +553,8 @@ fn a_node_still_saving_a_deleted_checkpoint_deletes_its_file() {
 #[test]
 fn a_key_that_is_not_there_cannot_be_added() {
     let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
-    lab.act(|parts, step| {
-        parts.add(Proposer::Control(1), listed(1, "Software\\None"), Vec::new(), true, step)
+    lab.act(|it, cx| {
+        it.add(Proposer::Control(1), listed(1, "Software\\None"), Vec::new(), true, cx)
     });
     assert_eq!(lab.answers, [(1, Err(errors::FILE_NOT_FOUND))]);
 }
@@ -589,7 +565,7 @@ fn a_key_that_is_not_there_cannot_be_added() {
 #[test]
 fn whatever_happens_while_online_the_last_state_is_saved() {
     for seed in 0..2000 {
-        let mut rng: RngStream = RngFactory::new(seed).stream("lab");
+        let mut rng = RngFactory::new(seed).stream("lab");
         let keys = [KEY, "Software\\Other"];
         let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &keys);
         keys.iter().for_each(|key| lab.set(key, 0));
@@ -608,18 +584,16 @@ fn whatever_happens_while_online_the_last_state_is_saved() {
                 }
                 0 => {
                     lab.offline(true);
-                    for (i, key) in keys.iter().enumerate() {
-                        expected[i] = lab.get(key);
-                    }
+                    expected = keys.map(|key| lab.get(key));
                     online = false;
                 }
                 1 | 2 => {
                     lab.disk_step();
                 }
                 3 => {
-                    if let Some(due) = lab.parts.next_deadline() {
+                    if let Some(due) = lab.checkpoints.next_deadline() {
                         lab.now = lab.now.max(due);
-                        lab.act(|parts, step| parts.on_deadline(step));
+                        lab.act(|it, cx| it.on_deadline(cx));
                     }
                 }
                 4 if online => {

@@ -38,18 +38,18 @@ pub struct NodeConfig {
     pub addresses: Vec<Option<Ipv4Addr>>,
 }
 
-/// The traffic that a network may carry.
+/// The traffic that a network may carry. The discriminant is the `Role` value in the database.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum NetworkRole {
     /// The cluster does not use the network.
-    None,
+    None = 0,
     /// Traffic between nodes.
-    Internal,
+    Internal = 1,
     /// Client traffic only. The network never carries heartbeats, even if it is the last one
     /// working (Q176320).
-    Client,
+    Client = 2,
     /// Both internal and client traffic.
-    All,
+    All = 3,
 }
 
 /// The configuration of a cluster network.
@@ -178,15 +178,16 @@ pub enum ResourceKind {
     },
 }
 
-/// The action taken when a resource fails.
+/// The action taken when a resource fails. The discriminant is the `RestartAction` value in the
+/// database.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum RestartAction {
     /// The resource stays failed.
-    None,
+    None = 0,
     /// The resource is restarted but never causes its group to fail over.
-    Restart,
+    Restart = 1,
     /// The resource is restarted up to its threshold, and then its group fails over.
-    AffectGroup,
+    AffectGroup = 2,
 }
 
 /// The configuration of a resource.
@@ -296,9 +297,7 @@ impl ClusterConfig {
 
     /// Returns the networks that carry traffic between nodes, highest priority first.
     pub(crate) fn internal_networks(&self) -> impl Iterator<Item = NetworkId> + '_ {
-        let carries =
-            |n: &NetworkConfig| matches!(n.role, NetworkRole::Internal | NetworkRole::All);
-        let numbered = (0u8..).zip(&self.networks);
-        numbered.filter(move |(_, n)| carries(n)).map(|(i, _)| NetworkId(i))
+        let carries = |role| matches!(role, NetworkRole::Internal | NetworkRole::All);
+        (0..).zip(&self.networks).filter(move |(_, n)| carries(n.role)).map(|(i, _)| NetworkId(i))
     }
 }

@@ -10,10 +10,10 @@
 //! All disks of a node are renewed together, so an owner of many disks wakes no more often than an
 //! owner of one. A disk is renewed from its first reservation until it is released or lost.
 
-use super::step::{ClusterContext, Notice};
+use super::context::{Context, Notice};
 use crate::{
-    ClusterConfig, ClusterEvent, ClusterObservation, DiskId, HaltReason, Part, ResourceKind,
-    ScsiCommand, ScsiResult, Ticket,
+    ClusterEvent, ClusterObservation, DiskId, HaltReason, Part, ResourceKind, ScsiCommand,
+    ScsiResult, Ticket,
 };
 use std::collections::BTreeMap;
 use winstorm_base::SimTime;
@@ -51,11 +51,11 @@ struct ManagedDisk {
     yielded: bool,
     /// The time at which the last successful renewal was sent.
     renewed: SimTime,
-    /// The ticket number and send time of the renewal in progress.
-    renewing: Option<(u32, SimTime)>,
-    /// The ticket number, kind and send time of the command in progress.
-    busy: Option<(u32, DiskActivity, SimTime)>,
-    goal: DiskGoal,
+    /// The renewal in progress.
+    renewing: Option<SentCommand>,
+    /// The command in progress that moves the disk towards `goal`.
+    busy: Option<SentCommand>,
+    goal: Goal,
     /// The number of times this node has tried to break another node's reservation during the
     /// current attempt to take the disk.
     breaks: u8,
@@ -66,7 +66,7 @@ struct ManagedDisk {
 
 /// The state that a disk has been requested to reach.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-enum DiskGoal {
+enum Goal {
     #[default]
     Nothing,
     Take {
@@ -78,24 +78,12 @@ enum DiskGoal {
     },
 }
 
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum DiskActivity {
-    Reserve,
-    Break,
-    Mount,
-    Dismount,
-    Release,
-}
-
-/// Returns the quorum disk with its `skip_chkdsk` and `conditional_mount` settings, or `None` if
-/// the quorum is not on a disk.
-pub(super) fn quorum_mount(config: &ClusterConfig) -> Option<(DiskId, bool, bool)> {
-    match config.quorum_resource()?.kind {
-        ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount } => {
-            Some((disk, skip_chkdsk, conditional_mount))
-        }
-        _ => None,
-    }
+/// A SCSI command that has not completed yet.
+#[derive(Copy, Clone, Debug)]
+struct SentCommand {
+    ticket: Ticket,
+    command: ScsiCommand,
+    sent: SimTime,
 }
 
 impl DiskDriver {
@@ -116,109 +104,109 @@ impl DiskDriver {
         disk: DiskId,
         skip: bool,
         conditional: bool,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         let it = self.disks.entry(disk).or_default();
-        it.goal = DiskGoal::Take { skip_chkdsk: skip, conditional_mount: conditional };
+        it.goal = Goal::Take { skip_chkdsk: skip, conditional_mount: conditional };
         it.breaks = 0;
-        self.advance(disk, step);
+        self.advance(disk, cx);
+    }
+
+    /// Reserves and mounts the quorum disk with the settings of its resource, as `take` does.
+    pub(crate) fn take_quorum(&mut self, cx: &mut Context<'_>) {
+        let kind = cx.config.quorum_resource().map(|resource| &resource.kind);
+        let Some(&ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount }) = kind
+        else {
+            unreachable!("the caller checked that the quorum is on a disk")
+        };
+        self.take(disk, skip_chkdsk, conditional_mount, cx);
     }
 
     /// Releases a disk. Completes with a `DiskOffline` notice.
     ///
     /// If `orderly` is `false`, the volume is not dismounted first and unwritten data may be lost.
-    pub(crate) fn give(&mut self, disk: DiskId, orderly: bool, step: &mut ClusterContext<'_>) {
+    pub(crate) fn give(&mut self, disk: DiskId, orderly: bool, cx: &mut Context<'_>) {
         let it = self.disks.entry(disk).or_default();
-        it.goal = DiskGoal::Give { orderly };
+        it.goal = Goal::Give { orderly };
         it.wait = None;
-        self.advance(disk, step);
+        self.advance(disk, cx);
     }
 
     /// Marks a disk as held and starts renewing its reservation. Called after quorum arbitration
     /// has reserved the disk; `sent` is the time at which that reserve command was sent.
-    pub(crate) fn adopt(&mut self, disk: DiskId, sent: SimTime, step: &mut ClusterContext<'_>) {
+    pub(crate) fn adopt(&mut self, disk: DiskId, sent: SimTime, cx: &mut Context<'_>) {
         let it = self.disks.entry(disk).or_default();
         if std::mem::take(&mut it.yielded) {
-            step.observe(ClusterObservation::DiskHeld { disk, held: true });
+            cx.observe(ClusterObservation::DiskHeld { disk, held: true });
         }
         it.renewed = it.renewed.max(sent);
-        self.held(disk, step);
+        self.held(disk, cx);
     }
 
     /// Stops renewing a disk so that a challenger can take it. [`DiskDriver::adopt`] resumes
     /// renewal.
-    pub(crate) fn yield_to_others(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn yield_to_others(&mut self, disk: DiskId, cx: &mut Context<'_>) {
         if let Some(it) = self.disks.get_mut(&disk)
             && !std::mem::replace(&mut it.yielded, true)
         {
-            step.observe(ClusterObservation::DiskHeld { disk, held: false });
+            cx.observe(ClusterObservation::DiskHeld { disk, held: false });
         }
     }
 
     /// Handles the loss of a reservation, because another node holds the disk or the disk does not
     /// respond.
-    pub(crate) fn lost(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn lost(&mut self, disk: DiskId, cx: &mut Context<'_>) {
         let Some(it) = self.disks.get_mut(&disk).filter(|it| it.held) else { return };
         (it.held, it.mounted, it.renewing, it.yielded) = (false, false, None, false);
-        step.observe(ClusterObservation::DiskHeld { disk, held: false });
+        cx.observe(ClusterObservation::DiskHeld { disk, held: false });
         match it.goal {
-            DiskGoal::Take { .. } => {
-                (it.goal, it.busy) = (DiskGoal::Nothing, None);
-                step.notice(Notice::DiskOnline { disk, ok: false });
+            Goal::Take { .. } => {
+                (it.goal, it.busy) = (Goal::Nothing, None);
+                cx.notice(Notice::DiskOnline { disk, ok: false });
             }
-            DiskGoal::Give { .. } => self.advance(disk, step),
-            DiskGoal::Nothing => {}
+            Goal::Give { .. } => self.advance(disk, cx),
+            Goal::Nothing => {}
         }
-        step.notice(Notice::ReservationLost { disk });
-        if step.config.quorum_disk() == Some(disk) {
-            step.notice(Notice::Halt(HaltReason::LostQuorum));
+        cx.notice(Notice::ReservationLost { disk });
+        if cx.config.quorum_disk() == Some(disk) {
+            cx.notice(Notice::Halt(HaltReason::LostQuorum));
         }
         self.stop_renewal_if_idle();
     }
 
     /// Handles the completion of one of the driver's SCSI commands.
-    pub(crate) fn scsi(
-        &mut self,
-        ticket: Ticket,
-        result: ScsiResult,
-        step: &mut ClusterContext<'_>,
-    ) {
+    pub(crate) fn scsi(&mut self, ticket: Ticket, result: ScsiResult, cx: &mut Context<'_>) {
         let disk = DiskId((ticket.number & ((1 << DISK_BITS) - 1)) as u16);
+        // A completion can arrive after `halt` or `lost` has dropped its command.
         let Some(it) = self.disks.get_mut(&disk) else { return };
-        if let Some((_, sent)) = it.renewing.filter(|(number, _)| *number == ticket.number) {
-            it.renewing = None;
-            self.renewal_ended(disk, sent, result, step);
-        } else if let Some((_, doing, sent)) = it.busy.filter(|b| b.0 == ticket.number) {
-            it.busy = None;
-            self.command_ended(disk, doing, sent, result, step);
+        if let Some(renewal) = it.renewing.take_if(|renewal| renewal.ticket == ticket) {
+            self.renewal_ended(disk, renewal.sent, result, cx);
+        } else if let Some(command) = it.busy.take_if(|command| command.ticket == ticket) {
+            self.command_ended(disk, command, result, cx);
         }
     }
 
     /// Drops all disks immediately without sending any command.
     ///
     /// Unwritten data is lost, and the reservations remain until another node breaks them.
-    pub(crate) fn halt(&mut self, step: &mut ClusterContext<'_>) {
+    pub(crate) fn halt(&mut self, cx: &mut Context<'_>) {
         for (disk, _) in self.disks.iter().filter(|(_, it)| it.held) {
-            step.observe(ClusterObservation::DiskHeld { disk: *disk, held: false });
+            cx.observe(ClusterObservation::DiskHeld { disk: *disk, held: false });
         }
         *self = DiskDriver { commands: self.commands, ..DiskDriver::default() };
     }
 
     /// Retries the disks whose wait has ended, and renews the reservations if that is due.
-    pub(crate) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
-        let now = step.now.time;
-        let is_due = |it: &ManagedDisk| it.wait.is_some_and(|wait| wait <= now);
-        let due: Vec<DiskId> =
-            self.disks.iter().filter(|(_, it)| is_due(it)).map(|(disk, _)| *disk).collect();
-        for disk in due {
-            if let Some(it) = self.disks.get_mut(&disk) {
-                it.wait = None;
-            }
-            self.advance(disk, step);
+    pub(crate) fn on_deadline(&mut self, cx: &mut Context<'_>) {
+        let now = cx.now.time;
+        let end_wait = |it: &mut ManagedDisk| it.wait.take_if(|wait| *wait <= now);
+        let due = self.disks.iter_mut().filter_map(|(&disk, it)| end_wait(it).map(|_| disk));
+        for disk in due.collect::<Vec<_>>() {
+            self.advance(disk, cx);
         }
         if self.renewal.is_some_and(|at| at <= now) {
-            self.renewal = Some(now + step.config.profile.reservation_renewal);
-            self.renew(step);
+            self.renewal = Some(now + cx.config.profile.reservation_renewal);
+            self.renew(cx);
         }
     }
 
@@ -228,9 +216,9 @@ impl DiskDriver {
     }
 
     /// Renews every reservation.
-    fn renew(&mut self, step: &mut ClusterContext<'_>) {
-        let now = step.now.time;
-        let profile = &step.config.profile;
+    fn renew(&mut self, cx: &mut Context<'_>) {
+        let now = cx.now.time;
+        let profile = &cx.config.profile;
         let mut late = Vec::new();
         for (disk, it) in &mut self.disks {
             if !it.held || it.renewing.is_some() {
@@ -244,14 +232,12 @@ impl DiskDriver {
                 late.push(*disk);
                 continue;
             }
-            let ticket = next_ticket(&mut self.commands, *disk);
-            it.renewing = Some((ticket.number, now));
             let command = if it.yielded { ScsiCommand::Test } else { ScsiCommand::Reserve };
-            step.scsi(ticket, *disk, command);
+            it.renewing = Some(send(&mut self.commands, *disk, command, cx));
         }
         for disk in late {
-            step.log(ClusterEvent::ReservationLost { disk });
-            self.lost(disk, step);
+            cx.log(ClusterEvent::ReservationLost { disk });
+            self.lost(disk, cx);
         }
     }
 
@@ -260,32 +246,29 @@ impl DiskDriver {
         disk: DiskId,
         sent: SimTime,
         result: ScsiResult,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         let Some(it) = self.disks.get_mut(&disk).filter(|it| it.held) else { return };
         match result {
             ScsiResult::Done if it.yielded => {}
             ScsiResult::Done => it.renewed = it.renewed.max(sent),
             ScsiResult::Conflict => {
-                let is_quorum = step.config.quorum_disk() == Some(disk);
-                if step.config.profile.loser_breaks_reservation && !is_quorum {
+                let is_quorum = cx.config.quorum_disk() == Some(disk);
+                if cx.config.profile.loser_breaks_reservation && !is_quorum {
                     // Q289863: the node takes the disk back by force and writes to a volume that
                     // another node has mounted. Only this disk is reset; the quorum owner would
                     // defend the quorum disk and win.
-                    let reset = next_ticket(&mut self.commands, disk);
-                    step.scsi(reset, disk, ScsiCommand::ResetDisk);
-                    let reserve = next_ticket(&mut self.commands, disk);
-                    it.renewing = Some((reserve.number, step.now.time));
-                    step.scsi(reserve, disk, ScsiCommand::Reserve);
+                    send(&mut self.commands, disk, ScsiCommand::ResetDisk, cx);
+                    it.renewing = Some(send(&mut self.commands, disk, ScsiCommand::Reserve, cx));
                     return;
                 }
-                step.log(ClusterEvent::ReservationLost { disk });
-                self.lost(disk, step);
+                cx.log(ClusterEvent::ReservationLost { disk });
+                self.lost(disk, cx);
             }
             ScsiResult::Disturbed => {}
             ScsiResult::Missing | ScsiResult::Failed | ScsiResult::Corrupt => {
-                step.log(ClusterEvent::DiskSilent { disk });
-                self.lost(disk, step);
+                cx.log(ClusterEvent::DiskSilent { disk });
+                self.lost(disk, cx);
             }
         }
     }
@@ -293,72 +276,65 @@ impl DiskDriver {
     fn command_ended(
         &mut self,
         disk: DiskId,
-        doing: DiskActivity,
-        sent: SimTime,
+        SentCommand { command, sent, .. }: SentCommand,
         result: ScsiResult,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        let Some(it) = self.disks.get_mut(&disk) else { return };
-        let now = step.now.time;
-        match (doing, result) {
-            (DiskActivity::Reserve, ScsiResult::Done) => {
+        let it = self.disk_mut(disk);
+        let now = cx.now.time;
+        match (command, result) {
+            (ScsiCommand::Reserve, ScsiResult::Done) => {
                 it.renewed = sent;
-                self.held(disk, step);
+                self.held(disk, cx);
             }
-            (DiskActivity::Reserve, ScsiResult::Conflict) => {
-                if matches!(it.goal, DiskGoal::Take { .. }) {
-                    return self.break_reservation(disk, sent, step);
+            (ScsiCommand::Reserve, ScsiResult::Conflict) => {
+                if matches!(it.goal, Goal::Take { .. }) {
+                    return self.break_reservation(disk, sent, cx);
                 }
             }
-            (DiskActivity::Break, ScsiResult::Done) => {
-                it.wait = Some(now + step.config.profile.data_disk_wait);
+            (ScsiCommand::Reset, ScsiResult::Done) => {
+                it.wait = Some(now + cx.config.profile.data_disk_wait);
             }
-            (DiskActivity::Mount, ScsiResult::Done) => it.mounted = it.held,
-            (DiskActivity::Mount, ScsiResult::Conflict) => {
-                step.log(ClusterEvent::ReservationLost { disk });
-                return self.lost(disk, step);
+            (ScsiCommand::Mount { .. }, ScsiResult::Done) => it.mounted = it.held,
+            (ScsiCommand::Mount { .. }, ScsiResult::Conflict) => {
+                cx.log(ClusterEvent::ReservationLost { disk });
+                return self.lost(disk, cx);
             }
-            (DiskActivity::Dismount, _) => it.mounted = false,
-            (DiskActivity::Release, _) => self.released(disk, step),
-            (DiskActivity::Reserve | DiskActivity::Break | DiskActivity::Mount, failure) => {
-                return self.take_failed(disk, failure, step);
-            }
+            (ScsiCommand::Dismount, _) => it.mounted = false,
+            (ScsiCommand::Release, _) => self.released(disk, cx),
+            (_, failure) => return self.take_failed(disk, failure, cx),
         }
-        self.advance(disk, step);
+        self.advance(disk, cx);
     }
 
     /// Sends the next command for a disk, unless one is in progress.
-    fn advance(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
-        let Some(it) = self.disks.get_mut(&disk) else { return };
+    fn advance(&mut self, disk: DiskId, cx: &mut Context<'_>) {
+        let it = self.disk_mut(disk);
         if it.busy.is_some() {
             return;
         }
-        let (doing, command) = match it.goal {
-            DiskGoal::Nothing => return,
-            DiskGoal::Take { .. } if it.mounted => {
-                it.goal = DiskGoal::Nothing;
-                return step.notice(Notice::DiskOnline { disk, ok: true });
+        let command = match it.goal {
+            Goal::Nothing => return,
+            Goal::Take { .. } if it.mounted => {
+                it.goal = Goal::Nothing;
+                return cx.notice(Notice::DiskOnline { disk, ok: true });
             }
-            DiskGoal::Take { .. } if it.wait.is_some() => return,
-            DiskGoal::Take { .. } if !it.held => (DiskActivity::Reserve, ScsiCommand::Reserve),
-            DiskGoal::Take { skip_chkdsk, conditional_mount } => {
-                (DiskActivity::Mount, ScsiCommand::Mount { skip_chkdsk, conditional_mount })
+            Goal::Take { .. } if it.wait.is_some() => return,
+            Goal::Take { .. } if !it.held => ScsiCommand::Reserve,
+            Goal::Take { skip_chkdsk, conditional_mount } => {
+                ScsiCommand::Mount { skip_chkdsk, conditional_mount }
             }
-            DiskGoal::Give { orderly: true } if it.mounted => {
-                (DiskActivity::Dismount, ScsiCommand::Dismount)
-            }
-            DiskGoal::Give { .. } if it.held => {
+            Goal::Give { orderly: true } if it.mounted => ScsiCommand::Dismount,
+            Goal::Give { .. } if it.held => {
                 it.mounted = false;
-                (DiskActivity::Release, ScsiCommand::Release)
+                ScsiCommand::Release
             }
-            DiskGoal::Give { .. } => {
-                it.goal = DiskGoal::Nothing;
-                return step.notice(Notice::DiskOffline { disk });
+            Goal::Give { .. } => {
+                it.goal = Goal::Nothing;
+                return cx.notice(Notice::DiskOffline { disk });
             }
         };
-        let ticket = next_ticket(&mut self.commands, disk);
-        it.busy = Some((ticket.number, doing, step.now.time));
-        step.scsi(ticket, disk, command);
+        self.start(disk, command, cx);
     }
 
     /// Resets the SCSI bus to break the disk reservation of a node that is no longer a cluster
@@ -367,67 +343,68 @@ impl DiskDriver {
     /// A reset clears the reservations of all disks. No new reset is therefore sent if this driver
     /// has already sent one since `sent`, the time of the refused reserve command. Some versions
     /// nevertheless reset the bus once per disk (Q234544).
-    fn break_reservation(&mut self, disk: DiskId, sent: SimTime, step: &mut ClusterContext<'_>) {
-        let profile = &step.config.profile;
-        let Some(it) = self.disks.get_mut(&disk) else { return };
+    fn break_reservation(&mut self, disk: DiskId, sent: SimTime, cx: &mut Context<'_>) {
+        let profile = &cx.config.profile;
+        let reset_since = self.reset_sent.filter(|reset| sent <= *reset);
+        let it = self.disk_mut(disk);
         it.breaks += 1;
         if it.breaks > BREAKS_MAX {
-            return self.take_failed(disk, ScsiResult::Conflict, step);
+            return self.take_failed(disk, ScsiResult::Conflict, cx);
         }
         if !profile.reset_for_each_disk
-            && let Some(reset) = self.reset_sent.filter(|reset| sent <= *reset)
+            && let Some(reset) = reset_since
         {
-            let wait = (reset + profile.data_disk_wait).max(step.now.time);
-            it.wait = Some(wait);
+            it.wait = Some((reset + profile.data_disk_wait).max(cx.now.time));
             return;
         }
-        let ticket = next_ticket(&mut self.commands, disk);
-        it.busy = Some((ticket.number, DiskActivity::Break, step.now.time));
-        self.reset_sent = Some(step.now.time);
-        step.scsi(ticket, disk, ScsiCommand::Reset);
+        self.reset_sent = Some(cx.now.time);
+        self.start(disk, ScsiCommand::Reset, cx);
     }
 
     /// Handles a failure to reserve or mount a disk. A reserved disk is released so that another
     /// node can try.
-    fn take_failed(&mut self, disk: DiskId, why: ScsiResult, step: &mut ClusterContext<'_>) {
-        let Some(it) = self.disks.get_mut(&disk) else { return };
+    fn take_failed(&mut self, disk: DiskId, why: ScsiResult, cx: &mut Context<'_>) {
+        let it = self.disk_mut(disk);
         match why {
-            ScsiResult::Missing => step.log(ClusterEvent::DiskMissing { disk }),
-            ScsiResult::Corrupt => step.log(ClusterEvent::VolumeCorrupt { disk }),
-            _ if it.held => step.log(ClusterEvent::DiskNotMounted { disk }),
+            ScsiResult::Missing => cx.log(ClusterEvent::DiskMissing { disk }),
+            ScsiResult::Corrupt => cx.log(ClusterEvent::VolumeCorrupt { disk }),
+            _ if it.held => cx.log(ClusterEvent::DiskNotMounted { disk }),
             _ => {}
         }
-        if !matches!(it.goal, DiskGoal::Take { .. }) {
-            return self.advance(disk, step);
+        if !matches!(it.goal, Goal::Take { .. }) {
+            return self.advance(disk, cx);
         }
-        it.goal = DiskGoal::Nothing;
+        it.goal = Goal::Nothing;
         if it.held {
-            let ticket = next_ticket(&mut self.commands, disk);
-            it.busy = Some((ticket.number, DiskActivity::Release, step.now.time));
-            step.scsi(ticket, disk, ScsiCommand::Release);
+            self.start(disk, ScsiCommand::Release, cx);
         }
-        step.notice(Notice::DiskOnline { disk, ok: false });
+        cx.notice(Notice::DiskOnline { disk, ok: false });
     }
 
-    fn held(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
-        let next = step.now.time + step.config.profile.reservation_renewal;
+    fn held(&mut self, disk: DiskId, cx: &mut Context<'_>) {
+        let next = cx.now.time + cx.config.profile.reservation_renewal;
         self.renewal.get_or_insert(next);
-        if let Some(it) = self.disks.get_mut(&disk)
-            && !it.held
-        {
-            it.held = true;
-            step.observe(ClusterObservation::DiskHeld { disk, held: true });
+        if !std::mem::replace(&mut self.disk_mut(disk).held, true) {
+            cx.observe(ClusterObservation::DiskHeld { disk, held: true });
         }
     }
 
-    fn released(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
-        if let Some(it) = self.disks.get_mut(&disk)
-            && it.held
-        {
+    fn released(&mut self, disk: DiskId, cx: &mut Context<'_>) {
+        let it = self.disk_mut(disk);
+        if it.held {
             (it.held, it.mounted, it.renewing, it.yielded) = (false, false, None, false);
-            step.observe(ClusterObservation::DiskHeld { disk, held: false });
+            cx.observe(ClusterObservation::DiskHeld { disk, held: false });
         }
         self.stop_renewal_if_idle();
+    }
+
+    /// Sends the command that moves `disk` towards its goal.
+    fn start(&mut self, disk: DiskId, command: ScsiCommand, cx: &mut Context<'_>) {
+        self.disk_mut(disk).busy = Some(send(&mut self.commands, disk, command, cx));
+    }
+
+    fn disk_mut(&mut self, disk: DiskId) -> &mut ManagedDisk {
+        self.disks.get_mut(&disk).expect("a disk with a goal or a command has an entry")
     }
 
     fn stop_renewal_if_idle(&mut self) {
@@ -437,7 +414,10 @@ impl DiskDriver {
     }
 }
 
-fn next_ticket(commands: &mut u32, disk: DiskId) -> Ticket {
-    *commands = commands.wrapping_add(1);
-    Ticket { part: Part::Disks, number: (*commands << DISK_BITS) | u32::from(disk.0) }
+/// Issues a SCSI command, and increments `count`, the number of commands sent.
+fn send(count: &mut u32, disk: DiskId, command: ScsiCommand, cx: &mut Context<'_>) -> SentCommand {
+    *count = count.wrapping_add(1);
+    let ticket = Ticket { part: Part::Disks, number: (*count << DISK_BITS) | u32::from(disk.0) };
+    cx.scsi(ticket, disk, command);
+    SentCommand { ticket, command, sent: cx.now.time }
 }

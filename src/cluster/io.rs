@@ -120,7 +120,8 @@ pub enum ClusterInput<'a> {
     },
 }
 
-/// An action or event that the service passes to its host. Byte ranges refer to the same outbox.
+/// An action or event that the service passes to its host. Byte ranges refer to the outbox
+/// that holds the output.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ClusterOutput {
     /// Send a datagram from the node's adapter on a network to the cluster port of a peer.
@@ -326,6 +327,22 @@ pub enum RegistryReply {
     Restored(Result<(), RegistryError>),
     /// The watched subtree has changed. The watch must be re-armed.
     Changed,
+}
+
+/// The state of a resource (ClusAPI CLUSTER_RESOURCE_STATE).
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub enum ResourceState {
+    /// The resource is not running, either on request or because a dependency is unavailable.
+    #[default]
+    Offline,
+    /// The resource is going online.
+    OnlinePending,
+    /// The resource is running.
+    Online,
+    /// The resource is going offline.
+    OfflinePending,
+    /// The resource has failed and is not being restarted automatically for now.
+    Failed,
 }
 
 /// An entry point of a resource DLL.
@@ -555,7 +572,7 @@ pub enum ClusterObservation {
     Resource {
         resource: ResourceId,
         /// The new state.
-        state: super::ResourceState,
+        state: ResourceState,
     },
     /// The node has reloaded its groups, resources and checkpoints from the database. Any of them
     /// may have been added, removed or changed.

@@ -4,7 +4,7 @@
 //! [`ClusterNode`] is the service on one node, written as a sans-IO state machine. Its inputs are
 //! datagrams, disk command completions and administrator calls. Its outputs are datagrams, SCSI
 //! commands, file and registry operations, resource DLL calls and event log entries (`io`). It
-//! consists of independent parts that communicate through notices (`step`):
+//! consists of independent parts that communicate through notices (`context`):
 //!
 //! | part | purpose |
 //! | --- | --- |
@@ -29,6 +29,7 @@
 
 mod checkpoint;
 mod config;
+mod context;
 mod database;
 mod disks;
 mod events;
@@ -41,8 +42,7 @@ pub mod model;
 mod node;
 mod profile;
 mod quorum;
-mod resource;
-mod step;
+
 pub mod wire;
 
 pub use crate::wire::{
@@ -60,12 +60,12 @@ pub(crate) use io::CLUSDB;
 pub use io::{
     ClusterInput, ClusterObservation, ClusterOutput, Control, FailureCause, FileLocation,
     FileOperation, FileResult, GiveUpReason, HaltReason, Part, RegistryAction, RegistryReply,
-    ResourceCall, ResourceEvent, SaveCause, ScsiCommand, ScsiResult, StartSwitches, Ticket,
+    ResourceCall, ResourceEvent, ResourceState, SaveCause, ScsiCommand, ScsiResult, StartSwitches,
+    Ticket,
 };
 pub use node::{ClusterNode, PORT};
 pub use profile::ClusterProfile;
 pub(crate) use profile::{BadLogPolicy, ClusterInjectedBugs, ClusterVersion, SurvivalRule};
-pub use resource::ResourceState;
 
 #[cfg(test)]
 mod unit_tests;

@@ -1,8 +1,7 @@
 //! Translates requests from administrators and programs into hive changes, or into the Windows
 //! error that rejects them.
 
-use super::layout;
-use super::layout::checkpoint_name;
+use super::layout::{self, checkpoint_name, set_value};
 use super::read::{list, number};
 use crate::wire::errors;
 use crate::{
@@ -10,7 +9,7 @@ use crate::{
     ResourceConfig, ResourceId,
 };
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
+
 use winstorm_registry::{KeyPath, RegKey};
 
 /// The name of the registry value that stores the highest ID of any deleted group or resource, so
@@ -61,11 +60,9 @@ impl Database {
         let first = self.next_unused_number("Resources", last);
         let mut created = Vec::with_capacity(resources.len());
         for (number, resource) in (first..).zip(resources) {
-            if let Entry::Vacant(entry) = contains.entry(resource.group) {
-                let group = self.group_key(resource.group).ok_or(errors::GROUP_NOT_FOUND)?;
-                entry.insert(list(group, "Contains").map(Into::into).collect());
-            }
-            let inside = contains.get_mut(&resource.group).expect("put there a moment ago");
+            let group = self.group_key(resource.group).ok_or(errors::GROUP_NOT_FOUND)?;
+            let stored = || list(group, "Contains").map(Into::into).collect();
+            let inside = contains.entry(resource.group).or_insert_with(stored);
             let known = |on: &ResourceId| inside.contains(&self.resource_guid(*on));
             if !resource.depends_on.iter().all(known) {
                 return Err(errors::DEPENDENCY_NOT_FOUND);
@@ -93,14 +90,14 @@ impl Database {
             return Err(errors::QUORUM_RESOURCE);
         }
         let guid = self.resource_guid(resource);
-        let others = self.key("Resources").into_iter().flat_map(RegKey::keys);
-        let mut dependencies = others.flat_map(|(_, key)| list(key, "Dependencies"));
+        let mut dependencies =
+            self.subkeys("Resources").flat_map(|(_, key)| list(key, "Dependencies"));
         if dependencies.any(|on| on.eq_ignore_ascii_case(&guid)) {
             return Err(errors::HAS_DEPENDENTS);
         }
         let mut changes = vec![DbChange::DeleteKey(format!("Resources\\{guid}"))];
         changes.extend(self.retire("Resources", resource.0));
-        for (name, group) in self.key("Groups").into_iter().flat_map(RegKey::keys) {
+        for (name, group) in self.subkeys("Groups") {
             changes.extend(remove_from_list(&format!("Groups\\{name}"), group, "Contains", &guid));
         }
         Ok(changes)
@@ -138,25 +135,22 @@ impl Database {
         let retired = self.key(above).and_then(|key| number(key, LAST_NUMBER));
         let data = DbData::Number(gone.into());
         let is_higher = retired.is_none_or(|retired| retired < gone.into());
-        is_higher.then(|| DbChange::SetValue { key: above.into(), name: LAST_NUMBER.into(), data })
+        is_higher.then(|| set_value(above, LAST_NUMBER, data))
     }
 
     /// Returns the change that sets a common property of a resource.
     pub(crate) fn set_resource(&self, resource: ResourceId, name: &str, data: DbData) -> DbChange {
-        let key = format!("Resources\\{}", self.resource_guid(resource));
-        DbChange::SetValue { key, name: name.into(), data }
+        set_value(&format!("Resources\\{}", self.resource_guid(resource)), name, data)
     }
 
     /// Returns the change that sets a private property of a resource.
     pub(crate) fn set_parameter(&self, resource: ResourceId, name: &str, data: DbData) -> DbChange {
-        let key = format!("Resources\\{}\\Parameters", self.resource_guid(resource));
-        DbChange::SetValue { key, name: name.into(), data }
+        set_value(&format!("Resources\\{}\\Parameters", self.resource_guid(resource)), name, data)
     }
 
     /// Returns the change that sets a common property of a group.
     pub(crate) fn set_group(&self, group: GroupId, name: &str, data: DbData) -> DbChange {
-        let key = format!("Groups\\{}", self.group_guid(group));
-        DbChange::SetValue { key, name: name.into(), data }
+        set_value(&format!("Groups\\{}", self.group_guid(group)), name, data)
     }
 
     /// Returns the number of a new checkpoint for `key` and the changes that add it to the
@@ -176,17 +170,12 @@ impl Database {
             return Err(errors::ALREADY_EXISTS);
         }
         let free = |number: &u32| there.iter().all(|(taken, _)| taken != number);
-        let number = (1..).find(free).expect("a list is shorter than all numbers");
-        let change = DbChange::SetValue {
-            key: format!("Resources\\{}\\RegSync", self.resource_guid(resource)),
-            name: checkpoint_name(number),
-            data: DbData::Text(key.as_str().into()),
-        };
-        Ok((number, vec![change]))
+        let number = (1..).find(free).expect("some number is unused");
+        let data = DbData::Text(key.as_str().into());
+        Ok((number, vec![set_value(&self.reg_sync_path(resource), &checkpoint_name(number), data)]))
     }
 
-    /// Returns the number of the checkpoint for `key` and the changes that remove it from the
-    /// resource.
+    /// Returns the changes that remove `key` from the resource's checkpoints.
     ///
     /// # Errors
     ///
@@ -195,25 +184,18 @@ impl Database {
         &self,
         resource: ResourceId,
         key: &KeyPath,
-    ) -> Result<(u32, Vec<DbChange>), ClusterError> {
+    ) -> Result<Vec<DbChange>, ClusterError> {
         self.resource_key(resource).ok_or(errors::RESOURCE_NOT_FOUND)?;
-        let there = self.checkpoints(resource);
-        let found = there.iter().find(|(_, other)| other == key).ok_or(errors::FILE_NOT_FOUND)?;
-        let change = DbChange::DeleteValue {
-            key: format!("Resources\\{}\\RegSync", self.resource_guid(resource)),
-            name: checkpoint_name(found.0),
-        };
-        Ok((found.0, vec![change]))
+        let listed = self.checkpoints(resource);
+        let (number, _) =
+            listed.iter().find(|(_, other)| other == key).ok_or(errors::FILE_NOT_FOUND)?;
+        let name = checkpoint_name(*number);
+        Ok(vec![DbChange::DeleteValue { key: self.reg_sync_path(resource), name }])
     }
 
-    /// Returns the changes that set the maximum size of the quorum log in bytes, as
-    /// SetClusterQuorumResource does.
-    pub(crate) fn set_quorum_log_max(&self, bytes: u32) -> Vec<DbChange> {
-        vec![DbChange::SetValue {
-            key: "Quorum".into(),
-            name: "MaxQuorumLogSize".into(),
-            data: DbData::Number(bytes),
-        }]
+    /// Returns the path of the key that lists a resource's checkpoints.
+    fn reg_sync_path(&self, resource: ResourceId) -> String {
+        format!("Resources\\{}\\RegSync", self.resource_guid(resource))
     }
 
     /// Returns the changes that evict a node, removing it from the node list and from the owner
@@ -228,14 +210,14 @@ impl Database {
         }
         let number = node.0.to_string();
         let mut changes = vec![DbChange::DeleteKey(format!("Nodes\\{number}"))];
-        for (name, key) in self.key("NetworkInterfaces").into_iter().flat_map(RegKey::keys) {
+        for (name, key) in self.subkeys("NetworkInterfaces") {
             if key.value("Node").and_then(|value| value.as_text()) == Some(&number) {
                 changes.push(DbChange::DeleteKey(format!("NetworkInterfaces\\{name}")));
             }
         }
         let lists = [("Groups", "PreferredOwners"), ("Resources", "PossibleOwners")];
         for (above, value) in lists {
-            for (name, key) in self.key(above).into_iter().flat_map(RegKey::keys) {
+            for (name, key) in self.subkeys(above) {
                 // If only the evicted node could run the resource, keep the entry so that no node
                 // can. An empty list would mean all nodes.
                 if above == "Resources" && list(key, value).eq([number.as_str()]) {
@@ -254,5 +236,5 @@ fn remove_from_list(path: &str, key: &RegKey, name: &str, entry: &str) -> Option
     let is = |other: &&str| other.eq_ignore_ascii_case(entry);
     list(key, name).find(is)?;
     let rest = list(key, name).filter(|other| !is(other)).map(Into::into).collect();
-    Some(DbChange::SetValue { key: path.into(), name: name.into(), data: DbData::Texts(rest) })
+    Some(set_value(path, name, DbData::Texts(rest)))
 }

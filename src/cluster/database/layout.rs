@@ -2,8 +2,8 @@
 
 use super::guid::{GuidKind, guid};
 use crate::{
-    ClusterConfig, DbChange, DbData, Failback, GroupConfig, GroupId, NetworkId, NetworkRole,
-    NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind, RestartAction,
+    ClusterConfig, DbChange, DbData, Failback, GroupConfig, GroupId, NetworkConfig, NetworkId,
+    NodeConfig, NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind,
 };
 use winstorm_base::SimDuration;
 use winstorm_registry::names_equal;
@@ -40,39 +40,44 @@ pub(super) fn type_name(kind: &ResourceKind) -> &'static str {
     }]
 }
 
+/// Returns the change that sets the value `name` of `key`.
+pub(crate) fn set_value(key: &str, name: &str, data: DbData) -> DbChange {
+    DbChange::SetValue { key: key.into(), name: name.into(), data }
+}
+
 /// A builder for the changes that create one key and set its values.
-pub(super) struct KeyWriter {
+struct KeyWriter {
     key: String,
     changes: Vec<DbChange>,
 }
 
 impl KeyWriter {
-    pub(super) fn new(key: String) -> KeyWriter {
+    fn new(key: String) -> KeyWriter {
         KeyWriter { changes: vec![DbChange::CreateKey(key.clone())], key }
     }
 
-    pub(super) fn set(&mut self, name: &str, data: DbData) {
-        self.changes.push(DbChange::SetValue { key: self.key.clone(), name: name.into(), data });
+    fn set(&mut self, name: &str, data: DbData) {
+        self.changes.push(set_value(&self.key, name, data));
     }
 
-    pub(super) fn text(&mut self, name: &str, text: &str) {
+    fn text(&mut self, name: &str, text: &str) {
         self.set(name, DbData::Text(text.into()));
     }
 
-    pub(super) fn number(&mut self, name: &str, number: u32) {
+    fn number(&mut self, name: &str, number: u32) {
         self.set(name, DbData::Number(number));
     }
 
-    pub(super) fn millis(&mut self, name: &str, duration: SimDuration) {
+    fn millis(&mut self, name: &str, duration: SimDuration) {
         let millis = duration.nanos() / 1_000_000;
         self.number(name, u32::try_from(millis).unwrap_or(NONE));
     }
 
-    pub(super) fn texts(&mut self, name: &str, texts: Vec<String>) {
+    fn texts(&mut self, name: &str, texts: Vec<String>) {
         self.set(name, DbData::Texts(texts));
     }
 
-    pub(super) fn done(self) -> Vec<DbChange> {
+    fn done(self) -> Vec<DbChange> {
         self.changes
     }
 }
@@ -83,7 +88,7 @@ const SETUP_KEYS: [&str; 7] =
 
 /// Returns `true` if a database change may affect the cluster's configuration, such as its nodes,
 /// groups or resources. Changes to keys that cluster-aware programs created for themselves do not.
-pub(in super::super) fn affects_configuration(change: &DbChange) -> bool {
+pub(crate) fn affects_configuration(change: &DbChange) -> bool {
     let (DbChange::CreateKey(key)
     | DbChange::DeleteKey(key)
     | DbChange::SetValue { key, .. }
@@ -95,20 +100,15 @@ pub(in super::super) fn affects_configuration(change: &DbChange) -> bool {
 /// Returns the changes that create the hive as Setup leaves it.
 pub(super) fn initial(config: &ClusterConfig) -> Vec<DbChange> {
     let instance = guid(&config.name, GuidKind::Cluster, 0);
-    let value = |key: &str, name: &str, text: &str| DbChange::SetValue {
-        key: key.into(),
-        name: name.into(),
-        data: DbData::Text(text.into()),
-    };
+    let value = |key: &str, name, text: &str| set_value(key, name, DbData::Text(text.into()));
     let mut changes =
         vec![value("", "ClusterName", &config.name), value("", "ClusterInstanceID", &instance)];
     changes.extend(SETUP_KEYS.map(|key| DbChange::CreateKey(key.into())));
-    for id in config.node_ids() {
-        let name = config.node(id).map_or("", |node| &node.name);
-        changes.push(value(&format!("Nodes\\{}", id.0), "NodeName", name));
+    for (id, node) in config.node_ids().zip(&config.nodes) {
+        changes.push(value(&format!("Nodes\\{}", id.0), "NodeName", &node.name));
     }
-    for (number, network) in (0..).zip(&config.networks) {
-        changes.extend(network_keys(config, &instance, NetworkId(number), network.role));
+    for number in 0..config.networks.len() {
+        changes.extend(network_keys(config, &instance, NetworkId(number as u8)));
     }
     for name in TYPES {
         let mut key = KeyWriter::new(format!("ResourceTypes\\{name}"));
@@ -119,14 +119,12 @@ pub(super) fn initial(config: &ClusterConfig) -> Vec<DbChange> {
     }
     for (number, group) in (0..).zip(&config.groups) {
         changes.extend(group_keys(&instance, GroupId(number), group));
-        let mut inside =
+        let mut key =
             KeyWriter::new(format!("Groups\\{}", guid(&instance, GuidKind::Group, number)));
         let resources = (0..).zip(&config.resources).filter(|(_, r)| r.group.0 == number);
-        inside.texts(
-            "Contains",
-            resources.map(|(i, _)| guid(&instance, GuidKind::Resource, i)).collect(),
-        );
-        changes.extend(inside.done());
+        let guids = resources.map(|(i, _)| guid(&instance, GuidKind::Resource, i));
+        key.texts("Contains", guids.collect());
+        changes.extend(key.done());
     }
     for (number, resource) in (0..).zip(&config.resources) {
         changes.extend(resource_keys(config, &instance, ResourceId(number), resource));
@@ -135,27 +133,14 @@ pub(super) fn initial(config: &ClusterConfig) -> Vec<DbChange> {
     changes
 }
 
-fn network_keys(
-    config: &ClusterConfig,
-    instance: &str,
-    id: NetworkId,
-    role: NetworkRole,
-) -> Vec<DbChange> {
+fn network_keys(config: &ClusterConfig, instance: &str, id: NetworkId) -> Vec<DbChange> {
     let network = guid(instance, GuidKind::Network, u16::from(id.0));
     let mut key = KeyWriter::new(format!("Networks\\{network}"));
-    key.text("Name", &config.networks[usize::from(id.0)].name);
-    key.number(
-        "Role",
-        match role {
-            NetworkRole::None => 0,
-            NetworkRole::Internal => 1,
-            NetworkRole::Client => 2,
-            NetworkRole::All => 3,
-        },
-    );
+    let NetworkConfig { name, role } = &config.networks[usize::from(id.0)];
+    key.text("Name", name);
+    key.number("Role", *role as u32);
     let mut changes = key.done();
-    for node in config.node_ids() {
-        let addresses = config.node(node).map_or(&[][..], |node| &node.addresses);
+    for (node, NodeConfig { addresses, .. }) in config.node_ids().zip(&config.nodes) {
         let Some(Some(address)) = addresses.get(usize::from(id.0)) else { continue };
         let number = u16::from(id.0) << 8 | u16::from(node.0);
         let guid = guid(instance, GuidKind::Interface, number);
@@ -223,14 +208,7 @@ pub(super) fn resource_keys(
             key.millis(name, duration);
         }
     }
-    key.number(
-        "RestartAction",
-        match resource.restart_action {
-            RestartAction::None => 0,
-            RestartAction::Restart => 1,
-            RestartAction::AffectGroup => 2,
-        },
-    );
+    key.number("RestartAction", resource.restart_action as u32);
     if let Some(threshold) = resource.restart_threshold {
         key.number("RestartThreshold", threshold);
     }
@@ -298,10 +276,7 @@ fn quorum_key(config: &ClusterConfig, instance: &str) -> Vec<DbChange> {
         QuorumKind::Disk(resource) => {
             key.text("Type", "Physical Disk");
             key.text("Resource", &guid(instance, GuidKind::Resource, resource.0));
-            let at = usize::from(resource.0);
-            if let Some(ResourceKind::PhysicalDisk { disk, .. }) =
-                config.resources.get(at).map(|resource| &resource.kind)
-                && let Some(disk) = config.disks.get(usize::from(disk.0))
+            if let Some(disk) = config.quorum_disk().and_then(|id| config.disks.get(id.0 as usize))
             {
                 key.text("Path", &format!("{}:\\MSCS\\", disk.letter));
             }

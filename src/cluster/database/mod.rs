@@ -29,7 +29,7 @@ mod read;
 mod tests;
 
 use crate::{ClusterConfig, DbChange, DbData};
-pub(super) use layout::affects_configuration;
+pub(super) use layout::{affects_configuration, set_value};
 use winstorm_registry::{
     Caller, Checks, KeyPath, RegKey, Registry, RegistryError, RestoreOptions, Value, names_equal,
 };
@@ -52,7 +52,7 @@ pub struct Database {
 impl Default for Database {
     fn default() -> Database {
         let mut hive = Registry::new();
-        hive.create(&hive_path()).expect("the path of the hive is a good one");
+        hive.create(&hive_path()).expect("the path of the hive is valid");
         Database { sequence: 0, hive }
     }
 }
@@ -62,7 +62,7 @@ impl Database {
     pub fn initial(config: &ClusterConfig) -> Database {
         let mut database = Database::default();
         let changes = layout::initial(config);
-        database.apply(&changes).expect("setup makes keys and sets values that a registry takes");
+        database.apply(&changes).expect("the initial keys and values are valid");
         database
     }
 
@@ -93,7 +93,7 @@ impl Database {
     /// `HKLM\Cluster`, and `value` is a value name, or `None` to ask about the key itself.
     ///
     /// The cluster's identity, its nodes and the location of its quorum are protected.
-    pub(crate) fn is_protected(key: &str, value: Option<&str>) -> bool {
+    fn is_protected(key: &str, value: Option<&str>) -> bool {
         let is_any = |names: &[&str]| {
             value.is_some_and(|value| names.iter().any(|name| names_equal(name, value)))
         };
@@ -139,7 +139,7 @@ impl Database {
         let mut hive = self.hive.clone();
         let number = Value::binary(&self.sequence.to_le_bytes());
         hive.set(&hive_path(), SEQUENCE, number).expect("a value of eight bytes");
-        hive.save(&hive_path(), CALLER).expect("the hive is there and below 4 GB")
+        hive.save(&hive_path(), CALLER).expect("the hive exists and is smaller than 4 GB")
     }
 
     /// Returns a digest of all keys and values, excluding the sequence number.
@@ -180,7 +180,12 @@ impl Database {
 
     /// Returns the root key of the hive.
     fn root(&self) -> &RegKey {
-        self.hive.key(&hive_path()).expect("the hive is never without its key")
+        self.hive.key(&hive_path()).expect("the root key of the hive is never deleted")
+    }
+
+    /// Returns the subkeys of the key at `path`, with their names.
+    fn subkeys(&self, path: &str) -> impl Iterator<Item = (&str, &RegKey)> {
+        self.key(path).into_iter().flat_map(RegKey::keys)
     }
 
     /// Returns the key at `path` below the hive's root.
@@ -204,7 +209,7 @@ pub(super) fn change_hive(registry: &mut Registry, change: &DbChange) -> Result<
 }
 
 fn hive_path() -> KeyPath {
-    KeyPath::parse(HIVE).expect("a good path")
+    KeyPath::parse(HIVE).expect("the path of the hive is valid")
 }
 
 /// Returns the full path of a key in the hive. An empty `path` means the hive's root.

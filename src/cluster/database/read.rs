@@ -3,8 +3,7 @@
 //! A value of the wrong type is treated as missing. An object whose key name is not a GUID of this
 //! cluster is ignored.
 
-use super::guid;
-use super::guid::GuidKind;
+use super::guid::{self, GuidKind};
 use super::layout::NONE;
 use crate::{
     ClusterConfig, Database, DiskId, Failback, GroupConfig, GroupId, NetworkId, NodeId, NodeSet,
@@ -33,13 +32,12 @@ impl Database {
 
     /// Returns the nodes of the cluster that have not been evicted.
     pub fn nodes(&self) -> NodeSet {
-        let nodes = self.key("Nodes").into_iter().flat_map(RegKey::keys);
-        nodes.filter_map(|(name, _)| node(name)).collect()
+        self.subkeys("Nodes").filter_map(|(name, _)| node(name)).collect()
     }
 
     /// Returns all groups, sorted by ID.
     pub fn groups(&self) -> Vec<(GroupId, GroupConfig)> {
-        let keys = self.key("Groups").into_iter().flat_map(RegKey::keys);
+        let keys = self.subkeys("Groups");
         let named = keys.filter_map(|(name, key)| Some((guid::group(self.instance(), name)?, key)));
         let mut groups: Vec<_> = named.map(|(id, key)| (id, group(key))).collect();
         groups.sort_by_key(|(id, _)| *id);
@@ -50,7 +48,7 @@ impl Database {
     /// against `config`.
     pub fn resources(&self, config: &ClusterConfig) -> Vec<(ResourceId, ResourceConfig)> {
         let mut resources = Vec::new();
-        for (name, group) in self.key("Groups").into_iter().flat_map(RegKey::keys) {
+        for (name, group) in self.subkeys("Groups") {
             let Some(id) = guid::group(self.instance(), name) else { continue };
             for name in list(group, "Contains") {
                 let Some(resource) = guid::resource(self.instance(), name) else { continue };
@@ -74,11 +72,9 @@ impl Database {
         let guid = self.resource_guid(resource);
         let key = self.key("Resources")?.key(&guid)?;
         let holds = |group: &RegKey| list(group, "Contains").any(|g| g.eq_ignore_ascii_case(&guid));
-        let mut groups = self.key("Groups")?.keys();
-        let group = groups.find_map(|(name, group)| {
-            holds(group).then(|| guid::group(self.instance(), name)).flatten()
-        });
-        self.resource(key, group?, config)
+        let mut groups = self.subkeys("Groups").filter(|(_, group)| holds(group));
+        let group = groups.find_map(|(name, _)| guid::group(self.instance(), name))?;
+        self.resource(key, group, config)
     }
 
     /// Returns the path of a checkpoint file on the quorum resource.
@@ -94,7 +90,7 @@ impl Database {
 
     /// Returns the resource, file number and key of every checkpoint.
     pub fn all_checkpoints(&self) -> Vec<(ResourceId, u32, KeyPath)> {
-        let names = self.key("Resources").into_iter().flat_map(RegKey::keys).map(|(name, _)| name);
+        let names = self.subkeys("Resources").map(|(name, _)| name);
         let mut resources: Vec<ResourceId> =
             names.filter_map(|name| guid::resource(self.instance(), name)).collect();
         resources.sort_unstable();
@@ -106,8 +102,7 @@ impl Database {
     /// Returns whether the resource was individually set online (`true`) or offline (`false`), or
     /// `None` if it follows its group.
     pub(crate) fn persistent_state(&self, resource: ResourceId) -> Option<bool> {
-        let key = self.resource_key(resource)?;
-        number(key, "PersistentState").map(|state| state != 0)
+        number(self.resource_key(resource)?, "PersistentState").map(|state| state != 0)
     }
 
     /// Returns the checkpointed keys of a resource, with their file numbers.
@@ -228,13 +223,10 @@ fn disk(parameters: &RegKey, config: &ClusterConfig) -> DiskId {
 fn group(key: &RegKey) -> GroupConfig {
     let hour =
         |name| number(key, name).and_then(|hour| u8::try_from(hour).ok()).filter(|&h| h < 24);
-    let failback = match (number(key, "AutoFailbackType"), hour("FailbackWindowStart")) {
-        (Some(1), Some(start)) => match hour("FailbackWindowEnd") {
-            Some(end) => Failback::Window { start, end },
-            None => Failback::Immediate,
-        },
-        (Some(1), None) => Failback::Immediate,
-        _ => Failback::Prevent,
+    let failback = match (hour("FailbackWindowStart"), hour("FailbackWindowEnd")) {
+        _ if number(key, "AutoFailbackType") != Some(1) => Failback::Prevent,
+        (Some(start), Some(end)) => Failback::Window { start, end },
+        _ => Failback::Immediate,
     };
     let exact = match key.value("FailoverPeriodMs") {
         Some(Value::Binary(bytes)) => <[u8; 8]>::try_from(&bytes[..]).ok(),

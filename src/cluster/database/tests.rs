@@ -1,23 +1,17 @@
 //! Tests of the database's typed view: written values read back, and rejected changes have no
 //! effect.
 
-use crate::{
-    ClusterConfig, ClusterError, ClusterProfile, Database, DbChange, DbData, DiskConfig, DiskId,
-    Failback, GroupConfig, GroupId, NetworkConfig, NetworkId, NetworkRole, NodeConfig, NodeId,
-    NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind, RestartAction,
-};
+use crate::unit_tests::devices::path as key;
+use crate::unit_tests::lab;
+use crate::*;
 use proptest::prelude::*;
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
-use winstorm_registry::KeyPath;
+
+const PARTNERS: &str = "System\\CurrentControlSet\\Services\\Wins\\Partners";
 
 fn resource(name: &str, kind: ResourceKind, group: u16, depends_on: &[u16]) -> ResourceConfig {
-    let depends_on = depends_on.iter().copied().map(ResourceId).collect();
-    ResourceConfig::new(name, kind, GroupId(group), depends_on)
-}
-
-fn address(network: u8, host: u8) -> Option<Ipv4Addr> {
-    Some(Ipv4Addr::new(10, network, 0, host))
+    ResourceConfig { kind, ..lab::resource(name, group, depends_on) }
 }
 
 fn config() -> ClusterConfig {
@@ -34,8 +28,7 @@ fn config() -> ClusterConfig {
     files.restart_action = RestartAction::Restart;
     files.restart_threshold = Some(0);
     files.separate_monitor = true;
-    files.checkpoints =
-        vec!["System\\CurrentControlSet\\Services\\Wins\\Partners".into(), "Software\\X".into()];
+    files.checkpoints = vec![PARTNERS.into(), "Software\\X".into()];
     let mut second = GroupConfig::new("Files");
     second.preferred_owners = vec![NodeId(2)];
     second.failover_threshold = None;
@@ -49,22 +42,7 @@ fn config() -> ClusterConfig {
     let name = ResourceKind::NetworkName { name: "CLU".into() };
     ClusterConfig {
         name: "alpha".into(),
-        profile: ClusterProfile::w2k(2),
-        nodes: (1..=2)
-            .map(|n| NodeConfig {
-                name: format!("N{n}"),
-                addresses: vec![address(0, n), address(1, n)],
-            })
-            .collect(),
-        networks: vec![
-            NetworkConfig { name: "private".into(), role: NetworkRole::Internal },
-            NetworkConfig { name: "public".into(), role: NetworkRole::All },
-        ],
-        disks: ('Q'..='R')
-            .zip(0x1000..)
-            .map(|(letter, signature)| DiskConfig { name: "d".into(), signature, letter })
-            .collect(),
-        quorum: QuorumKind::Disk(ResourceId(0)),
+
         groups: vec![GroupConfig::new("Cluster Group"), second],
         resources: vec![
             resource("Quorum", disk(0), 0, &[]),
@@ -73,6 +51,7 @@ fn config() -> ClusterConfig {
             resource("Address", ip, 1, &[]),
             files,
         ],
+        ..lab::cluster(2, 2, 2, ClusterProfile::w2k(2))
     }
 }
 
@@ -87,13 +66,7 @@ fn what_setup_wrote_is_read_back() {
     assert_eq!(database.nodes(), [NodeId(1), NodeId(2)].into_iter().collect::<NodeSet>());
     assert_eq!(database.quorum_resource(), Some(ResourceId(0)));
     assert_eq!(database.quorum_log_max(), Some(64 * 1024));
-    assert_eq!(
-        database.checkpoints(ResourceId(4)),
-        [
-            (1, KeyPath::parse("System\\CurrentControlSet\\Services\\Wins\\Partners").unwrap()),
-            (2, KeyPath::parse("Software\\X").unwrap())
-        ]
-    );
+    assert_eq!(database.checkpoints(ResourceId(4)), [(1, key(PARTNERS)), (2, key("Software\\X"))]);
 }
 
 #[test]
@@ -122,9 +95,9 @@ fn guids_of_two_clusters_differ_and_a_lost_signature_is_a_lost_disk() {
     let config = config();
     let mut other = config.clone();
     other.name = "beta".into();
-    let (a, b) = (Database::initial(&config), Database::initial(&other));
+    let (mut a, b) = (Database::initial(&config), Database::initial(&other));
     assert_ne!(a.resource_guid(ResourceId(0)), b.resource_guid(ResourceId(0)));
-    let mut a = a;
+
     let change = a.set_parameter(ResourceId(2), "Signature", DbData::Number(5));
     a.apply(&[change]).unwrap();
     let (_, disk) = &a.resources(&config)[2];
@@ -136,14 +109,12 @@ fn guids_of_two_clusters_differ_and_a_lost_signature_is_a_lost_disk() {
 fn checkpoints_take_the_next_free_number() {
     let mut database = Database::initial(&config());
     let wins = ResourceId(4);
-    let key = |text: &str| KeyPath::parse(text).unwrap();
+
     assert_eq!(database.add_checkpoint(wins, &key("SOFTWARE\\x")), Err(ClusterError(183)));
     assert_eq!(database.delete_checkpoint(wins, &key("Software\\Y")), Err(ClusterError(2)));
     assert_eq!(database.add_checkpoint(ResourceId(9), &key("A")), Err(ClusterError(5007)));
-    let (number, changes) = database
-        .delete_checkpoint(wins, &key("System\\CurrentControlSet\\Services\\Wins\\Partners"))
-        .unwrap();
-    assert_eq!(number, 1);
+    let changes = database.delete_checkpoint(wins, &key(PARTNERS)).unwrap();
+    assert!(matches!(&changes[..], [DbChange::DeleteValue { name, .. }] if name == "00000001"));
     database.apply(&changes).unwrap();
     for expected in [1, 3] {
         let (number, changes) =

@@ -3,14 +3,15 @@
 //! A request about a group or resource is executed by its owner. Any other node forwards it there.
 
 use super::group::Activity;
-use super::resource::Hold;
+use super::resource::{Hold, Resource};
 use super::timers::Timer;
-use super::{Failover, ProposalPurpose, Requester};
-use crate::step::{ClusterContext, Notice, Proposer};
+use super::{Failover, Purpose, Requester};
+use crate::context::{Context, Notice, Proposer};
+use crate::database::set_value;
 use crate::wire::{FailoverMessage, OwnerRequest, OwnerTask, RpcKind, errors};
 use crate::{
-    ClusterError, ClusterOutput, Control, DbChange, DbData, GroupId, NodeId, OwnerChange,
-    ResourceId, ResourceState, Update,
+    ClusterError, Control, DbChange, DbData, GroupId, NodeId, OwnerChange, ResourceId,
+    ResourceState, Update,
 };
 use std::collections::BTreeSet;
 use winstorm_registry::KeyPath;
@@ -19,120 +20,88 @@ use winstorm_registry::KeyPath;
 /// applied to complete the request, and may be empty.
 type ControlOutcome = Result<Vec<DbChange>, ClusterError>;
 
-impl Failover {
-    /// Sends the result of a request to its origin.
-    pub(super) fn answer(
-        &mut self,
-        origin: Requester,
-        result: Result<(), ClusterError>,
-        step: &mut ClusterContext<'_>,
-    ) {
-        match origin {
-            Requester::Local { request } => {
-                step.out.push(ClusterOutput::Answer { request, result })
-            }
+impl Requester {
+    /// Sends the result of a request to this requester.
+    pub(super) fn answer(self, result: Result<(), ClusterError>, cx: &mut Context<'_>) {
+        match self {
+            Requester::Local { request } => cx.answer(request, result),
             Requester::Remote { node, request } => {
-                step.send(node, RpcKind::Failover, &FailoverMessage::Answer { request, result });
+                cx.send(node, RpcKind::Failover, &FailoverMessage::Answer { request, result });
             }
         }
     }
+}
 
+impl Failover {
     /// Executes a request, or forwards it to the node that can.
-    pub(super) fn carry_out(
-        &mut self,
-        origin: Requester,
-        control: &Control,
-        step: &mut ClusterContext<'_>,
-    ) {
+    pub(super) fn carry_out(&mut self, origin: Requester, control: &Control, cx: &mut Context<'_>) {
         let Some(what) = for_owner(control) else {
-            return self.carry_out_here(origin, control, step);
+            return self.carry_out_here(origin, control, cx);
         };
         let group = match (what.task, self.resources.get(&ResourceId(what.id))) {
             (OwnerTask::OnlineGroup | OwnerTask::OfflineGroup | OwnerTask::MoveGroup, _) => {
                 GroupId(what.id)
             }
             (_, Some(resource)) => resource.config.group,
-            (_, None) => return self.answer(origin, Err(errors::RESOURCE_NOT_FOUND), step),
+            (_, None) => return origin.answer(Err(errors::RESOURCE_NOT_FOUND), cx),
         };
         let Some(known) = self.groups.get(&group) else {
-            return self.answer(origin, Err(errors::GROUP_NOT_FOUND), step);
+            return origin.answer(Err(errors::GROUP_NOT_FOUND), cx);
         };
         let owner = known.owner.filter(|_| !self.is_vacant(known));
         match (owner, origin) {
-            (None, _) => self.answer(origin, Err(errors::GROUP_NOT_AVAILABLE), step),
-            (Some(owner), _) if owner == step.me => {
+            (None, _) => origin.answer(Err(errors::GROUP_NOT_AVAILABLE), cx),
+            (Some(owner), _) if owner == cx.me => {
                 if let Control::DeleteResource(resource) = *control {
-                    return self.delete(origin, resource, step);
+                    return self.delete(origin, resource, cx);
                 }
                 if let Control::AddCheckpoint { resource, key } = control {
                     // The key must be saved from the owner's registry.
-                    let asker =
-                        Proposer::Failover(self.expect_answer(ProposalPurpose::Answer(origin)));
+                    let asker = Proposer::Failover(self.expect_answer(Purpose::Answer(origin)));
                     let (resource, key) = (*resource, key.clone());
-                    return step.notice(Notice::AddCheckpoint { asker, resource, key });
+                    return cx.notice(Notice::AddCheckpoint { asker, resource, key });
                 }
-                let outcome = self.carry_out_on(group, control, step);
-                self.conclude(origin, outcome, step);
+                match self.carry_out_on(group, control, cx) {
+                    Ok(changes) if !changes.is_empty() => {
+                        self.propose(Update::Database(changes), Purpose::Answer(origin), cx);
+                    }
+                    outcome => origin.answer(outcome.map(drop), cx),
+                }
             }
             (Some(owner), Requester::Local { request }) => {
                 self.forwarded.insert(request, owner);
-                step.send(owner, RpcKind::Failover, &FailoverMessage::Request { request, what });
+                cx.send(owner, RpcKind::Failover, &FailoverMessage::Request { request, what });
             }
-            (Some(_), Requester::Remote { .. }) => {
-                self.answer(origin, Err(errors::NOT_GROUP_OWNER), step)
-            }
+            (Some(_), Requester::Remote { .. }) => origin.answer(Err(errors::NOT_GROUP_OWNER), cx),
         }
     }
 
     /// Requests the deletion of a resource, or reports an error if the resource is running. This
     /// runs on the resource's owner, because no other node knows the resource's state.
-    fn delete(&mut self, origin: Requester, id: ResourceId, step: &mut ClusterContext<'_>) {
+    fn delete(&mut self, origin: Requester, id: ResourceId, cx: &mut Context<'_>) {
         let state = self.resources[&id].state();
         if !matches!(state, ResourceState::Offline | ResourceState::Failed) {
-            return self.answer(origin, Err(errors::RESOURCE_ONLINE), step);
+            return origin.answer(Err(errors::RESOURCE_ONLINE), cx);
         }
-        let asker = Proposer::Failover(self.expect_answer(ProposalPurpose::Answer(origin)));
-        step.notice(Notice::DeleteResource { asker, resource: id });
-    }
-
-    fn conclude(
-        &mut self,
-        origin: Requester,
-        outcome: ControlOutcome,
-        step: &mut ClusterContext<'_>,
-    ) {
-        match outcome {
-            Ok(changes) if changes.is_empty() => self.answer(origin, Ok(()), step),
-            Ok(changes) => {
-                self.propose(Update::Database(changes), ProposalPurpose::Answer(origin), step);
-            }
-            Err(error) => self.answer(origin, Err(error), step),
-        }
+        let asker = Proposer::Failover(self.expect_answer(Purpose::Answer(origin)));
+        cx.notice(Notice::DeleteResource { asker, resource: id });
     }
 
     /// Executes a request to pause or resume a node. Any member can do this itself, so the request
     /// is not forwarded to another node.
-    fn carry_out_here(
-        &mut self,
-        origin: Requester,
-        control: &Control,
-        step: &mut ClusterContext<'_>,
-    ) {
-        match *control {
-            Control::PauseNode(node) | Control::ResumeNode(node) => {
-                let paused = *control == Control::PauseNode(node);
-                if !self.members.contains(node) {
-                    let known = self.nodes.contains(node);
-                    let error = if known { errors::NODE_DOWN } else { errors::NODE_NOT_FOUND };
-                    self.answer(origin, Err(error), step);
-                } else if self.paused.contains(node) == paused {
-                    self.answer(origin, Ok(()), step);
-                } else {
-                    let update = Update::NodePaused { node, paused };
-                    self.propose(update, ProposalPurpose::Answer(origin), step);
-                }
-            }
-            _ => self.answer(origin, Err(errors::INVALID_FUNCTION), step),
+    fn carry_out_here(&mut self, origin: Requester, control: &Control, cx: &mut Context<'_>) {
+        let (Control::PauseNode(node) | Control::ResumeNode(node)) = *control else {
+            return origin.answer(Err(errors::INVALID_FUNCTION), cx);
+        };
+        let paused = *control == Control::PauseNode(node);
+        if !self.members.contains(node) {
+            let known = self.nodes.contains(node);
+            let error = if known { errors::NODE_DOWN } else { errors::NODE_NOT_FOUND };
+            origin.answer(Err(error), cx);
+        } else if self.paused.contains(node) == paused {
+            origin.answer(Ok(()), cx);
+        } else {
+            self.propose(Update::NodePaused { node, paused }, Purpose::Answer(origin), cx);
         }
     }
 
@@ -141,60 +110,60 @@ impl Failover {
         &mut self,
         id: GroupId,
         control: &Control,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) -> ControlOutcome {
         if self.stop.is_some() {
             return Err(errors::SHUTTING_DOWN);
         }
         if self.groups[&id].activity != Activity::Steady {
-            return Err(ClusterError(step.config.profile.moving_error));
+            return Err(ClusterError(cx.config.profile.moving_error));
         }
         match *control {
-            Control::OnlineResource(resource) => self.online_resource(resource, step),
+            Control::OnlineResource(resource) => self.online_resource(resource, cx),
+            Control::OfflineResource(resource) | Control::FailResource(resource)
+                if self.resources[&resource].is_quorum =>
+            {
+                Err(errors::INVALID_ON_QUORUM)
+            }
             Control::OfflineResource(resource) => {
-                if self.resources[&resource].is_quorum {
-                    return Err(errors::INVALID_ON_QUORUM);
-                }
-                let others =
-                    self.closure(resource, |failover, id| &failover.resources[&id].needed_by);
-                Ok(self.persistent_state_changes(&others, false))
+                let dependents = self.closure(resource, |it| &it.needed_by);
+                Ok(self.persistent_state_changes(&dependents, false))
             }
             Control::FailResource(resource) => {
-                let known = &self.resources[&resource];
-                if known.is_quorum {
-                    return Err(errors::INVALID_ON_QUORUM);
-                }
-                if known.state() != ResourceState::Online {
+                if self.resources[&resource].state() != ResourceState::Online {
                     return Err(errors::NOT_ONLINE);
                 }
-                self.failed(resource, step);
+                self.failed(resource, cx);
                 Ok(Vec::new())
             }
-            Control::OnlineGroup(_) => self.online_group(id, step),
-            Control::OfflineGroup(_) => self.offline_group(id),
-            Control::MoveGroup { to, .. } => self.move_group(id, to, step),
+            Control::OnlineGroup(_) => self.online_group(id, cx),
+            Control::OfflineGroup(_) if self.groups[&id].holds_quorum => {
+                Err(errors::INVALID_ON_QUORUM)
+            }
+            Control::OfflineGroup(_) => Ok(self.group_state_changes(id, false)),
+            Control::MoveGroup { to, .. } => self.move_group(id, to, cx),
             _ => Err(errors::INVALID_FUNCTION),
         }
     }
 
-    fn online_resource(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) -> ControlOutcome {
+    fn online_resource(&mut self, id: ResourceId, cx: &mut Context<'_>) -> ControlOutcome {
         let resource = &self.resources[&id];
-        if !resource.can_run_on(step.me) {
+        if !resource.can_run_on(cx.me) {
             return Err(errors::NOT_POSSIBLE_OWNER);
         }
         let group = resource.config.group;
-        if !self.can_host(&self.groups[&group], step.me) {
+        if !self.can_host(&self.groups[&group], cx.me) {
             return Err(errors::CANT_HOST);
         }
-        let all = self.closure(id, |failover, id| &failover.resources[&id].needs);
+        let all = self.closure(id, |it| &it.needs);
         self.clear_failure_history(&all);
         self.release_group(group);
         Ok(self.persistent_state_changes(&all, true))
     }
 
-    fn online_group(&mut self, id: GroupId, step: &mut ClusterContext<'_>) -> ControlOutcome {
+    fn online_group(&mut self, id: GroupId, cx: &mut Context<'_>) -> ControlOutcome {
         let group = &self.groups[&id];
-        if !self.can_host(group, step.me) {
+        if !self.can_host(group, cx.me) {
             return Err(errors::CANT_HOST);
         }
         let all = group.resources.iter().copied().collect();
@@ -203,30 +172,23 @@ impl Failover {
         Ok(self.group_state_changes(id, true))
     }
 
-    fn offline_group(&mut self, id: GroupId) -> ControlOutcome {
-        if self.groups[&id].holds_quorum {
-            return Err(errors::INVALID_ON_QUORUM);
-        }
-        Ok(self.group_state_changes(id, false))
-    }
-
     fn move_group(
         &mut self,
         id: GroupId,
         to: Option<NodeId>,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) -> ControlOutcome {
         let group = &self.groups[&id];
         let pending = |id: &ResourceId| self.resources[id].is_pending();
         let to = match to {
-            Some(to) if to == step.me => return Ok(Vec::new()),
+            Some(to) if to == cx.me => return Ok(Vec::new()),
             Some(to) if !self.nodes.contains(to) => return Err(errors::NODE_NOT_FOUND),
             Some(to) if !self.members.contains(to) => return Err(errors::NODE_DOWN),
             Some(to) if self.paused.contains(to) => return Err(errors::NODE_PAUSED),
             Some(to) if self.stopping.contains(to) => return Err(errors::SHUTTING_DOWN),
             Some(to) if !self.can_host(group, to) => return Err(errors::CANT_HOST),
             Some(to) => to,
-            None => match self.best_owner(group, step.me, step.config) {
+            None => match self.best_owner(group, cx.me, cx.config) {
                 Some(to) => to,
                 None if self.members.len() > 1 => return Err(errors::CANT_HOST),
                 None => return Err(errors::NODE_DOWN),
@@ -244,13 +206,13 @@ impl Failover {
     fn closure(
         &self,
         from: ResourceId,
-        next: impl for<'a> Fn(&'a Failover, ResourceId) -> &'a Vec<ResourceId>,
+        next: fn(&Resource) -> &[ResourceId],
     ) -> BTreeSet<ResourceId> {
         let mut all = BTreeSet::new();
         let mut open = vec![from];
         while let Some(id) = open.pop() {
             if self.resources.contains_key(&id) && all.insert(id) {
-                open.extend(next(self, id));
+                open.extend(next(&self.resources[&id]));
             }
         }
         all
@@ -278,10 +240,7 @@ impl Failover {
             let now = resource.persistent_state.or(group.map(|group| group.config.online_at_start));
             now != Some(online)
         };
-        let wish = |id: &ResourceId| {
-            set_persistent_state(format!("Resources\\{}", self.resources[id].guid), online)
-        };
-        ids.iter().filter(differs).map(wish).collect()
+        ids.iter().filter(differs).map(|id| self.resource_state_change(*id, online)).collect()
     }
 
     /// Returns the database changes that record a group as online or offline in its PersistentState
@@ -291,19 +250,21 @@ impl Failover {
         let group = &self.groups[&id];
         let mut changes = Vec::new();
         if group.config.online_at_start != online {
-            changes.push(set_persistent_state(format!("Groups\\{}", group.guid), online));
+            changes.push(set_persistent_state(&format!("Groups\\{}", group.guid), online));
         }
         let other = |id: &&ResourceId| self.resources[*id].persistent_state == Some(!online);
         let resources = group.resources.iter().filter(other);
-        changes.extend(resources.map(|id| {
-            set_persistent_state(format!("Resources\\{}", self.resources[id].guid), online)
-        }));
+        changes.extend(resources.map(|id| self.resource_state_change(*id, online)));
         changes
+    }
+
+    fn resource_state_change(&self, id: ResourceId, online: bool) -> DbChange {
+        set_persistent_state(&format!("Resources\\{}", self.resources[&id].guid), online)
     }
 }
 
-fn set_persistent_state(key: String, online: bool) -> DbChange {
-    DbChange::SetValue { key, name: "PersistentState".into(), data: DbData::Number(online.into()) }
+fn set_persistent_state(key: &str, online: bool) -> DbChange {
+    set_value(key, "PersistentState", DbData::Number(online.into()))
 }
 
 /// Converts a request to the form that is sent to an owner, or returns `None` if any node can

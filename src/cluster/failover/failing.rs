@@ -4,9 +4,9 @@
 
 use super::Failover;
 use super::group::Activity;
-use super::resource::{Hold, ResourcePhase};
+use super::resource::{Hold, Phase};
 use super::timers::Timer;
-use crate::step::ClusterContext;
+use crate::context::Context;
 use crate::{
     ClusterEvent, ClusterObservation, GiveUpReason, GroupId, OwnerChange, ResourceId, ResourceKind,
     RestartAction,
@@ -20,135 +20,114 @@ impl Failover {
     ///
     /// Polls occur at fixed intervals from the time the resource went online. A failed LooksAlive
     /// poll triggers an IsAlive poll immediately, and the resource fails only if IsAlive fails.
-    pub(super) fn plan_poll(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
-        let profile = &step.config.profile;
+    pub(super) fn plan_poll(&mut self, id: ResourceId, cx: &mut Context<'_>) {
+        let profile = &cx.config.profile;
         let resource = &self.resources[&id];
-        let (looks_alive, is_alive) = resource.health;
-        if resource.phase != ResourcePhase::Online || is_alive {
+
+        if resource.phase != Phase::Online || resource.is_alive {
             self.timers.clear(Timer::Poll(id));
             return;
         }
-        let next = |every: SimDuration| next_poll(resource.online_at, every, step.now.time);
+        let next = |every: SimDuration| next_poll(resource.online_at, every, cx.now.time);
         let mut at = next(resource.config.is_alive.unwrap_or(profile.is_alive));
-        if !looks_alive {
+        if !resource.looks_alive {
             at = at.min(next(resource.config.looks_alive.unwrap_or(profile.looks_alive)));
         }
         self.timers.set(Timer::Poll(id), at);
     }
 
     /// Handles a poll that finds a resource dead.
-    pub(super) fn polled(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
-        if self.resources.get(&id).is_some_and(|r| r.phase == ResourcePhase::Online && !r.health.1)
-        {
-            self.failed(id, step);
-        }
-    }
-
-    /// Fails a resource that has not reported for its PendingTimeout.
-    pub(super) fn on_pending_timeout(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
-        if self.resources.contains_key(&id) {
-            self.failed(id, step);
+    pub(super) fn polled(&mut self, id: ResourceId, cx: &mut Context<'_>) {
+        let resource = &self.resources[&id];
+        if resource.phase == Phase::Online && !resource.is_alive {
+            self.failed(id, cx);
         }
     }
 
     /// Handles a resource failure: terminates the resource and applies its restart policy.
-    pub(super) fn failed(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    pub(super) fn failed(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         let resource = self.resource_mut(id);
         let phase = resource.phase;
-        match phase {
-            ResourcePhase::Idle | ResourcePhase::Saving | ResourcePhase::ReleasingDisk => return,
-            ResourcePhase::Restoring
-            | ResourcePhase::Starting
-            | ResourcePhase::Online
-            | ResourcePhase::Stopping => {}
+        if matches!(phase, Phase::Idle | Phase::Saving | Phase::ReleasingDisk) {
+            return;
         }
         resource.failed = true;
         if matches!(resource.config.kind, ResourceKind::GenericService { .. }) {
-            step.log(ClusterEvent::GenericServiceFailed { resource: id });
+            cx.log(ClusterEvent::GenericServiceFailed { resource: id });
         }
-        step.log(ClusterEvent::ResourceFailed { resource: id });
-        self.clean_up_failed(id, step);
+        cx.log(ClusterEvent::ResourceFailed { resource: id });
+        self.clean_up_failed(id, cx);
         // A resource that was going offline needs no restart.
-        if phase != ResourcePhase::Stopping {
-            self.follow_policy(id, step);
+        if phase != Phase::Stopping {
+            self.follow_policy(id, cx);
         }
     }
 
     /// Terminates whatever is left of a failed resource.
-    fn clean_up_failed(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
-        if self.resources[&id].phase == ResourcePhase::Restoring {
+    fn clean_up_failed(&mut self, id: ResourceId, cx: &mut Context<'_>) {
+        if self.resources[&id].phase == Phase::Restoring {
             // A restore in progress cannot be cancelled, so abort once it completes.
             self.resource_mut(id).abort = true;
-            self.report_state(id, step);
+            self.report_state(id, cx);
         } else {
-            self.terminate(id, step);
+            self.terminate(id, cx);
         }
         self.mark_dirty(id);
     }
 
-    fn follow_policy(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
-        let profile = &step.config.profile;
+    fn follow_policy(&mut self, id: ResourceId, cx: &mut Context<'_>) {
+        let profile = &cx.config.profile;
         let resource = self.resource_mut(id);
         let threshold = resource.config.restart_threshold.unwrap_or(profile.restart_threshold);
         // The SDK defines the threshold as the number of restarts allowed, and Q260527 as the
         // number of failures that cause a failover.
         let tolerated = threshold.saturating_sub(u32::from(profile.threshold_counts_failures));
         let period = resource.config.restart_period.unwrap_or(profile.restart_period);
-        let counted = count_recent(&mut resource.restarts, period, step.now.time);
+        let counted = count_recent(&mut resource.restarts, period, cx.now.time);
         match resource.config.restart_action {
             RestartAction::None => {
                 resource.hold = Hold::GivenUp;
-                step.observe(ClusterObservation::GaveUp {
-                    resource: id,
-                    why: GiveUpReason::NeverRestarted,
-                });
+                let why = GiveUpReason::NeverRestarted;
+                cx.observe(ClusterObservation::GaveUp { resource: id, why });
             }
             RestartAction::Restart | RestartAction::AffectGroup if counted < tolerated => {
-                resource.restarts.push_back(step.now.time);
-                self.restart_later(id, step);
+                resource.restarts.push_back(cx.now.time);
+                self.restart_later(id, cx);
             }
             RestartAction::Restart => {
-                self.give_up(
-                    id,
-                    GiveUpReason::Restarts { allowed: threshold, within: period },
-                    step,
-                );
+                let why = GiveUpReason::Restarts { allowed: threshold, within: period };
+                self.give_up(id, why, cx);
             }
-            RestartAction::AffectGroup => self.fail_over(id, step),
+            RestartAction::AffectGroup => self.fail_over(id, cx),
         }
     }
 
-    fn restart_later(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    fn restart_later(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         self.resource_mut(id).hold = Hold::Delay;
-        self.timers.set(Timer::Restart(id), step.now.time + step.config.profile.restart_delay);
+        self.timers.set(Timer::Restart(id), cx.now.time + cx.config.profile.restart_delay);
     }
 
     /// Leaves a resource failed until its retry period has passed.
-    pub(super) fn give_up(
-        &mut self,
-        id: ResourceId,
-        why: GiveUpReason,
-        step: &mut ClusterContext<'_>,
-    ) {
-        step.observe(ClusterObservation::GaveUp { resource: id, why });
-        self.retry_later(id, step);
+    pub(super) fn give_up(&mut self, id: ResourceId, why: GiveUpReason, cx: &mut Context<'_>) {
+        cx.observe(ClusterObservation::GaveUp { resource: id, why });
+        self.retry_later(id, cx);
     }
 
-    fn retry_later(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    fn retry_later(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         self.resource_mut(id).hold = Hold::GivenUp;
-        let period = step.config.profile.retry_period;
+        let period = cx.config.profile.retry_period;
         if !period.is_zero() {
-            self.timers.set(Timer::Retry(id), step.now.time + period);
+            self.timers.set(Timer::Retry(id), cx.now.time + period);
         }
     }
 
     /// Fails over the group of a resource that has failed too often, unless the group has exceeded
     /// its failover threshold.
-    fn fail_over(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    fn fail_over(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         let group_id = self.resources[&id].config.group;
-        let now = step.now.time;
+        let now = cx.now.time;
         let Some(group) = self.groups.get_mut(&group_id) else {
-            return self.give_up(id, GiveUpReason::NoOtherNode, step);
+            return self.give_up(id, GiveUpReason::NoOtherNode, cx);
         };
         let period = group.config.failover_period;
         let counted = count_recent(&mut group.failovers, period, now);
@@ -156,44 +135,34 @@ impl Failover {
         let allowed = used_up.is_none();
         let group = &self.groups[&group_id];
         let steady = group.activity == Activity::Steady;
-        let next = self.next_owner(group, step.me, step.config);
-        match next.filter(|_| allowed && steady) {
-            Some(to) => {
-                // If the group stays after all, the resource is restarted here.
-                self.restart_later(id, step);
-                self.leave(group_id, to, OwnerChange::FailedOver);
-            }
-            None => {
-                let failovers = |allowed| GiveUpReason::Failovers { allowed, within: period };
-                match steady {
-                    true => {
-                        self.give_up(id, used_up.map_or(GiveUpReason::NoOtherNode, failovers), step)
-                    }
-                    // The group is already moving to another node.
-                    false => self.retry_later(id, step),
-                }
-                if !allowed && step.config.profile.failover_threshold_takes_group_offline {
-                    self.group_mut(group_id).given_up = true;
-                    self.dirty.insert(group_id);
-                }
-            }
+        let next = self.next_owner(group, cx.me, cx.config);
+        if let Some(to) = next.filter(|_| allowed && steady) {
+            // If the group stays after all, the resource is restarted here.
+            self.restart_later(id, cx);
+            return self.leave(group_id, to, OwnerChange::FailedOver);
+        }
+        if steady {
+            let failovers = |allowed| GiveUpReason::Failovers { allowed, within: period };
+            self.give_up(id, used_up.map_or(GiveUpReason::NoOtherNode, failovers), cx);
+        } else {
+            // The group is already moving to another node.
+            self.retry_later(id, cx);
+        }
+        if !allowed && cx.config.profile.failover_threshold_takes_group_offline {
+            self.group_mut(group_id).given_up = true;
+            self.dirty.insert(group_id);
         }
     }
 
     /// Allows a failed resource to start again, for example once its restart delay has passed.
     pub(super) fn release(&mut self, id: ResourceId) {
-        if let Some(resource) = self.resources.get_mut(&id) {
-            resource.hold = Hold::Free;
-            self.mark_dirty(id);
-        }
+        self.resource_mut(id).hold = Hold::Free;
+        self.mark_dirty(id);
     }
 
     /// Retries a resource that was left failed.
     pub(super) fn retry(&mut self, id: ResourceId) {
-        let Some(group) = self.resources.get(&id).map(|resource| resource.config.group) else {
-            return;
-        };
-        self.release_group(group);
+        self.release_group(self.resources[&id].config.group);
         self.release(id);
     }
 
@@ -210,35 +179,26 @@ impl Failover {
     ///
     /// One monitor hosts all resources of the node except those with a separate monitor. Disks stay
     /// with the disk driver and are not affected.
-    pub(super) fn monitor_died(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    pub(super) fn monitor_died(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         let alone = self.resources[&id].config.separate_monitor;
-        let inside: Vec<ResourceId> = self
-            .resources
-            .iter()
-            .filter(|(other, r)| if alone { **other == id } else { !r.config.separate_monitor })
-            .filter(|(_, r)| r.disk().is_none())
-            .filter(|(_, r)| {
-                matches!(
-                    r.phase,
-                    ResourcePhase::Starting | ResourcePhase::Online | ResourcePhase::Stopping
-                )
-            })
-            .map(|(&other, _)| other)
-            .collect();
+        let hosted = self.resources.iter().filter(|(other, r)| {
+            r.runs_in_monitor() && if alone { **other == id } else { !r.config.separate_monitor }
+        });
+        let inside: Vec<ResourceId> = hosted.map(|(&other, _)| other).collect();
         if inside.is_empty() {
             return;
         }
-        if !step.config.profile.monitor_death_silent {
-            step.log(ClusterEvent::ResourceMonitorDied { resource: id });
+        if !cx.config.profile.monitor_death_silent {
+            cx.log(ClusterEvent::ResourceMonitorDied { resource: id });
         }
         for id in inside {
-            let was_stopping = self.resources[&id].phase == ResourcePhase::Stopping;
+            let was_stopping = self.resources[&id].phase == Phase::Stopping;
             self.resource_mut(id).failed = true;
-            self.clean_up_failed(id, step);
+            self.clean_up_failed(id, cx);
             match self.resources[&id].config.restart_action {
                 _ if was_stopping => {}
-                RestartAction::None => self.restart_later(id, step),
-                _ => self.follow_policy(id, step),
+                RestartAction::None => self.restart_later(id, cx),
+                _ => self.follow_policy(id, cx),
             }
         }
     }

@@ -70,4 +70,9 @@ impl Group {
             given_up: false,
         }
     }
+
+    /// Returns `true` if `node` owns the group, as of the last update applied here.
+    pub(super) fn is_owned_by(&self, node: NodeId) -> bool {
+        self.owner == Some(node) && !self.vacant
+    }
 }

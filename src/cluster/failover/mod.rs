@@ -30,14 +30,14 @@ mod stopping;
 mod tests;
 mod timers;
 
-use super::step::{ClusterContext, Notice};
+use super::context::{Context, Notice};
 use crate::wire::{FailoverMessage, OwnerRow, OwnerTable, Wire, errors};
 use crate::{
     ClusterError, ClusterEvent, ClusterObservation, Control, Database, DiskId, FailureCause,
     GroupId, NodeId, NodeSet, ResourceConfig, ResourceEvent, ResourceId, ResourceState, Update,
 };
 use group::{Activity, Group};
-use resource::{Resource, ResourcePhase};
+use resource::{Phase, Resource};
 use std::collections::{BTreeMap, BTreeSet};
 use timers::{Timer, Timers};
 use winstorm_base::SimTime;
@@ -60,7 +60,7 @@ pub(super) struct Failover {
     dirty: BTreeSet<GroupId>,
     /// The global updates that this node has proposed and whose results are still outstanding. Each
     /// entry maps the proposal's number to its purpose.
-    proposals: BTreeMap<u32, ProposalPurpose>,
+    proposals: BTreeMap<u32, Purpose>,
     last_proposal: u32,
     /// The node that each forwarded request was sent to, by request ID.
     forwarded: BTreeMap<u32, NodeId>,
@@ -71,7 +71,7 @@ pub(super) struct Failover {
 
 /// The purpose of a proposal, which determines how its result is handled.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum ProposalPurpose {
+enum Purpose {
     Claim(GroupId),
     Handover(GroupId),
     Answer(Requester),
@@ -98,17 +98,16 @@ impl Failover {
     ///
     /// New resources start offline, deleted ones are dropped, and changed properties apply from
     /// their next use.
-    pub(crate) fn load(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
+    pub(crate) fn load(&mut self, database: &Database, cx: &mut Context<'_>) {
         let quorum = database.quorum_resource();
         let mut gone: BTreeSet<ResourceId> = self.resources.keys().copied().collect();
-        for (id, config) in database.resources(step.config) {
+        for (id, config) in database.resources(cx.config) {
             gone.remove(&id);
-            let resource =
-                self.resources.entry(id).or_insert_with(|| Resource::new(config.clone()));
-            if resource.config.group != config.group && resource.phase != ResourcePhase::Idle {
+            let runs_elsewhere =
+                |r: &Resource| r.config.group != config.group && r.phase != Phase::Idle;
+            if self.resources.get(&id).is_some_and(runs_elsewhere) {
                 // The resource moved to another group while it was running, so it restarts there.
-                self.drop_resource(id, step);
-                self.resources.insert(id, Resource::new(config.clone()));
+                self.drop_resource(id, cx);
             }
             let resource =
                 self.resources.entry(id).or_insert_with(|| Resource::new(config.clone()));
@@ -118,16 +117,16 @@ impl Failover {
             resource.is_quorum = quorum == Some(id);
         }
         for id in gone {
-            self.drop_resource(id, step);
+            self.drop_resource(id, cx);
         }
         self.load_groups(database);
         self.resolve_dependencies(quorum);
         self.nodes = database.nodes();
         if !self.members.is_empty() {
-            self.settle_vacancies(step);
+            self.settle_vacancies(cx);
         }
         self.dirty.extend(self.groups.keys());
-        self.settle(step);
+        self.settle(cx);
     }
 
     fn load_groups(&mut self, database: &Database) {
@@ -151,21 +150,16 @@ impl Failover {
     /// A resource that is part of a cycle or depends on a missing resource is left out of the order
     /// and never starts.
     fn resolve_dependencies(&mut self, quorum: Option<ResourceId>) {
-        let group_of = |id: ResourceId, resources: &BTreeMap<ResourceId, Resource>| {
-            resources.get(&id).map(|resource| resource.config.group)
-        };
+        let quorum_group = quorum.and_then(|id| self.resource_config(id)).map(|it| it.group);
         let mut needs: BTreeMap<ResourceId, Vec<ResourceId>> = BTreeMap::new();
         for (&id, resource) in &self.resources {
             let mut list = resource.config.depends_on.clone();
-            let group = resource.config.group;
             // The quorum resource starts first and stops last in its group, because it stores the
             // checkpoints of the others.
-            match quorum {
-                Some(quorum) if quorum == id => list.clear(),
-                Some(quorum) if group_of(quorum, &self.resources) == Some(group) => {
-                    list.push(quorum)
-                }
-                _ => {}
+            if quorum == Some(id) {
+                list.clear();
+            } else if quorum_group == Some(resource.config.group) {
+                list.extend(quorum);
             }
             list.sort_unstable();
             list.dedup();
@@ -201,19 +195,17 @@ impl Failover {
 
     /// Takes ownership of every group after this node has formed the cluster, and starts the
     /// resources that it can.
-    pub(crate) fn formed(&mut self, step: &mut ClusterContext<'_>) {
-        self.members = NodeSet::only(step.me);
-        let ids: Vec<GroupId> = self.groups.keys().copied().collect();
-        for id in ids {
-            let group = self.group_mut(id);
-            group.owner = Some(step.me);
+    pub(crate) fn formed(&mut self, cx: &mut Context<'_>) {
+        self.members = NodeSet::only(cx.me);
+        for (&id, group) in &mut self.groups {
+            group.owner = Some(cx.me);
             group.generation += 1;
             group.vacant = false;
-            step.notice(Notice::GroupMoved { group: id, to: step.me });
-            step.observe(ClusterObservation::GroupTaken(id));
+            cx.notice(Notice::GroupMoved { group: id, to: cx.me });
+            cx.observe(ClusterObservation::GroupTaken(id));
             self.dirty.insert(id);
         }
-        self.settle(step);
+        self.settle(cx);
     }
 
     /// Returns a resource's configuration as loaded from the database.
@@ -260,7 +252,7 @@ impl Failover {
     ///
     /// `snapshot` is the ownership table from the member that admitted this node. The table does
     /// not include this node yet, so the node's `NodeUp` update is applied after loading it.
-    pub(crate) fn joined(&mut self, snapshot: &[u8], step: &mut ClusterContext<'_>) {
+    pub(crate) fn joined(&mut self, snapshot: &[u8], cx: &mut Context<'_>) {
         // If the snapshot cannot be decoded, every group is left without an owner until its next
         // owner change corrects the table.
         if let Ok(table) = OwnerTable::decode(snapshot) {
@@ -273,9 +265,9 @@ impl Failover {
                 (group.failovers, group.activity) = (row.failovers.into(), Activity::Steady);
             }
         } else {
-            step.log(ClusterEvent::Fatal { error: ClusterError(13) });
+            cx.log(ClusterEvent::Fatal { error: ClusterError(13) });
         }
-        self.node_up(step.me, step);
+        self.node_up(cx.me, cx);
     }
 
     /// Handles a membership change by finding owners for the groups of the nodes that left.
@@ -285,25 +277,21 @@ impl Failover {
         members: NodeSet,
         left: NodeSet,
         quorum_owner: Option<NodeId>,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         self.members = members;
         self.quorum_owner = quorum_owner;
         self.paused = self.paused.intersection(members);
         self.stopping = self.stopping.intersection(members);
-        let lost: Vec<u32> = self
-            .forwarded
-            .iter()
-            .filter(|(_, node)| left.contains(**node))
-            .map(|(&r, _)| r)
-            .collect();
-        for request in lost {
-            self.forwarded.remove(&request);
-            self.answer(Requester::Local { request }, Err(errors::NODE_DOWN), step);
-        }
-        self.settle_vacancies(step);
+        self.forwarded.retain(|&request, node| {
+            if left.contains(*node) {
+                cx.answer(request, Err(errors::NODE_DOWN));
+            }
+            !left.contains(*node)
+        });
+        self.settle_vacancies(cx);
         self.dirty.extend(self.groups.keys());
-        self.settle(step);
+        self.settle(cx);
     }
 
     /// Adds `node` to the members when a `NodeUp` update is accepted.
@@ -311,37 +299,37 @@ impl Failover {
     /// Any group that the node owned before it went down now needs a new owner. Groups that prefer
     /// the node may fail back to it. Every member calls this method at the same point in the
     /// sequence of updates.
-    pub(crate) fn node_up(&mut self, node: NodeId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn node_up(&mut self, node: NodeId, cx: &mut Context<'_>) {
         self.members.insert(node);
         self.paused.remove(node);
         self.stopping.remove(node);
         for (&id, group) in &mut self.groups {
             group.vacant |= group.owner == Some(node);
-            group.failback_due |= group.owner == Some(step.me);
+            group.failback_due |= group.owner == Some(cx.me);
             self.dirty.insert(id);
         }
-        if self.stop.is_some() && node != step.me {
-            self.announce_stopping(NodeSet::only(node), step);
+        if self.stop.is_some() && node != cx.me {
+            self.announce_stopping(NodeSet::only(node), cx);
         }
-        self.settle_vacancies(step);
-        self.settle(step);
+        self.settle_vacancies(cx);
+        self.settle(cx);
     }
 
     /// Applies a global update that concerns group ownership or paused nodes.
-    pub(crate) fn apply(&mut self, update: &Update, step: &mut ClusterContext<'_>) {
+    pub(crate) fn apply(&mut self, update: &Update, cx: &mut Context<'_>) {
         match *update {
             Update::GroupOwner { group, node, generation, reason } => {
-                self.owner_changed(group, node, generation, reason, step);
+                self.owner_changed(group, node, generation, reason, cx);
             }
             Update::NodePaused { node, paused: true } => self.paused.insert(node),
             Update::NodePaused { node, paused: false } => {
                 self.paused.remove(node);
-                self.settle_vacancies(step);
+                self.settle_vacancies(cx);
                 self.dirty.extend(self.groups.keys());
             }
             Update::Database(_) | Update::NodeUp { .. } => {}
         }
-        self.settle(step);
+        self.settle(cx);
     }
 
     /// Handles the result of a global update that the failover manager proposed. `Ok` means that
@@ -350,143 +338,120 @@ impl Failover {
         &mut self,
         number: u32,
         result: Result<(), ClusterError>,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         match self.proposals.remove(&number) {
-            Some(ProposalPurpose::Answer(origin)) => self.answer(origin, result, step),
-            Some(ProposalPurpose::Claim(group)) => self.claim_answered(group, step),
-            Some(ProposalPurpose::Handover(group)) => self.handover_answered(group, number, step),
+            Some(Purpose::Answer(origin)) => origin.answer(result, cx),
+            Some(Purpose::Claim(group)) => self.claim_answered(group, cx),
+            Some(Purpose::Handover(group)) => self.handover_answered(group, number, cx),
             None => {}
         }
-        self.settle(step);
+        self.settle(cx);
     }
 
     /// Handles an event from a resource DLL.
-    pub(crate) fn resource(
-        &mut self,
-        id: ResourceId,
-        event: ResourceEvent,
-        step: &mut ClusterContext<'_>,
-    ) {
+    pub(crate) fn resource(&mut self, id: ResourceId, event: ResourceEvent, cx: &mut Context<'_>) {
+        // The resource may have been deleted while its DLL was still reporting.
         let Some(phase) = self.resources.get(&id).map(|resource| resource.phase) else { return };
         match event {
-            ResourceEvent::Online if phase == ResourcePhase::Starting => self.went_online(id, step),
-            ResourceEvent::Offline if phase == ResourcePhase::Stopping => {
-                self.went_offline(id, step)
-            }
+            ResourceEvent::Online if phase == Phase::Starting => self.went_online(id, cx),
+            ResourceEvent::Offline if phase == Phase::Stopping => self.save_keys(id, true, cx),
             ResourceEvent::Failed | ResourceEvent::FailedFor(_) | ResourceEvent::Offline => {
                 if let ResourceEvent::FailedFor(cause) = event {
-                    step.log(failure_event(id, cause));
+                    cx.log(failure_event(id, cause));
                 }
-                self.failed(id, step);
+                self.failed(id, cx);
             }
-            ResourceEvent::StillPending => self.still_pending(id, step),
+            ResourceEvent::StillPending => self.still_pending(id, cx),
             ResourceEvent::Health { looks_alive, is_alive } => {
-                self.resource_mut(id).health = (looks_alive, is_alive);
-                self.plan_poll(id, step);
+                let resource = self.resource_mut(id);
+                (resource.looks_alive, resource.is_alive) = (looks_alive, is_alive);
+                self.plan_poll(id, cx);
             }
-            ResourceEvent::MonitorDied => self.monitor_died(id, step),
+            ResourceEvent::MonitorDied => self.monitor_died(id, cx),
             ResourceEvent::Online => {}
         }
-        self.settle(step);
+        self.settle(cx);
     }
 
     /// Handles an administrator's request about groups and resources, forwarding it to the owner if
     /// necessary.
     ///
     /// `ClusterOutput::Answer` is emitted immediately, or once the owner has accepted the request.
-    pub(crate) fn control(
-        &mut self,
-        request: u32,
-        control: &Control,
-        step: &mut ClusterContext<'_>,
-    ) {
-        self.carry_out(Requester::Local { request }, control, step);
-        self.settle(step);
-    }
-
-    /// Handles the completed restore of a resource's keys, after which the resource may start.
-    pub(crate) fn restored(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
-        self.keys_restored(id, step);
-        self.settle(step);
-    }
-
-    /// Handles the completed save of a resource's keys.
-    pub(crate) fn saved(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
-        self.keys_saved(id, step);
-        self.settle(step);
+    pub(crate) fn control(&mut self, request: u32, control: &Control, cx: &mut Context<'_>) {
+        self.carry_out(Requester::Local { request }, control, cx);
+        self.settle(cx);
     }
 
     /// Handles the result of an attempt to mount a disk on this node.
-    pub(crate) fn disk_online(&mut self, disk: DiskId, ok: bool, step: &mut ClusterContext<'_>) {
-        let Some(id) = self.with_disk(disk, ResourcePhase::Starting) else { return };
+    pub(crate) fn disk_online(&mut self, disk: DiskId, ok: bool, cx: &mut Context<'_>) {
+        let Some(id) = self.with_disk(disk, Phase::Starting) else { return };
         match ok {
-            true if self.resources[&id].abort => self.give_disk(id, step),
-            true => self.went_online(id, step),
-            false if self.resources[&id].abort => self.set_idle(id, step),
-            false => self.failed(id, step),
+            true if self.resources[&id].abort => self.give_disk(id, cx),
+            true => self.went_online(id, cx),
+            false if self.resources[&id].abort => self.set_idle(id, cx),
+            false => self.failed(id, cx),
         }
-        self.settle(step);
+        self.settle(cx);
     }
 
     /// Handles the completed release of a disk.
-    pub(crate) fn disk_offline(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
-        let closed = self.stop.as_ref().is_some_and(|stop| stop.done);
-        let phase = if closed { ResourcePhase::Online } else { ResourcePhase::ReleasingDisk };
+    pub(crate) fn disk_offline(&mut self, disk: DiskId, cx: &mut Context<'_>) {
+        let phase = if self.has_stopped() { Phase::Online } else { Phase::ReleasingDisk };
         let Some(id) = self.with_disk(disk, phase) else { return };
-        self.set_idle(id, step);
-        self.settle(step);
+        self.set_idle(id, cx);
+        self.settle(cx);
     }
 
     /// Fails the resource of a disk whose reservation was lost.
-    pub(crate) fn disk_lost(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
-        let Some(id) = self.with_disk(disk, ResourcePhase::Online) else { return };
-        self.failed(id, step);
-        self.settle(step);
+    pub(crate) fn disk_lost(&mut self, disk: DiskId, cx: &mut Context<'_>) {
+        let Some(id) = self.with_disk(disk, Phase::Online) else { return };
+        self.failed(id, cx);
+        self.settle(cx);
     }
 
-    fn with_disk(&self, disk: DiskId, phase: ResourcePhase) -> Option<ResourceId> {
-        let mut resources = self.resources.iter();
-        let found = resources.find(|(_, r)| r.disk() == Some(disk) && r.phase == phase);
+    fn with_disk(&self, disk: DiskId, phase: Phase) -> Option<ResourceId> {
+        let found = self.resources.iter().find(|(_, r)| r.disk() == Some(disk) && r.phase == phase);
         found.map(|(&id, _)| id)
     }
 
     /// Handles a message from another node's failover manager.
-    pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
+    pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], cx: &mut Context<'_>) {
         match FailoverMessage::decode(body) {
             Ok(FailoverMessage::Request { request, what }) => {
                 let Some(control) = controls::control_of(what) else { return };
-                self.carry_out(Requester::Remote { node: from, request }, &control, step);
+                self.carry_out(Requester::Remote { node: from, request }, &control, cx);
             }
             Ok(FailoverMessage::Answer { request, result }) => {
                 if self.forwarded.get(&request) == Some(&from) {
                     self.forwarded.remove(&request);
-                    self.answer(Requester::Local { request }, result, step);
+                    cx.answer(request, result);
                 }
             }
             Ok(FailoverMessage::Stopping) => self.stopping.insert(from),
             // All members run the same version, so an undecodable message did not come from one.
             Err(_) => {}
         }
-        self.settle(step);
+        self.settle(cx);
     }
 
     /// Handles all expired timers.
-    pub(crate) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
-        while let Some(timer) = self.timers.pop_due(step.now.time) {
+    pub(crate) fn on_deadline(&mut self, cx: &mut Context<'_>) {
+        while let Some(timer) = self.timers.pop_due(cx.now.time) {
             match timer {
-                Timer::Pending(id) => self.on_pending_timeout(id, step),
-                Timer::Poll(id) => self.polled(id, step),
+                // Deleting a resource cancels its timers.
+                Timer::Pending(id) => self.failed(id, cx),
+                Timer::Poll(id) => self.polled(id, cx),
                 Timer::Restart(id) => self.release(id),
                 Timer::Retry(id) => self.retry(id),
-                Timer::Kill(id) => self.kill(id, step),
+                Timer::Kill(id) => self.kill(id, cx),
                 Timer::Failback(id) | Timer::Handover(id) => {
                     self.dirty.insert(id);
                 }
-                Timer::Claim(id) => self.claim_if_vacant(id, step),
-                Timer::Budget => self.on_shutdown_timeout(step),
+                Timer::Claim(id) => self.claim_if_vacant(id, cx),
+                Timer::Budget => self.on_shutdown_timeout(cx),
             }
-            self.settle(step);
+            self.settle(cx);
         }
     }
 
@@ -497,31 +462,31 @@ impl Failover {
 
     /// Starts and stops resources in every group marked in `dirty`, and advances a graceful stop if
     /// one is in progress. Repeats until no group is marked.
-    fn settle(&mut self, step: &mut ClusterContext<'_>) {
+    fn settle(&mut self, cx: &mut Context<'_>) {
         loop {
             while let Some(id) = self.dirty.pop_first() {
-                self.reconcile(id, step);
+                self.reconcile(id, cx);
             }
-            self.advance_stop(step);
+            self.advance_stop(cx);
             if self.dirty.is_empty() {
                 break;
             }
         }
     }
 
+    /// Returns `true` if a graceful stop has finished.
+    fn has_stopped(&self) -> bool {
+        self.stop.as_ref().is_some_and(|stop| stop.done)
+    }
+
     /// Returns a group that must exist.
     fn group_mut(&mut self, id: GroupId) -> &mut Group {
-        self.groups.get_mut(&id).expect("only groups of the table are dealt with")
+        self.groups.get_mut(&id).expect("the group exists")
     }
 
     /// Returns a resource that must exist.
     fn resource_mut(&mut self, id: ResourceId) -> &mut Resource {
-        self.resources.get_mut(&id).expect("only resources of the table are dealt with")
-    }
-
-    /// Returns `true` if this node owns the group, as of the last update applied here.
-    fn is_mine(&self, group: &Group, me: NodeId) -> bool {
-        group.owner == Some(me) && !group.vacant
+        self.resources.get_mut(&id).expect("the resource exists")
     }
 
     /// Marks the resource's group so that the next call of `settle` checks whether any of the
@@ -535,12 +500,12 @@ impl Failover {
     }
 
     /// Emits the resource's state if it differs from the state last reported.
-    fn report_state(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    fn report_state(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         let resource = self.resource_mut(id);
         let state = resource.state();
         if resource.reported_state != state {
             resource.reported_state = state;
-            step.resource_state(id, state);
+            cx.resource_state(id, state);
         }
     }
 }

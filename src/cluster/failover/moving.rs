@@ -3,11 +3,11 @@
 
 use super::group::{Activity, Group};
 use super::owners::failback_wait;
-use super::resource::ResourcePhase;
+use super::resource::Phase;
 use super::timers::Timer;
-use super::{Failover, ProposalPurpose};
-use crate::step::{ClusterContext, Notice, Proposer};
-use crate::{ClusterObservation, Failback, GroupId, NodeId, OwnerChange, ResourceId, Update};
+use super::{Failover, Purpose};
+use crate::context::{Context, Notice, Proposer};
+use crate::{ClusterObservation, Failback, GroupId, NodeId, OwnerChange, Update};
 use winstorm_base::SimDuration;
 
 /// The delay between successive nodes' attempts to claim a group whose owner has left. The first
@@ -26,17 +26,17 @@ impl Failover {
     pub(super) fn propose(
         &mut self,
         update: Update,
-        proposal: ProposalPurpose,
-        step: &mut ClusterContext<'_>,
+        proposal: Purpose,
+        cx: &mut Context<'_>,
     ) -> u32 {
         let number = self.expect_answer(proposal);
-        step.notice(Notice::Propose { asker: Proposer::Failover(number), update });
+        cx.notice(Notice::Propose { asker: Proposer::Failover(number), update });
         number
     }
 
     /// Remembers the purpose of a global update that this node is about to propose. Returns the
     /// number that will identify the update's result.
-    pub(super) fn expect_answer(&mut self, proposal: ProposalPurpose) -> u32 {
+    pub(super) fn expect_answer(&mut self, proposal: Purpose) -> u32 {
         self.last_proposal = self.last_proposal.wrapping_add(1);
         self.proposals.insert(self.last_proposal, proposal);
         self.last_proposal
@@ -52,14 +52,15 @@ impl Failover {
         node: NodeId,
         generation: u32,
         reason: OwnerChange,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
+        // The group may have been deleted while the update was in flight.
         let Some(group) = self.groups.get(&id) else { return };
         if group.generation != generation {
             return;
         }
-        let was_mine = self.is_mine(group, step.me);
-        let now = step.now.time;
+        let was_mine = group.is_owned_by(cx.me);
+        let now = cx.now.time;
         let group = self.group_mut(id);
         group.owner = Some(node);
         group.generation = generation.wrapping_add(1);
@@ -71,42 +72,42 @@ impl Failover {
             }
         }
         self.timers.clear(Timer::Claim(id));
-        step.notice(Notice::GroupMoved { group: id, to: node });
-        if was_mine && node != step.me {
-            self.on_group_lost(id, step);
+        cx.notice(Notice::GroupMoved { group: id, to: node });
+        if was_mine && node != cx.me {
+            self.on_group_lost(id, cx);
         }
-        if !was_mine && node == step.me {
-            self.on_group_taken(id, reason, step);
+        if !was_mine && node == cx.me {
+            self.on_group_taken(id, reason, cx);
         }
-        self.settle_vacancies(step);
+        self.settle_vacancies(cx);
     }
 
     /// Cleans up after a group has passed to another node.
-    fn on_group_lost(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
+    fn on_group_lost(&mut self, id: GroupId, cx: &mut Context<'_>) {
         let group = self.group_mut(id);
         let given = matches!(group.activity, Activity::HandingOver { .. });
         group.activity = Activity::Steady;
         group.failback_due = false;
         group.given_up = false;
         for resource in group.resources.clone() {
-            self.force_stop(resource, step);
+            self.force_stop(resource, cx);
         }
         self.timers.clear(Timer::Failback(id));
         self.timers.clear(Timer::Handover(id));
         if !given {
-            step.observe(ClusterObservation::GroupGiven(id));
+            cx.observe(ClusterObservation::GroupGiven(id));
         }
     }
 
     /// Takes over a group that has passed to this node.
-    fn on_group_taken(&mut self, id: GroupId, reason: OwnerChange, step: &mut ClusterContext<'_>) {
-        if self.stop.as_ref().is_some_and(|stop| stop.done) {
+    fn on_group_taken(&mut self, id: GroupId, reason: OwnerChange, cx: &mut Context<'_>) {
+        if self.has_stopped() {
             // This node has already finished stopping. A remaining node claims the group once it
             // has left.
             self.group_mut(id).activity = Activity::Closing;
             return;
         }
-        step.observe(ClusterObservation::GroupTaken(id));
+        cx.observe(ClusterObservation::GroupTaken(id));
         let group = self.group_mut(id);
         group.activity = Activity::Steady;
         group.given_up = false;
@@ -126,28 +127,28 @@ impl Failover {
     }
 
     /// Advances the current activity of a group that this node owns.
-    pub(super) fn advance_group(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
+    pub(super) fn advance_group(&mut self, id: GroupId, cx: &mut Context<'_>) {
         let group = &self.groups[&id];
         let idle = self.is_idle(group);
         match group.activity {
-            Activity::Steady if self.stop.is_some() => self.evacuate(id, step),
-            Activity::Steady if idle && !self.can_host(group, step.me) => {
+            Activity::Steady if self.stop.is_some() => self.evacuate(id, cx),
+            Activity::Steady if idle && !self.can_host(group, cx.me) => {
                 // The group is here only because no node could host it (KB 313882). Check whether
                 // one can now.
-                if let Some(to) = self.next_owner(group, step.me, step.config) {
+                if let Some(to) = self.next_owner(group, cx.me, cx.config) {
                     self.leave(id, to, OwnerChange::Moved);
                 }
             }
-            Activity::Steady if group.failback_due => self.fail_back(id, step),
+            Activity::Steady if group.failback_due => self.fail_back(id, cx),
             Activity::Leaving { to, reason } if !self.can_take(group, to) => {
-                match self.next_owner(group, step.me, step.config) {
+                match self.next_owner(group, cx.me, cx.config) {
                     Some(other) if self.stop.is_some() || reason == OwnerChange::FailedOver => {
                         self.leave(id, other, reason);
                     }
                     _ => self.cancel_move(id),
                 }
             }
-            Activity::Leaving { to, reason } if idle => self.hand_over(id, to, reason, step),
+            Activity::Leaving { to, reason } if idle => self.hand_over(id, to, reason, cx),
             Activity::Steady
             | Activity::Leaving { .. }
             | Activity::HandingOver { .. }
@@ -163,43 +164,33 @@ impl Failover {
 
     /// Returns `true` if none of the group's resources is running on this node.
     pub(super) fn is_idle(&self, group: &Group) -> bool {
-        let idle =
-            |id: &ResourceId| self.resources.get(id).is_none_or(|r| r.phase == ResourcePhase::Idle);
-        group.resources.iter().all(|id| idle(id) || self.is_retained_quorum(*id))
+        group
+            .resources
+            .iter()
+            .all(|id| self.resources[id].phase == Phase::Idle || self.is_retained_quorum(*id))
     }
 
     /// Proposes the global update that makes `to` the owner of a group whose resources are all
     /// offline. From this point on, this node is no longer reported as the group's owner.
-    fn hand_over(
-        &mut self,
-        id: GroupId,
-        to: NodeId,
-        reason: OwnerChange,
-        step: &mut ClusterContext<'_>,
-    ) {
-        step.observe(ClusterObservation::GroupGiven(id));
+    fn hand_over(&mut self, id: GroupId, to: NodeId, reason: OwnerChange, cx: &mut Context<'_>) {
+        cx.observe(ClusterObservation::GroupGiven(id));
         let generation = self.groups[&id].generation;
         let update = Update::GroupOwner { group: id, node: to, generation, reason };
-        let number = self.propose(update, ProposalPurpose::Handover(id), step);
+        let number = self.propose(update, Purpose::Handover(id), cx);
         self.group_mut(id).activity = Activity::HandingOver { number };
     }
 
     /// Handles the result of a handover proposal. If the update was applied, the group has already
     /// left; otherwise this node keeps it.
-    pub(super) fn handover_answered(
-        &mut self,
-        id: GroupId,
-        number: u32,
-        step: &mut ClusterContext<'_>,
-    ) {
+    pub(super) fn handover_answered(&mut self, id: GroupId, number: u32, cx: &mut Context<'_>) {
         let Some(group) = self.groups.get_mut(&id) else { return };
         if group.activity != (Activity::HandingOver { number }) {
             return;
         }
         group.activity = Activity::Steady;
-        step.observe(ClusterObservation::GroupTaken(id));
+        cx.observe(ClusterObservation::GroupTaken(id));
         if self.stop.is_some() {
-            self.timers.set(Timer::Handover(id), step.now.time + PROPOSE_AGAIN);
+            self.timers.set(Timer::Handover(id), cx.now.time + PROPOSE_AGAIN);
         }
         self.dirty.insert(id);
     }
@@ -207,20 +198,18 @@ impl Failover {
     /// Finds owners for the groups that no current member owns. This node claims a group
     /// immediately if it is the group's first candidate. If it is a later candidate, it schedules a
     /// claim in case the earlier candidates do not act.
-    pub(super) fn settle_vacancies(&mut self, step: &mut ClusterContext<'_>) {
-        if !self.members.contains(step.me) {
+    pub(super) fn settle_vacancies(&mut self, cx: &mut Context<'_>) {
+        if !self.members.contains(cx.me) {
             return;
         }
         let vacant: Vec<GroupId> =
             self.groups.iter().filter(|(_, g)| self.is_vacant(g)).map(|(&id, _)| id).collect();
         for id in vacant {
-            let heirs = self.claim_candidates(id, &self.groups[&id], step.config);
-            match heirs.iter().position(|&node| node == step.me) {
-                Some(0) => self.claim_if_vacant(id, step),
+            let candidates = self.claim_candidates(id, &self.groups[&id], cx.config);
+            match candidates.iter().position(|&node| node == cx.me) {
+                Some(0) => self.claim_if_vacant(id, cx),
                 Some(rank) if !self.timers.is_set(Timer::Claim(id)) => {
-                    let retry_policy = CLAIM_DELAY.nanos().saturating_mul(rank as u64);
-                    let at = step.now.time + SimDuration::from_nanos(retry_policy);
-                    self.timers.set(Timer::Claim(id), at);
+                    self.timers.set(Timer::Claim(id), cx.now.time + CLAIM_DELAY * rank as u64);
                 }
                 _ => {}
             }
@@ -233,38 +222,37 @@ impl Failover {
     }
 
     /// Claims a group if it is still vacant and this node is a candidate for it.
-    pub(super) fn claim_if_vacant(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
+    pub(super) fn claim_if_vacant(&mut self, id: GroupId, cx: &mut Context<'_>) {
         let Some(group) = self.groups.get(&id).filter(|group| self.is_vacant(group)) else {
             return;
         };
-        let is_heir = self.claim_candidates(id, group, step.config).contains(&step.me);
-        let claimed =
-            self.proposals.values().any(|&proposal| proposal == ProposalPurpose::Claim(id));
-        if !is_heir || claimed {
+        let is_candidate = self.claim_candidates(id, group, cx.config).contains(&cx.me);
+        let claimed = self.proposals.values().any(|&proposal| proposal == Purpose::Claim(id));
+        if !is_candidate || claimed {
             return;
         }
-        let (node, generation) = (step.me, group.generation);
+        let (node, generation) = (cx.me, group.generation);
         let reason = OwnerChange::Claimed;
         let update = Update::GroupOwner { group: id, node, generation, reason };
-        self.propose(update, ProposalPurpose::Claim(id), step);
+        self.propose(update, Purpose::Claim(id), cx);
     }
 
     /// Handles the result of this node's attempt to take ownership of a group. If the group still
     /// has no owner, schedules another attempt.
-    pub(super) fn claim_answered(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
+    pub(super) fn claim_answered(&mut self, id: GroupId, cx: &mut Context<'_>) {
         let Some(group) = self.groups.get(&id) else { return };
         // Either the claim failed, or an earlier claim won and its node has since died.
         if self.is_vacant(group) {
-            self.timers.set(Timer::Claim(id), step.now.time + PROPOSE_AGAIN);
+            self.timers.set(Timer::Claim(id), cx.now.time + PROPOSE_AGAIN);
         }
     }
 
     /// Fails a group back to a more preferred node, if the policy and the time of day allow it and
     /// no resource is pending.
-    fn fail_back(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
+    fn fail_back(&mut self, id: GroupId, cx: &mut Context<'_>) {
         let group = &self.groups[&id];
-        let target = self.failback_target(group, step.me);
-        let wait = failback_wait(group.config.failback, step.now.wall);
+        let target = self.failback_target(group, cx.me);
+        let wait = failback_wait(group.config.failback, cx.now.wall);
         let (Some(to), Some(wait)) = (target, wait) else {
             self.timers.clear(Timer::Failback(id));
             self.group_mut(id).failback_due = false;
@@ -272,12 +260,11 @@ impl Failover {
         };
         if !wait.is_zero() {
             if !self.timers.is_set(Timer::Failback(id)) {
-                self.timers.set(Timer::Failback(id), step.now.time + wait);
+                self.timers.set(Timer::Failback(id), cx.now.time + wait);
             }
             return;
         }
-        let mut resources = group.resources.iter().filter_map(|id| self.resources.get(id));
-        if !resources.any(|resource| resource.is_pending()) {
+        if !group.resources.iter().any(|id| self.resources[id].is_pending()) {
             self.leave(id, to, OwnerChange::Moved);
         }
     }

@@ -10,13 +10,12 @@ use winstorm_base::{SimDuration, WallTime, hash_path};
 /// by ID.
 pub(super) fn node_list(group: &Group, config: &ClusterConfig) -> Vec<NodeId> {
     let mut list: Vec<NodeId> = Vec::new();
-    for &node in group.config.preferred_owners.iter() {
+    for node in group.config.preferred_owners.iter().copied().chain(config.node_ids()) {
         if !list.contains(&node) {
             list.push(node);
         }
     }
-    let others = config.node_ids().filter(|node| !group.config.preferred_owners.contains(node));
-    list.extend(others);
+
     list
 }
 
@@ -88,41 +87,40 @@ impl Failover {
             order.iter().copied().filter(|&node| fits(node)).collect()
         };
         let staying = self.members.without(self.stopping);
-        let mut heirs = choose(&|node| self.can_take(group, node));
+        let mut candidates = choose(&|node| self.can_take(group, node));
         let random = config.profile.random_owner_on_node_failure;
-        if random && group.config.preferred_owners.is_empty() && !heirs.is_empty() {
+        if random && group.config.preferred_owners.is_empty() && !candidates.is_empty() {
             let path = format!("{}/{}/{}", config.name, id.0, group.generation);
-            let at = hash_path(&path) % heirs.len() as u64;
-            heirs.rotate_left(at as usize);
+            let at = hash_path(&path) % candidates.len() as u64;
+            candidates.rotate_left(at as usize);
         }
         // Even if no node can take the group normally, one must own it. Prefer a node that could
         // run it, even a paused one.
-        if heirs.is_empty() {
-            heirs = choose(&|node| staying.contains(node) && self.can_host(group, node));
+        if candidates.is_empty() {
+            candidates = choose(&|node| staying.contains(node) && self.can_host(group, node));
         }
-        if heirs.is_empty() {
-            heirs = choose(&|node| self.available_members().contains(node));
+        if candidates.is_empty() {
+            candidates = choose(&|node| self.available_members().contains(node));
         }
-        if heirs.is_empty() {
-            heirs = choose(&|node| staying.contains(node));
+        if candidates.is_empty() {
+            candidates = choose(&|node| staying.contains(node));
         }
         if let Some(winner) = self.quorum_owner.filter(|&node| {
             group.follows_quorum && staying.contains(node) && self.can_host(group, node)
         }) {
-            heirs.retain(|&node| node != winner);
-            heirs.insert(0, winner);
+            candidates.retain(|&node| node != winner);
+            candidates.insert(0, winner);
         }
-        heirs
+        candidates
     }
 
     /// Returns the node that a group should fail back to, which is the most preferred owner that
     /// can take the group. Returns `None` if no such node is preferred over the current owner
     /// `from`.
     pub(super) fn failback_target(&self, group: &Group, from: NodeId) -> Option<NodeId> {
-        let mut preferred = group.config.preferred_owners.iter().copied();
-        preferred
-            .find(|&node| node == from || self.can_take(group, node))
-            .filter(|&node| node != from)
+        let mut preferred =
+            group.config.preferred_owners.iter().copied().take_while(|&n| n != from);
+        preferred.find(|&node| self.can_take(group, node))
     }
 }
 

@@ -6,7 +6,7 @@ use winstorm_base::SimTime;
 
 /// The lifecycle phase of a resource on this node.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub(super) enum ResourcePhase {
+pub(super) enum Phase {
     /// The resource is not running here.
     #[default]
     Idle,
@@ -49,7 +49,7 @@ pub(super) struct Resource {
     pub needs: Vec<ResourceId>,
     /// The resources that depend on this one.
     pub needed_by: Vec<ResourceId>,
-    pub phase: ResourcePhase,
+    pub phase: Phase,
     /// Whether the resource has failed and has not been started since.
     pub failed: bool,
     /// Whether the resource must stop as soon as its current startup step completes.
@@ -59,8 +59,10 @@ pub(super) struct Resource {
     pub reported_state: ResourceState,
     /// The times of the restarts within the restart period.
     pub restarts: VecDeque<SimTime>,
-    /// The results that the resource's next health checks will return, as `(LooksAlive, IsAlive)`.
-    pub health: (bool, bool),
+    /// The result that the next LooksAlive poll will return.
+    pub looks_alive: bool,
+    /// The result that the next IsAlive poll will return.
+    pub is_alive: bool,
     /// The time at which the resource went online. Poll times are counted from it.
     pub online_at: SimTime,
 }
@@ -74,13 +76,14 @@ impl Resource {
             is_quorum: false,
             needs: Vec::new(),
             needed_by: Vec::new(),
-            phase: ResourcePhase::Idle,
+            phase: Phase::Idle,
             failed: false,
             abort: false,
             hold: Hold::Free,
             reported_state: ResourceState::Offline,
             restarts: VecDeque::new(),
-            health: (true, true),
+            looks_alive: true,
+            is_alive: true,
             online_at: SimTime::ZERO,
         }
     }
@@ -88,19 +91,23 @@ impl Resource {
     /// Returns the externally visible state.
     pub(super) fn state(&self) -> ResourceState {
         match self.phase {
-            ResourcePhase::Restoring | ResourcePhase::Starting => ResourceState::OnlinePending,
-            ResourcePhase::Online => ResourceState::Online,
+            Phase::Restoring | Phase::Starting => ResourceState::OnlinePending,
+            Phase::Online => ResourceState::Online,
             _ if self.failed => ResourceState::Failed,
-            ResourcePhase::Idle => ResourceState::Offline,
-            ResourcePhase::Stopping | ResourcePhase::Saving | ResourcePhase::ReleasingDisk => {
-                ResourceState::OfflinePending
-            }
+            Phase::Idle => ResourceState::Offline,
+            Phase::Stopping | Phase::Saving | Phase::ReleasingDisk => ResourceState::OfflinePending,
         }
     }
 
     /// Returns `true` if the resource is going online or offline.
     pub(crate) fn is_pending(&self) -> bool {
-        !matches!(self.phase, ResourcePhase::Idle | ResourcePhase::Online)
+        !matches!(self.phase, Phase::Idle | Phase::Online)
+    }
+
+    /// Returns `true` if the resource's DLL has been told to start it and has not stopped it yet.
+    pub(super) fn runs_in_monitor(&self) -> bool {
+        matches!(self.phase, Phase::Starting | Phase::Online | Phase::Stopping)
+            && self.disk().is_none()
     }
 
     /// Returns the disk if this is a physical disk resource.

@@ -5,71 +5,66 @@
 //! after Offline (Q174070).
 
 use super::group::Activity;
-use super::resource::{Hold, ResourcePhase};
+use super::resource::{Hold, Phase};
 use super::timers::Timer;
 use super::{Failover, Group};
-use crate::step::{ClusterContext, Notice};
-use crate::{
-    ClusterEvent, ClusterOutput, GiveUpReason, GroupId, ResourceCall, ResourceId, ResourceKind,
-};
+use crate::context::{Context, Notice};
+use crate::{ClusterEvent, GiveUpReason, GroupId, ResourceCall, ResourceId, ResourceKind};
 use std::collections::BTreeSet;
 
 impl Failover {
     /// Starts and stops the resources of a group so that they reach their desired states, as far as
     /// their dependencies allow. Then continues any move or failback of the group. Does nothing
     /// unless this node owns the group.
-    pub(super) fn reconcile(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
-        let Some(group) = self.groups.get(&id).filter(|group| self.is_mine(group, step.me)) else {
+    pub(super) fn reconcile(&mut self, id: GroupId, cx: &mut Context<'_>) {
+        let Some(group) = self.groups.get(&id).filter(|group| group.is_owned_by(cx.me)) else {
             return;
         };
         let order = group.resources.clone();
-        let may_start = self.stop.is_none() && self.can_host(group, step.me);
-        let sound = self.runnable_resources(group);
+        let may_start = self.stop.is_none() && self.can_host(group, cx.me);
+        let runnable = self.runnable_resources(group);
         for &resource in order.iter().rev() {
-            let runs = self.resources[&resource].phase;
-            let runs = matches!(
-                runs,
-                ResourcePhase::Restoring | ResourcePhase::Starting | ResourcePhase::Online
-            );
+            let phase = self.resources[&resource].phase;
+            let runs = matches!(phase, Phase::Restoring | Phase::Starting | Phase::Online);
             if runs
-                && !sound.contains(&resource)
+                && !runnable.contains(&resource)
                 && self.dependents_idle(resource)
                 && !self.is_retained_quorum(resource)
             {
-                self.stop_resource(resource, step);
+                self.stop_resource(resource, cx);
             }
         }
         for &resource in &order {
             let ready = may_start
-                && self.resources[&resource].phase == ResourcePhase::Idle
-                && sound.contains(&resource)
+                && self.resources[&resource].phase == Phase::Idle
+                && runnable.contains(&resource)
                 && self.dependents_idle(resource);
             if ready {
-                self.start(resource, step);
+                self.start(resource, cx);
             }
         }
-        self.advance_group(id, step);
+        self.advance_group(id, cx);
     }
 
     /// Returns the resources of a group that may run now. A resource qualifies if it is meant to be
     /// online and is not held back after a failure. All its dependencies must also qualify and
     /// already be online.
     fn runnable_resources(&self, group: &Group) -> BTreeSet<ResourceId> {
-        let mut sound = BTreeSet::new();
+        let mut runnable = BTreeSet::new();
         if group.activity != Activity::Steady || group.given_up {
-            return sound;
+            return runnable;
         }
         for &id in &group.resources {
             let resource = &self.resources[&id];
             let wanted = resource.persistent_state.unwrap_or(group.config.online_at_start);
-            let stands = |on: &ResourceId| {
-                sound.contains(on) && self.resources[on].phase == ResourcePhase::Online
+            let is_online = |on: &ResourceId| {
+                runnable.contains(on) && self.resources[on].phase == Phase::Online
             };
-            if wanted && resource.hold == Hold::Free && resource.needs.iter().all(stands) {
-                sound.insert(id);
+            if wanted && resource.hold == Hold::Free && resource.needs.iter().all(is_online) {
+                runnable.insert(id);
             }
         }
-        sound
+        runnable
     }
 
     /// Returns `true` if `id` is the quorum resource and must stay online until this node has
@@ -82,239 +77,230 @@ impl Failover {
     }
 
     fn dependents_idle(&self, id: ResourceId) -> bool {
-        let idle =
-            |id: &ResourceId| self.resources.get(id).is_none_or(|r| r.phase == ResourcePhase::Idle);
+        let idle = |id: &ResourceId| self.resources.get(id).is_none_or(|r| r.phase == Phase::Idle);
         self.resources[&id].needed_by.iter().all(idle)
     }
 
     /// Returns the number of resources that are not idle on this node.
     fn monitored(&self) -> usize {
-        self.resources.values().filter(|resource| resource.phase != ResourcePhase::Idle).count()
+        self.resources.values().filter(|resource| resource.phase != Phase::Idle).count()
     }
 
     /// Starts to bring a resource online.
-    fn start(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
-        let full = self.monitored() >= step.config.profile.resources_max as usize;
-        let restore_first = !step.config.profile.planted.restore_after_online;
+    fn start(&mut self, id: ResourceId, cx: &mut Context<'_>) {
+        let full = self.monitored() >= cx.config.profile.resources_max as usize;
+        let restore_first = !cx.config.profile.planted.restore_after_online;
         let resource = self.resource_mut(id);
         resource.failed = false;
         resource.abort = false;
-        resource.health = (true, true);
-        if full && step.config.profile.resources_max_enforced {
+        (resource.looks_alive, resource.is_alive) = (true, true);
+        if full && cx.config.profile.resources_max_enforced {
             // Error 5076: the resource monitors are at capacity.
             resource.failed = true;
-            self.give_up(id, GiveUpReason::NoRoom, step);
-            self.report_state(id, step);
+            self.give_up(id, GiveUpReason::NoRoom, cx);
+            self.report_state(id, cx);
             return;
         }
         if restore_first && !resource.is_quorum {
-            resource.phase = ResourcePhase::Restoring;
-            step.notice(Notice::RestoreKeys { resource: id });
-            self.report_state(id, step);
+            resource.phase = Phase::Restoring;
+            cx.notice(Notice::RestoreKeys { resource: id });
+            self.report_state(id, cx);
         } else {
-            self.call_online(id, step);
+            self.call_online(id, cx);
         }
         if full {
             // In versions that do not enforce the limit, resources beyond it flap (Q277550).
-            self.failed(id, step);
+            self.failed(id, cx);
         }
     }
 
     /// Continues the startup of a resource whose keys have been restored.
-    pub(super) fn keys_restored(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
-        let Some(resource) = self.resources.get(&id) else { return };
-        match resource.phase {
-            ResourcePhase::Restoring if resource.abort => self.set_idle(id, step),
-            ResourcePhase::Restoring => self.call_online(id, step),
+    pub(crate) fn restored(&mut self, id: ResourceId, cx: &mut Context<'_>) {
+        match self.resources.get(&id).map(|resource| resource.phase) {
+            Some(Phase::Restoring) if self.resources[&id].abort => self.set_idle(id, cx),
+            Some(Phase::Restoring) => self.call_online(id, cx),
             // Injected bug: the keys were restored after the resource started.
-            ResourcePhase::Online if step.config.profile.planted.restore_after_online => {
-                step.notice(Notice::WatchKeys { resource: id });
+            Some(Phase::Online) if cx.config.profile.planted.restore_after_online => {
+                cx.notice(Notice::WatchKeys { resource: id });
             }
+            // The resource was deleted or forced to stop during the restore.
             _ => {}
         }
+        self.settle(cx);
     }
 
-    fn call_online(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
-        self.resource_mut(id).phase = ResourcePhase::Starting;
-        self.report_state(id, step);
+    fn call_online(&mut self, id: ResourceId, cx: &mut Context<'_>) {
+        self.resource_mut(id).phase = Phase::Starting;
+        self.report_state(id, cx);
         match self.resources[&id].config.kind {
             ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount } => {
-                if usize::from(disk.0) < step.config.disks.len() {
-                    step.notice(Notice::TakeDisk { disk, skip_chkdsk, conditional_mount });
+                if usize::from(disk.0) < cx.config.disks.len() {
+                    cx.notice(Notice::TakeDisk { disk, skip_chkdsk, conditional_mount });
                 } else {
-                    step.log(ClusterEvent::DiskMissing { disk });
-                    self.failed(id, step);
+                    cx.log(ClusterEvent::DiskMissing { disk });
+                    self.failed(id, cx);
                 }
             }
             _ => {
-                step.out.push(ClusterOutput::Resource { resource: id, call: ResourceCall::Online });
-                self.await_report(id, step);
+                cx.call(id, ResourceCall::Online);
+                self.await_report(id, cx);
             }
         }
     }
 
     /// Restarts the pending timer after a progress report. PendingTimeout limits the time between
     /// reports, not the total time.
-    pub(super) fn still_pending(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    pub(super) fn still_pending(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         let resource = &self.resources[&id];
-        if matches!(resource.phase, ResourcePhase::Starting | ResourcePhase::Stopping)
-            && resource.disk().is_none()
+        if matches!(resource.phase, Phase::Starting | Phase::Stopping) && resource.disk().is_none()
         {
-            self.await_report(id, step);
+            self.await_report(id, cx);
         }
     }
 
-    fn await_report(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    fn await_report(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         let timeout = self.resources[&id].config.pending_timeout;
-        let timeout = timeout.unwrap_or(step.config.profile.pending_timeout);
-        self.timers.set(Timer::Pending(id), step.now.time + timeout);
+        let timeout = timeout.unwrap_or(cx.config.profile.pending_timeout);
+        self.timers.set(Timer::Pending(id), cx.now.time + timeout);
     }
 
     /// Records that a resource is online, and starts to watch its keys and poll it.
-    pub(super) fn went_online(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    pub(super) fn went_online(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         self.timers.clear(Timer::Pending(id));
         let resource = self.resource_mut(id);
-        resource.phase = ResourcePhase::Online;
-        resource.online_at = step.now.time;
+        resource.phase = Phase::Online;
+        resource.online_at = cx.now.time;
         if !resource.is_quorum {
-            step.notice(match step.config.profile.planted.restore_after_online {
+            cx.notice(match cx.config.profile.planted.restore_after_online {
                 true => Notice::RestoreKeys { resource: id },
                 false => Notice::WatchKeys { resource: id },
             });
         }
-        self.report_state(id, step);
-        self.plan_poll(id, step);
+        self.report_state(id, cx);
+        self.plan_poll(id, cx);
         self.mark_dirty(id);
     }
 
     /// Starts to take a resource offline. Its dependents must already be idle.
-    fn stop_resource(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    fn stop_resource(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         self.timers.clear(Timer::Poll(id));
-        let kill = step.config.profile.service_kill;
+        let kill = cx.config.profile.service_kill;
         let shutting_down = self.stop.as_ref().is_some_and(|stop| stop.shutting_down);
         let resource = self.resource_mut(id);
         let is_disk = resource.disk().is_some();
         match resource.phase {
             // The outstanding operation must complete first.
-            ResourcePhase::Restoring => resource.abort = true,
-            ResourcePhase::Starting if is_disk => resource.abort = true,
+            Phase::Restoring => resource.abort = true,
+            Phase::Starting if is_disk => resource.abort = true,
             // An unfinished Online call cannot be cancelled gracefully.
-            ResourcePhase::Starting => self.terminate(id, step),
-            ResourcePhase::Online if is_disk => self.save_keys(id, true, step),
-            ResourcePhase::Online => {
-                resource.phase = ResourcePhase::Stopping;
+            Phase::Starting => self.terminate(id, cx),
+            Phase::Online if is_disk => self.save_keys(id, true, cx),
+            Phase::Online => {
+                resource.phase = Phase::Stopping;
                 let is_service =
                     matches!(resource.config.kind, ResourceKind::GenericService { .. });
-                step.out
-                    .push(ClusterOutput::Resource { resource: id, call: ResourceCall::Offline });
-                self.await_report(id, step);
+                cx.call(id, ResourceCall::Offline);
+                self.await_report(id, cx);
                 if is_service && shutting_down && !kill.is_zero() {
-                    self.timers.set(Timer::Kill(id), step.now.time + kill);
+                    self.timers.set(Timer::Kill(id), cx.now.time + kill);
                 }
-                self.report_state(id, step);
+                self.report_state(id, cx);
             }
             _ => {}
         }
     }
 
-    /// Saves the keys of a resource that has stopped gracefully.
-    pub(super) fn went_offline(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
-        self.save_keys(id, true, step);
-    }
-
     /// Kills a generic service that did not stop in time, and treats it as stopped.
-    pub(super) fn kill(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
-        if self.resources.get(&id).is_some_and(|resource| resource.phase == ResourcePhase::Stopping)
-        {
-            step.out.push(ClusterOutput::Resource { resource: id, call: ResourceCall::Terminate });
-            self.went_offline(id, step);
+    pub(super) fn kill(&mut self, id: ResourceId, cx: &mut Context<'_>) {
+        if self.resources[&id].phase == Phase::Stopping {
+            cx.call(id, ResourceCall::Terminate);
+            self.save_keys(id, true, cx);
         }
     }
 
     /// Stops a resource immediately.
-    pub(super) fn terminate(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    pub(super) fn terminate(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         if self.resources[&id].disk().is_none() {
-            step.out.push(ClusterOutput::Resource { resource: id, call: ResourceCall::Terminate });
+            cx.call(id, ResourceCall::Terminate);
         }
-        self.save_keys(id, step.config.profile.checkpoint_save_on_failure, step);
+        self.save_keys(id, cx.config.profile.checkpoint_save_on_failure, cx);
     }
 
-    fn save_keys(&mut self, id: ResourceId, save: bool, step: &mut ClusterContext<'_>) {
+    /// Stops watching the keys of a resource that has stopped, after saving them if `save` is set.
+    pub(super) fn save_keys(&mut self, id: ResourceId, save: bool, cx: &mut Context<'_>) {
         self.timers.clear(Timer::Pending(id));
         self.timers.clear(Timer::Kill(id));
         self.timers.clear(Timer::Poll(id));
         let resource = self.resource_mut(id);
         if resource.is_quorum {
-            self.give_disk(id, step);
+            self.give_disk(id, cx);
             return;
         }
-        resource.phase = ResourcePhase::Saving;
-        step.notice(Notice::SaveKeys { resource: id, save });
-        self.report_state(id, step);
+        resource.phase = Phase::Saving;
+        cx.notice(Notice::SaveKeys { resource: id, save });
+        self.report_state(id, cx);
     }
 
     /// Continues the shutdown of a resource whose keys have been saved.
-    pub(super) fn keys_saved(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    pub(crate) fn saved(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         match self.resources.get(&id) {
-            Some(resource) if resource.phase != ResourcePhase::Saving => {}
-            Some(resource) if resource.disk().is_some() => self.give_disk(id, step),
-            Some(_) => self.set_idle(id, step),
+            Some(resource) if resource.phase != Phase::Saving => {}
+            Some(resource) if resource.disk().is_some() => self.give_disk(id, cx),
+            Some(_) => self.set_idle(id, cx),
+            // The resource was deleted during the save.
             None => {}
         }
+        self.settle(cx);
     }
 
     /// Releases the disk of a resource.
-    pub(super) fn give_disk(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
-        let known = step.config.disks.len();
+    pub(super) fn give_disk(&mut self, id: ResourceId, cx: &mut Context<'_>) {
+        let known = cx.config.disks.len();
         let resource = self.resource_mut(id);
-        resource.phase = ResourcePhase::ReleasingDisk;
+        resource.phase = Phase::ReleasingDisk;
         let orderly = !resource.failed;
         let disk = resource.disk().filter(|disk| usize::from(disk.0) < known);
-        self.report_state(id, step);
+        self.report_state(id, cx);
         match disk {
-            Some(disk) => step.notice(Notice::GiveDisk { disk, orderly }),
-            None => self.set_idle(id, step),
+            Some(disk) => cx.notice(Notice::GiveDisk { disk, orderly }),
+            None => self.set_idle(id, cx),
         }
     }
 
     /// Records that a resource has fully stopped on this node.
-    pub(super) fn set_idle(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    pub(super) fn set_idle(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         let resource = self.resource_mut(id);
-        resource.phase = ResourcePhase::Idle;
+        resource.phase = Phase::Idle;
         resource.abort = false;
-        self.report_state(id, step);
+        self.report_state(id, cx);
         self.mark_dirty(id);
     }
 
     /// Stops a resource and resets its state without waiting for any reply.
-    pub(super) fn force_stop(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+    pub(super) fn force_stop(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         self.timers.clear_resource(id);
-        let known = step.config.disks.len();
+        let known = cx.config.disks.len();
         let resource = self.resource_mut(id);
-        let runs = matches!(
-            resource.phase,
-            ResourcePhase::Starting | ResourcePhase::Online | ResourcePhase::Stopping
-        );
-        if runs && resource.disk().is_none() {
-            step.out.push(ClusterOutput::Resource { resource: id, call: ResourceCall::Terminate });
+        if resource.runs_in_monitor() {
+            cx.call(id, ResourceCall::Terminate);
         }
-        if resource.phase != ResourcePhase::Idle {
+        if resource.phase != Phase::Idle {
             match resource.disk().filter(|disk| usize::from(disk.0) < known) {
-                Some(disk) => step.notice(Notice::GiveDisk { disk, orderly: false }),
-                None => step.notice(Notice::SaveKeys { resource: id, save: false }),
+                Some(disk) => cx.notice(Notice::GiveDisk { disk, orderly: false }),
+                None => cx.notice(Notice::SaveKeys { resource: id, save: false }),
             }
         }
-        resource.phase = ResourcePhase::Idle;
+        resource.phase = Phase::Idle;
         resource.failed = false;
         resource.abort = false;
         resource.hold = Hold::Free;
         resource.restarts.clear();
-        self.report_state(id, step);
+        self.report_state(id, cx);
     }
 
     /// Stops and removes a deleted resource.
-    pub(super) fn drop_resource(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
-        self.force_stop(id, step);
+    pub(super) fn drop_resource(&mut self, id: ResourceId, cx: &mut Context<'_>) {
+        self.force_stop(id, cx);
         self.resources.remove(&id);
     }
 }

@@ -18,7 +18,7 @@
 
 mod repair;
 
-use super::step::{ClusterContext, Notice, Proposer};
+use super::context::{Context, Notice, Proposer};
 use crate::wire::{
     DecodeResult, RepairReport, RpcKind, SequencedUpdate, UpdateMessage, UpdateOrder, UpdateOrigin,
     Wire, errors,
@@ -57,9 +57,15 @@ enum Sending {
 /// locker, maintains this state.
 #[derive(Clone, Debug, Default)]
 struct Lock {
-    /// The node that holds the lock, and the number of the request with which it obtained the lock.
-    holder: Option<(NodeId, u32)>,
-    queue: VecDeque<(NodeId, u32)>,
+    holder: Option<LockRequest>,
+    queue: VecDeque<LockRequest>,
+}
+
+/// A member's request for the update lock. The member assigns the number.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+struct LockRequest {
+    node: NodeId,
+    number: u32,
 }
 
 /// A node's state in the global update protocol.
@@ -110,11 +116,11 @@ impl GlobalUpdates {
     }
 
     /// Initializes the state after this node has formed a cluster whose last update is `sequence`.
-    pub(crate) fn formed(&mut self, sequence: u64, step: &mut ClusterContext<'_>) {
-        self.members = NodeSet::only(step.me);
-        self.locker = Some(step.me);
+    pub(crate) fn formed(&mut self, sequence: u64, cx: &mut Context<'_>) {
+        self.members = NodeSet::only(cx.me);
+        self.locker = Some(cx.me);
         self.sequence = sequence;
-        self.next_proposal(step);
+        self.next_proposal(cx);
     }
 
     /// Serializes the state that a joining node needs: the locker, the last sequence number, and
@@ -137,37 +143,27 @@ impl GlobalUpdates {
     }
 
     /// Sets the node that holds the quorum, through which all database changes are sent.
-    pub(crate) fn set_quorum_owner(
-        &mut self,
-        owner: Option<NodeId>,
-        step: &mut ClusterContext<'_>,
-    ) {
+    pub(crate) fn set_quorum_owner(&mut self, owner: Option<NodeId>, cx: &mut Context<'_>) {
         if self.quorum_owner != owner {
             self.quorum_owner = owner;
-            if owner.is_some_and(|owner| owner != step.me) {
+            if owner.is_some_and(|owner| owner != cx.me) {
                 self.forwarded.clear();
             }
             // Resend any proposal that went to the previous owner. If it was already applied, its
             // origin identifies it as a duplicate.
             self.asked = None;
-            self.next_proposal(step);
+            self.next_proposal(cx);
         }
     }
 
     /// Queues an update for proposal. Completes with a `Proposed` notice.
-    pub(crate) fn propose(
-        &mut self,
-        asker: Proposer,
-        update: Update,
-        step: &mut ClusterContext<'_>,
-    ) {
+    pub(crate) fn propose(&mut self, asker: Proposer, update: Update, cx: &mut Context<'_>) {
         if self.proposals.len() >= PROPOSALS_MAX {
-            let result = Err(errors::BUSY);
-            return step.notice(Notice::Proposed { asker, result });
+            return cx.notice(Notice::Proposed { asker, result: Err(errors::BUSY) });
         }
         self.next_number += 1;
         self.proposals.push_back(QueuedProposal { number: self.next_number, asker, update });
-        self.next_proposal(step);
+        self.next_proposal(cx);
     }
 
     /// Returns `true` if this node has no proposal queued or in progress.
@@ -176,104 +172,98 @@ impl GlobalUpdates {
         self.proposals.is_empty() && self.sending == Sending::No
     }
 
-    fn origin(&self, number: u32, me: NodeId) -> UpdateOrigin {
-        UpdateOrigin { node: me, start: self.start, number }
-    }
-
     /// Starts the next update, unless one is in progress.
-    fn next_proposal(&mut self, step: &mut ClusterContext<'_>) {
-        if self.repairing || self.sending != Sending::No || !self.members.contains(step.me) {
+    fn next_proposal(&mut self, cx: &mut Context<'_>) {
+        if self.repairing || self.sending != Sending::No || !self.members.contains(cx.me) {
             return;
         }
         if let Some((origin, update)) = self.forwarded.front().cloned()
-            && self.quorum_owner == Some(step.me)
+            && self.quorum_owner == Some(cx.me)
         {
-            return self.request(origin, update, step);
+            return self.request(origin, update, cx);
         }
         let Some(first) = self.proposals.front().cloned() else { return };
-        let origin = self.origin(first.number, step.me);
+        let origin = UpdateOrigin { node: cx.me, start: self.start, number: first.number };
         let through = match first.update {
             Update::Database(_) => self.quorum_owner,
-            _ => Some(step.me),
+            _ => Some(cx.me),
         };
         match through {
-            Some(node) if node == step.me => self.request(origin, first.update, step),
+            Some(node) if node == cx.me => self.request(origin, first.update, cx),
             Some(node) if self.asked.is_none() => {
                 self.asked = Some(node);
-                send(node, UpdateMessage::Ask { origin, update: first.update }, step);
+                send(node, UpdateMessage::Ask { origin, update: first.update }, cx);
             }
             // Either no node holds the quorum now, or the proposal has already been forwarded.
             _ => {}
         }
     }
 
-    fn request(&mut self, origin: UpdateOrigin, update: Update, step: &mut ClusterContext<'_>) {
+    fn request(&mut self, origin: UpdateOrigin, update: Update, cx: &mut Context<'_>) {
         let Some(locker) = self.locker else { return };
         self.sending = Sending::Requested { origin, update };
         self.request += 1;
-        if locker == step.me {
-            self.requested(step.me, self.request, step);
+        if locker == cx.me {
+            self.requested(cx.me, self.request, cx);
         } else {
-            send(locker, UpdateMessage::Request { number: self.request }, step);
+            send(locker, UpdateMessage::Request { number: self.request }, cx);
         }
     }
 
     /// Queues a request by the member `by` for the update lock, and grants the lock if it is free.
     /// Runs on the node that manages the lock.
-    fn requested(&mut self, by: NodeId, number: u32, step: &mut ClusterContext<'_>) {
+    fn requested(&mut self, by: NodeId, number: u32, cx: &mut Context<'_>) {
         // A new request supersedes the member's previous one.
-        if self.lock.holder.is_some_and(|(holder, _)| holder == by) {
-            self.lock.holder = None;
-        }
-        self.lock.queue.retain(|&(waiting, _)| waiting != by);
-        self.lock.queue.push_back((by, number));
-        self.grant(step);
+        self.lock.holder.take_if(|holder| holder.node == by);
+        self.lock.queue.retain(|waiting| waiting.node != by);
+        self.lock.queue.push_back(LockRequest { node: by, number });
+        self.grant(cx);
     }
 
-    fn grant(&mut self, step: &mut ClusterContext<'_>) {
-        if self.repairing || self.lock.holder.is_some() || self.locker != Some(step.me) {
+    fn grant(&mut self, cx: &mut Context<'_>) {
+        if self.repairing || self.lock.holder.is_some() || self.locker != Some(cx.me) {
             return;
         }
-        let Some((next, number)) = self.lock.queue.pop_front() else { return };
-        self.lock.holder = Some((next, number));
+        self.lock.holder = self.lock.queue.pop_front();
+        let Some(LockRequest { node: next, number }) = self.lock.holder else { return };
         let sequence = self.sequence + 1;
-        if next == step.me {
-            self.granted(number, sequence, step);
+        if next == cx.me {
+            self.granted(number, sequence, cx);
         } else {
-            send(next, UpdateMessage::Grant { number, sequence }, step);
+            send(next, UpdateMessage::Grant { number, sequence }, cx);
         }
     }
 
-    fn unlocked(&mut self, by: NodeId, number: u32, step: &mut ClusterContext<'_>) {
-        if self.lock.holder == Some((by, number)) {
+    fn unlocked(&mut self, by: NodeId, number: u32, cx: &mut Context<'_>) {
+        if self.lock.holder == Some(LockRequest { node: by, number }) {
             self.lock.holder = None;
-            self.grant(step);
+            self.grant(cx);
         }
     }
 
     /// Starts sending this node's pending update after the node has been granted the update lock.
     /// `sequence` is the sequence number assigned to the update.
-    fn granted(&mut self, number: u32, sequence: u64, step: &mut ClusterContext<'_>) {
+    fn granted(&mut self, number: u32, sequence: u64, cx: &mut Context<'_>) {
         if self.repairing || number != self.request {
             // The grant predates the locker's notice that members left, so it is void.
             return;
         }
         let Sending::Requested { origin, update } = self.sending.clone() else { return };
         if self.is_seen(origin) {
-            return self.finish_sending(origin, Ok(()), step);
+            return self.finish_sending(origin, Ok(()), cx);
         }
         if let Update::NodeUp { after, .. } = update
             && after + 1 != sequence
         {
-            return self.finish_sending(origin, Err(errors::SEQUENCE_CHANGED), step);
+            return self.finish_sending(origin, Err(errors::SEQUENCE_CHANGED), cx);
         }
         let what = SequencedUpdate { sequence, origin, update };
         match &what.update {
             Update::Database(changes) => {
-                step.notice(Notice::WriteLog { sequence, changes: changes.clone() });
+                cx.notice(Notice::WriteLog { sequence, changes: changes.clone() });
                 self.sending = Sending::Logging(what);
             }
-            _ => self.spread(what, step),
+            _ => self.spread(what, cx),
         }
     }
 
@@ -282,7 +272,7 @@ impl GlobalUpdates {
         &mut self,
         sequence: u64,
         logged: Result<(), ClusterError>,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         if self.stale_logs > 0 {
             self.stale_logs -= 1;
@@ -293,48 +283,39 @@ impl GlobalUpdates {
             return;
         }
         match logged {
-            Ok(()) => self.spread(what, step),
-            Err(error) => self.finish_sending(what.origin, Err(error), step),
+            Ok(()) => self.spread(what, cx),
+            Err(error) => self.finish_sending(what.origin, Err(error), cx),
         }
     }
 
-    fn spread(&mut self, what: SequencedUpdate, step: &mut ClusterContext<'_>) {
-        let mut order: VecDeque<NodeId> = VecDeque::new();
-        order.extend(self.locker);
-        order.push_back(step.me);
-        order.extend(self.members.iter());
-        if let Update::NodeUp { node, .. } = what.update {
-            order.push_back(node);
-        }
+    fn spread(&mut self, what: SequencedUpdate, cx: &mut Context<'_>) {
+        let joiner = if let Update::NodeUp { node, .. } = what.update { Some(node) } else { None };
         let mut left = VecDeque::new();
-        for node in order {
+        for node in self.locker.into_iter().chain([cx.me]).chain(self.members.iter()).chain(joiner)
+        {
             if !left.contains(&node) {
                 left.push_back(node);
             }
         }
         self.sending = Sending::Spreading { what, left, waiting_for: NodeId(0) };
-        self.deliver_to_next(step);
+        self.deliver_to_next(cx);
     }
 
     /// Delivers the update to the next node, or finishes it if none is left.
-    fn deliver_to_next(&mut self, step: &mut ClusterContext<'_>) {
-        loop {
-            let Sending::Spreading { what, left, waiting_for } = &mut self.sending else { return };
-            let Some(next) = left.pop_front() else { break };
-            if next != step.me {
-                *waiting_for = next;
-                return send(next, UpdateMessage::Apply(what.clone()), step);
-            }
+    fn deliver_to_next(&mut self, cx: &mut Context<'_>) {
+        while let Sending::Spreading { what, left, waiting_for } = &mut self.sending {
             let what = what.clone();
-            self.apply(what, step);
-        }
-        if let Sending::Spreading { what, .. } = &self.sending {
-            let what = what.clone();
-            if let Update::Database(_) = what.update {
-                let digest = what.update.digest();
-                step.observe(ClusterObservation::Committed { sequence: what.sequence, digest });
+            match left.pop_front() {
+                Some(next) if next == cx.me => self.apply(what, cx),
+                Some(next) => {
+                    *waiting_for = next;
+                    return send(next, UpdateMessage::Apply(what), cx);
+                }
+                None => {
+                    observe_commit(&what, cx);
+                    return self.finish_sending(what.origin, Ok(()), cx);
+                }
             }
-            self.finish_sending(what.origin, Ok(()), step);
         }
     }
 
@@ -344,18 +325,18 @@ impl GlobalUpdates {
         &mut self,
         origin: UpdateOrigin,
         result: Result<(), ClusterError>,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         self.sending = Sending::No;
-        self.unlock(step);
-        self.finish(origin, result, step);
-        self.next_proposal(step);
+        self.unlock(cx);
+        self.finish(origin, result, cx);
+        self.next_proposal(cx);
     }
 
-    fn unlock(&mut self, step: &mut ClusterContext<'_>) {
+    fn unlock(&mut self, cx: &mut Context<'_>) {
         match self.locker {
-            Some(locker) if locker == step.me => self.unlocked(step.me, self.request, step),
-            Some(locker) => send(locker, UpdateMessage::Unlock { number: self.request }, step),
+            Some(locker) if locker == cx.me => self.unlocked(cx.me, self.request, cx),
+            Some(locker) => send(locker, UpdateMessage::Unlock { number: self.request }, cx),
             None => {}
         }
     }
@@ -365,20 +346,20 @@ impl GlobalUpdates {
         &mut self,
         origin: UpdateOrigin,
         result: Result<(), ClusterError>,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        self.forwarded.retain(|(guest, _)| *guest != origin);
-        if origin.node == step.me {
+        self.forwarded.retain(|(other, _)| *other != origin);
+        if origin.node == cx.me {
             if origin.start == self.start
                 && self.proposals.front().is_some_and(|p| p.number == origin.number)
                 && let Some(first) = self.proposals.pop_front()
             {
                 self.asked = None;
-                step.notice(Notice::Proposed { asker: first.asker, result });
+                cx.notice(Notice::Proposed { asker: first.asker, result });
             }
         } else if self.members.contains(origin.node) {
             let UpdateOrigin { node, start, number } = origin;
-            send(node, UpdateMessage::Answer { start, number, result }, step);
+            send(node, UpdateMessage::Answer { start, number, result }, cx);
         }
     }
 
@@ -396,14 +377,14 @@ impl GlobalUpdates {
 
     /// Applies an update unless it has already been applied. Every member applies updates in
     /// sequence order.
-    fn apply(&mut self, what: SequencedUpdate, step: &mut ClusterContext<'_>) {
+    fn apply(&mut self, what: SequencedUpdate, cx: &mut Context<'_>) {
         if what.sequence <= self.sequence {
             return;
         }
         if what.sequence != self.sequence + 1 {
             // A gap should be impossible: only one update is in flight at a time, and a repair
             // completes any open one.
-            return step.notice(Notice::Halt(HaltReason::UpdateFailed));
+            return cx.notice(Notice::Halt(HaltReason::UpdateFailed));
         }
         self.sequence = what.sequence;
         let seen = self.seen.entry(what.origin.node).or_insert(what.origin);
@@ -412,13 +393,13 @@ impl GlobalUpdates {
             self.members.insert(node);
         }
         let digest = what.update.digest();
-        step.observe(ClusterObservation::Applied { sequence: what.sequence, digest });
-        step.notice(Notice::Apply { sequence: what.sequence, update: what.update.clone() });
+        cx.observe(ClusterObservation::Applied { sequence: what.sequence, digest });
+        cx.notice(Notice::Apply { sequence: what.sequence, update: what.update.clone() });
         self.last = Some(what);
     }
 
     /// Handles a global update message from another node. Undecodable messages are ignored.
-    pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
+    pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], cx: &mut Context<'_>) {
         // Only a damaged or foreign node sends undecodable messages.
         let Ok(message) = UpdateMessage::decode(body) else { return };
         match message {
@@ -427,22 +408,22 @@ impl GlobalUpdates {
                     // The update has not been applied everywhere yet. The answer is sent once it
                     // has.
                 } else if self.is_seen(origin) && !self.repairing {
-                    self.finish(origin, Ok(()), step);
-                } else if !self.forwarded.iter().any(|(guest, _)| *guest == origin) {
+                    self.finish(origin, Ok(()), cx);
+                } else if !self.forwarded.iter().any(|(other, _)| *other == origin) {
                     self.forwarded.push_back((origin, update));
-                    self.next_proposal(step);
+                    self.next_proposal(cx);
                 }
             }
             UpdateMessage::Answer { start, number, result } => {
-                self.finish(UpdateOrigin { node: step.me, start, number }, result, step);
-                self.next_proposal(step);
+                self.finish(UpdateOrigin { node: cx.me, start, number }, result, cx);
+                self.next_proposal(cx);
             }
-            UpdateMessage::Request { number } => self.requested(from, number, step),
-            UpdateMessage::Grant { number, sequence } => self.granted(number, sequence, step),
+            UpdateMessage::Request { number } => self.requested(from, number, cx),
+            UpdateMessage::Grant { number, sequence } => self.granted(number, sequence, cx),
             UpdateMessage::Apply(what) => {
                 let sequence = what.sequence;
-                self.apply(what, step);
-                send(from, UpdateMessage::Applied { sequence }, step);
+                self.apply(what, cx);
+                send(from, UpdateMessage::Applied { sequence }, cx);
             }
             UpdateMessage::Applied { sequence } => {
                 if let Sending::Spreading { what, waiting_for, .. } = &self.sending
@@ -450,29 +431,37 @@ impl GlobalUpdates {
                     && *waiting_for == from
                     && !self.repairing
                 {
-                    self.deliver_to_next(step);
+                    self.deliver_to_next(cx);
                 }
                 if sequence == self.sequence && self.catching_up.contains(from) {
                     self.catching_up.remove(from);
-                    self.caught_up(step);
+                    self.caught_up(cx);
                 }
             }
-            UpdateMessage::Unlock { number } => self.unlocked(from, number, step),
+            UpdateMessage::Unlock { number } => self.unlocked(from, number, cx),
             UpdateMessage::Report(report) => {
                 self.reports.insert(from, report);
-                self.repair(step);
+                self.repair(cx);
             }
             UpdateMessage::Repaired { epoch } => {
                 if epoch == self.epoch && self.locker == Some(from) {
-                    self.repaired(step);
+                    self.repaired(cx);
                 }
             }
         }
     }
 }
 
-fn send(to: NodeId, message: UpdateMessage, step: &mut ClusterContext<'_>) {
-    step.send(to, RpcKind::GlobalUpdate, &message);
+/// Reports that every member has applied `update`, if it is a database change.
+fn observe_commit(update: &SequencedUpdate, cx: &mut Context<'_>) {
+    if let Update::Database(_) = update.update {
+        let (sequence, digest) = (update.sequence, update.update.digest());
+        cx.observe(ClusterObservation::Committed { sequence, digest });
+    }
+}
+
+fn send(to: NodeId, message: UpdateMessage, cx: &mut Context<'_>) {
+    cx.send(to, RpcKind::GlobalUpdate, &message);
 }
 
 #[cfg(test)]

@@ -1,9 +1,9 @@
 //! Repair of the updates that were in flight when members left.
 
-use super::{GlobalUpdates, Lock, Sending, send};
-use crate::step::ClusterContext;
+use super::{GlobalUpdates, Lock, Sending, observe_commit, send};
+use crate::context::Context;
 use crate::wire::{RepairReport, SequencedUpdate, UpdateMessage};
-use crate::{ClusterObservation, NodeSet, Update};
+use crate::{ClusterObservation, NodeSet};
 
 impl GlobalUpdates {
     /// Starts the repair that follows a regroup. The repair completes or restarts the global
@@ -11,16 +11,11 @@ impl GlobalUpdates {
     ///
     /// `epoch` identifies the regroup. It distinguishes this repair from the previous one, which
     /// may have had the same members.
-    pub(crate) fn members_changed(
-        &mut self,
-        members: NodeSet,
-        epoch: u64,
-        step: &mut ClusterContext<'_>,
-    ) {
+    pub(crate) fn members_changed(&mut self, members: NodeSet, epoch: u64, cx: &mut Context<'_>) {
         let was_locker = self.locker;
         self.members = members;
         self.epoch = epoch;
-        self.seen.retain(|node, _| step.config.node(*node).is_some());
+        self.seen.retain(|node, _| cx.config.node(*node).is_some());
         self.forwarded.retain(|(origin, _)| members.contains(origin.node));
         if !self.locker.is_some_and(|locker| members.contains(locker)) {
             self.locker = members.lowest();
@@ -29,31 +24,28 @@ impl GlobalUpdates {
         self.repairing = true;
         self.catching_up = NodeSet::EMPTY;
         self.asked = None;
-        let skips = step.config.profile.planted.no_locker_succession && was_locker != self.locker;
+        let skips = cx.config.profile.planted.no_locker_succession && was_locker != self.locker;
         let mut known: Vec<SequencedUpdate> = self.last.clone().into_iter().collect();
-        match std::mem::replace(&mut self.sending, Sending::No) {
+        match self.sending.clone() {
             Sending::Logging(SequencedUpdate { origin, update, .. }) => {
                 // The change may be in the log and nowhere else, so request the lock again. Replay
                 // keeps the later of two records with the same sequence number.
                 self.stale_logs += 1;
                 self.sending = Sending::Requested { origin, update };
             }
-            Sending::Spreading { what, left, waiting_for } => {
-                known.push(what.clone());
-                self.sending = Sending::Spreading { what, left, waiting_for };
-            }
-            other => self.sending = other,
+            Sending::Spreading { what, .. } => known.push(what),
+            Sending::No | Sending::Requested { .. } => {}
         }
         if skips {
             known.clear();
         }
         let report = RepairReport { epoch, sequence: self.sequence, known };
         match self.locker {
-            Some(locker) if locker == step.me => {
-                self.reports.insert(step.me, report);
-                self.repair(step);
+            Some(locker) if locker == cx.me => {
+                self.reports.insert(cx.me, report);
+                self.repair(cx);
             }
-            Some(locker) => send(locker, UpdateMessage::Report(report), step),
+            Some(locker) => send(locker, UpdateMessage::Report(report), cx),
             None => {}
         }
     }
@@ -61,24 +53,17 @@ impl GlobalUpdates {
     /// Sends each member the updates that it missed before a regroup. Does nothing unless this node
     /// is the locker (the node that grants the update lock) and every member has reported its
     /// latest updates.
-    pub(super) fn repair(&mut self, step: &mut ClusterContext<'_>) {
+    pub(super) fn repair(&mut self, cx: &mut Context<'_>) {
         let reported =
             |node| self.reports.get(&node).is_some_and(|report| report.epoch == self.epoch);
         let all = self.members.iter().all(reported);
-        if !self.repairing || self.locker != Some(step.me) || !all {
+        if !self.repairing || self.locker != Some(cx.me) || !all {
             return;
         }
         let reports = std::mem::take(&mut self.reports);
-        let has = || {
-            reports
-                .iter()
-                .filter(|(node, _)| self.members.contains(**node))
-                .map(|(_, it)| it.sequence)
-        };
-        step.observe(ClusterObservation::Repairs {
-            newest: has().max().unwrap_or(0),
-            oldest: has().min().unwrap_or(0),
-        });
+        let applied = || self.members.iter().map(|node| reports[&node].sequence);
+        let (newest, oldest) = (applied().max().unwrap_or(0), applied().min().unwrap_or(0));
+        cx.observe(ClusterObservation::Repairs { newest, oldest });
         let mut known: Vec<SequencedUpdate> = Vec::new();
         for what in reports.values().flat_map(|report| &report.known) {
             if !known.contains(what) {
@@ -89,55 +74,45 @@ impl GlobalUpdates {
         for node in self.members.iter() {
             let has = reports.get(&node).map_or(0, |report| report.sequence);
             for what in known.iter().filter(|what| what.sequence > has) {
-                if node == step.me {
-                    self.apply(what.clone(), step);
+                if node == cx.me {
+                    self.apply(what.clone(), cx);
                 } else {
                     self.catching_up.insert(node);
-                    send(node, UpdateMessage::Apply(what.clone()), step);
+                    send(node, UpdateMessage::Apply(what.clone()), cx);
                 }
             }
         }
-        self.caught_up(step);
+        self.caught_up(cx);
     }
 
     /// Ends the repair that follows a regroup, if all members have acknowledged the updates that
     /// they were missing. Runs on the node that grants the update lock. No update is reported as
     /// complete until the repair has ended.
-    pub(super) fn caught_up(&mut self, step: &mut ClusterContext<'_>) {
+    pub(super) fn caught_up(&mut self, cx: &mut Context<'_>) {
         if !self.catching_up.is_empty() {
             return;
         }
-        let me = step.me;
-        for node in self.members.iter().filter(|&node| node != me) {
-            send(node, UpdateMessage::Repaired { epoch: self.epoch }, step);
+        for node in self.members.except(cx.me).iter() {
+            send(node, UpdateMessage::Repaired { epoch: self.epoch }, cx);
         }
-        self.repaired(step);
+        self.repaired(cx);
     }
 
     /// Resumes normal operation once the repair after a regroup has ended. If this node was sending
     /// an update that no member applied, the update is proposed again.
-    pub(super) fn repaired(&mut self, step: &mut ClusterContext<'_>) {
+    pub(super) fn repaired(&mut self, cx: &mut Context<'_>) {
         self.repairing = false;
-        let was = std::mem::replace(&mut self.sending, Sending::No);
-        let origin = match was {
-            Sending::Spreading { what, .. } => {
-                if let Update::Database(_) = what.update
-                    && self.is_seen(what.origin)
-                {
-                    let digest = what.update.digest();
-                    step.observe(ClusterObservation::Committed { sequence: what.sequence, digest });
-                }
-                Some(what.origin)
+        match std::mem::take(&mut self.sending) {
+            Sending::Spreading { what, .. } if self.is_seen(what.origin) => {
+                observe_commit(&what, cx);
+                self.finish(what.origin, Ok(()), cx);
             }
-            Sending::Requested { origin, .. } => Some(origin),
-            Sending::Logging(_) | Sending::No => None,
-        };
-        if let Some(origin) = origin
-            && self.is_seen(origin)
-        {
-            self.finish(origin, Ok(()), step);
+            Sending::Requested { origin, .. } if self.is_seen(origin) => {
+                self.finish(origin, Ok(()), cx)
+            }
+            _ => {}
         }
-        self.grant(step);
-        self.next_proposal(step);
+        self.grant(cx);
+        self.next_proposal(cx);
     }
 }

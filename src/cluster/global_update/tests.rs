@@ -4,14 +4,15 @@
 //! acknowledged update may be lost.
 
 use super::*;
+use crate::database::set_value;
 use crate::unit_tests::lab::{Harness, Lab, cluster};
-use crate::{ClusterError, ClusterProfile, DbChange, DbData, NodeId, NodeSet, QuorumKind, Update};
+use crate::{ClusterProfile, DbChange, DbData, QuorumKind};
 use winstorm_base::RngFactory;
 
-type UpdateLab = Lab<UpdateEnvironment>;
+type UpdateLab = Lab<Environment>;
 
 #[derive(Default)]
-struct UpdateEnvironment {
+struct Environment {
     nodes: Vec<GlobalUpdates>,
     alive: NodeSet,
     /// The messages in flight, in order, keyed by sender and receiver.
@@ -28,7 +29,7 @@ struct UpdateEnvironment {
     pending_memberships: Vec<VecDeque<NodeSet>>,
 }
 
-impl Harness for UpdateEnvironment {
+impl Harness for Environment {
     type Event = std::convert::Infallible;
 
     /// Does nothing. This harness has no timed events, because its tests choose the next event at
@@ -40,19 +41,19 @@ impl UpdateLab {
     fn new(count: u8, profile: ClusterProfile, seed: u64) -> UpdateLab {
         let mut config = cluster(count, 0, 0, profile);
         config.quorum = QuorumKind::Local;
-        let around = UpdateEnvironment {
+        let harness = Environment {
             nodes: (0..count).map(|_| GlobalUpdates::new(1)).collect(),
             alive: config.node_ids().collect(),
-            wires: BTreeMap::new(),
+
             logging: vec![VecDeque::new(); count.into()],
             applied: vec![Vec::new(); count.into()],
             done: vec![Vec::new(); count.into()],
-            refused: Vec::new(),
-            halted: false,
+
             pending_memberships: vec![VecDeque::new(); count.into()],
+            ..Environment::default()
         };
-        let mut lab = Lab::with_harness(around, config, seed);
-        lab.act(NodeId(1), |gum, step| gum.formed(0, step));
+        let mut lab = Lab::with_harness(harness, config, seed);
+        lab.act(NodeId(1), |gum, cx| gum.formed(0, cx));
         let all = lab.alive;
         let snapshot = lab.nodes[0].snapshot();
         for node in all.iter() {
@@ -60,14 +61,14 @@ impl UpdateLab {
                 lab.nodes[node.0 as usize - 1].load(all, &snapshot).expect("a snapshot");
             }
             lab.nodes[node.0 as usize - 1].members = all;
-            lab.act(node, |gum, step| gum.set_quorum_owner(Some(NodeId(1)), step));
+            lab.act(node, |gum, cx| gum.set_quorum_owner(Some(NodeId(1)), cx));
         }
         lab
     }
 
-    fn act(&mut self, node: NodeId, act: impl FnOnce(&mut GlobalUpdates, &mut ClusterContext<'_>)) {
+    fn act(&mut self, node: NodeId, act: impl FnOnce(&mut GlobalUpdates, &mut Context<'_>)) {
         let i = node.0 as usize - 1;
-        let (_, notices) = self.turn(node, |around, step| act(&mut around.nodes[i], step));
+        let (_, notices) = self.turn(node, |harness, cx| act(&mut harness.nodes[i], cx));
         for notice in notices {
             match notice {
                 Notice::Rpc { to, body, .. } => {
@@ -112,21 +113,21 @@ impl UpdateLab {
             0 => {
                 let queue = self.wires.get_mut(&(from, to)).expect("a queue");
                 let body = queue.pop_front().expect("a message");
-                self.act(to, |gum, step| gum.rpc(from, &body, step));
+                self.act(to, |gum, cx| gum.rpc(from, &body, cx));
             }
             1 => {
                 let sequence = self.logging[i].pop_front().expect("a record");
-                self.act(to, |gum, step| gum.logged(sequence, Ok(()), step));
+                self.act(to, |gum, cx| gum.logged(sequence, Ok(()), cx));
             }
             _ => {
                 let members = self.pending_memberships[i].pop_front().expect("members");
                 // From now on the node receives nothing from the members that left.
                 self.wires
                     .retain(|&(from, to), _| to != NodeId(i as u8 + 1) || members.contains(from));
-                self.act(to, |gum, step| {
+                self.act(to, |gum, cx| {
                     // Each member set occurs only once, so its bits can serve as the epoch.
-                    gum.members_changed(members, members.bits(), step);
-                    gum.set_quorum_owner(members.lowest(), step);
+                    gum.members_changed(members, members.bits(), cx);
+                    gum.set_quorum_owner(members.lowest(), cx);
                 });
             }
         }
@@ -150,33 +151,33 @@ impl UpdateLab {
     fn propose(&mut self, node: NodeId, number: u32) {
         let update = match number % 3 {
             0 => Update::NodePaused { node, paused: number.is_multiple_of(2) },
-            _ => Update::Database(vec![DbChange::SetValue {
-                key: "Test".into(),
-                name: format!("{number}"),
-                data: DbData::Number(number),
-            }]),
+            _ => Update::Database(vec![set_value(
+                "Test",
+                &number.to_string(),
+                DbData::Number(number),
+            )]),
         };
-        self.act(node, |gum, step| gum.propose(Proposer::Control(number), update, step));
+        self.act(node, |gum, cx| gum.propose(Proposer::Control(number), update, cx));
+    }
+
+    fn random_node(&mut self) -> NodeId {
+        let at = self.chance.below(self.alive.len() as u64);
+        self.alive.iter().nth(at as usize).expect("a node is alive")
     }
 
     /// Runs with random proposals and node deaths until nothing is left to do. The error describes
     /// a violated invariant.
     fn play(&mut self, proposals: u32, kills: u32) -> Result<(), String> {
         let (mut left, mut to_kill) = (proposals, kills);
-        loop {
-            if !self.any_step() && left == 0 {
-                break;
-            }
+        while self.any_step() || left > 0 {
             if left > 0 && self.chance.below(6) == 0 {
                 left -= 1;
-                let alive: Vec<NodeId> = self.alive.iter().collect();
-                let node = alive[self.chance.below(alive.len() as u64) as usize];
+                let node = self.random_node();
                 self.propose(node, left);
             }
             if to_kill > 0 && self.alive.len() > 1 && self.chance.below(40) == 0 {
                 to_kill -= 1;
-                let alive: Vec<NodeId> = self.alive.iter().collect();
-                let node = alive[self.chance.below(alive.len() as u64) as usize];
+                let node = self.random_node();
                 self.kill(node);
             }
         }
@@ -203,11 +204,8 @@ impl UpdateLab {
                 return Err(format!("{node:?} waits for ever"));
             }
         }
-        for (i, done) in self.done.iter().enumerate() {
-            if !self.alive.contains(NodeId(i as u8 + 1)) {
-                continue;
-            }
-            for number in done.iter().filter(|number| **number % 3 != 0) {
+        for node in self.alive.iter() {
+            for number in self.done[node.0 as usize - 1].iter().filter(|number| **number % 3 != 0) {
                 let there = |update: &Update| {
                     matches!(update, Update::Database(changes) if matches!(&changes[0],
                         DbChange::SetValue { name, .. } if *name == number.to_string()))
@@ -260,7 +258,7 @@ fn a_log_that_is_full_refuses_the_change_everywhere() {
         assert!(lab.any_step());
     }
     let sequence = lab.logging[0].pop_front().expect("a record");
-    lab.act(NodeId(1), |gum, step| gum.logged(sequence, Err(ClusterError(5033)), step));
+    lab.act(NodeId(1), |gum, cx| gum.logged(sequence, Err(ClusterError(5033)), cx));
     while lab.any_step() {}
     assert_eq!((lab.refused.as_slice(), lab.applied.concat().len()), ([5033].as_slice(), 0));
 }
@@ -271,7 +269,7 @@ fn a_join_fails_if_an_update_came_in_between() {
     let mut lab = UpdateLab::new(2, ClusterProfile::w2k(4), 1);
     lab.propose(NodeId(1), 3);
     let update = Update::NodeUp { node: NodeId(3), after: 0 };
-    lab.act(NodeId(1), |gum, step| gum.propose(Proposer::Control(99), update, step));
+    lab.act(NodeId(1), |gum, cx| gum.propose(Proposer::Control(99), update, cx));
     while lab.any_step() {}
     assert_eq!(lab.refused, [5083]);
 }
@@ -285,6 +283,6 @@ fn arbitrary_messages_are_ignored_or_obeyed_but_never_a_panic() {
         let mut lab = UpdateLab::new(2, ClusterProfile::w2k(4), 1);
         let mut gum = GlobalUpdates::new(1);
         gum.members = lab.alive;
-        lab.turn(NodeId(2), |_, step| gum.rpc(NodeId(1), &lab_bytes, step));
+        lab.turn(NodeId(2), |_, cx| gum.rpc(NodeId(1), &lab_bytes, cx));
     }
 }

@@ -26,11 +26,14 @@ const MESSAGE_MAX: usize = 64 << 20;
 pub(super) struct Channel {
     /// The sequence number of the last segment created.
     sent: u64,
-    unacked: VecDeque<MessagePiece>,
-    queue: VecDeque<ChannelMessage>,
+    unacked: VecDeque<SentSegment>,
+    queue: VecDeque<QueuedMessage>,
+    /// The number of bytes in `queue` and `unacked`.
     queued: usize,
+    /// The sequence number up to which all segments have been received.
     received: u64,
-    early: BTreeMap<u64, MessagePiece>,
+    /// The segments that arrived before their predecessors, by sequence number.
+    early: BTreeMap<u64, EarlySegment>,
     partial: Vec<u8>,
     /// Whether the incoming message is too long, so that the rest of it is dropped too.
     too_long: bool,
@@ -38,7 +41,7 @@ pub(super) struct Channel {
 }
 
 #[derive(Debug)]
-struct ChannelMessage {
+struct QueuedMessage {
     kind: u8,
     body: Vec<u8>,
     /// The number of bytes of `body` that have already been split into segments.
@@ -46,7 +49,15 @@ struct ChannelMessage {
 }
 
 #[derive(Debug)]
-struct MessagePiece {
+struct EarlySegment {
+    kind: u8,
+    flags: u8,
+    bytes: Vec<u8>,
+}
+
+/// A segment that is kept until the cumulative acknowledgement covers it.
+#[derive(Debug)]
+struct SentSegment {
     sequence: u64,
     kind: u8,
     flags: u8,
@@ -63,7 +74,7 @@ impl Channel {
             return false;
         }
         self.queued += body.len();
-        self.queue.push_back(ChannelMessage { kind, body, offset: 0 });
+        self.queue.push_back(QueuedMessage { kind, body, offset: 0 });
         true
     }
 
@@ -81,21 +92,21 @@ impl Channel {
         mut send: impl FnMut(Segment<'_>),
     ) {
         self.fill(now);
-        let (ack, also) = (self.received, self.selective_acks());
-        let mut reported = false;
+        let (ack, selective_ack) = (self.received, self.selective_acks());
+        let mut has_sent = false;
         for piece in self.unacked.iter_mut().filter(|piece| !piece.acked && piece.due <= now) {
             let doubled = profile.rpc_retransmit * (1 << piece.attempts.min(10));
             piece.due = now + doubled.min(profile.rpc_retransmit_max);
             piece.attempts += 1;
-            let MessagePiece { sequence, kind, flags, .. } = *piece;
-            send(Segment { sequence, ack, selective_ack: also, kind, flags, bytes: &piece.bytes });
-            reported = true;
+            let SentSegment { sequence, kind, flags, .. } = *piece;
+            send(Segment { sequence, ack, selective_ack, kind, flags, bytes: &piece.bytes });
+            has_sent = true;
         }
-        if !reported && self.ack_due.is_some_and(|due| due <= now) {
-            send(Segment { sequence: 0, ack, selective_ack: also, kind: 0, flags: 0, bytes: &[] });
-            reported = true;
+        if !has_sent && self.ack_due.is_some_and(|due| due <= now) {
+            send(Segment { sequence: 0, ack, selective_ack, kind: 0, flags: 0, bytes: &[] });
+            has_sent = true;
         }
-        if reported {
+        if has_sent {
             self.ack_due = None;
         }
     }
@@ -126,15 +137,8 @@ impl Channel {
                 self.take(piece.kind, piece.flags, &piece.bytes, complete);
             }
         } else {
-            self.early.entry(sequence).or_insert_with(|| MessagePiece {
-                sequence,
-                kind,
-                flags,
-                bytes: bytes.to_vec(),
-                attempts: 0,
-                due: now,
-                acked: false,
-            });
+            let early = || EarlySegment { kind, flags, bytes: bytes.to_vec() };
+            self.early.entry(sequence).or_insert_with(early);
         }
     }
 
@@ -185,7 +189,7 @@ impl Channel {
                 self.queue.pop_front();
             }
             self.sent += 1;
-            self.unacked.push_back(MessagePiece {
+            self.unacked.push_back(SentSegment {
                 sequence: self.sent,
                 kind,
                 flags: u8::from(last),

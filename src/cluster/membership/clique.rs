@@ -58,13 +58,10 @@ impl Search<'_> {
     /// Searches for the largest fully connected set that consists of `chosen` and some of the nodes
     /// in `open`, and records it in `self.best`. Every node in `open` must be connected to all
     /// nodes in `chosen`.
-    fn expand(&mut self, chosen: NodeSet, open: NodeSet) {
-        let (mut chosen, mut open) = (chosen, open);
+    fn expand(&mut self, mut chosen: NodeSet, mut open: NodeSet) {
         // A node connected to all other candidates belongs to every largest clique.
         for node in open.iter() {
-            let mut received = row(self.rows, node);
-            received.insert(node);
-            if received.is_superset(open) {
+            if row(self.rows, node).is_superset(open.except(node)) {
                 chosen.insert(node);
             }
         }
@@ -78,9 +75,7 @@ impl Search<'_> {
             return;
         }
         open.remove(first);
-        let mut with = chosen;
-        with.insert(first);
-        self.expand(with, open.intersection(row(self.rows, first)));
+        self.expand(chosen.union(NodeSet::only(first)), open.intersection(row(self.rows, first)));
         self.expand(chosen, open);
     }
 }
@@ -93,8 +88,7 @@ mod tests {
     /// Finds the largest clique by brute force, breaking ties by node order.
     fn brute_force(rows: &[NodeSet], nodes: NodeSet, needed: NodeSet) -> NodeSet {
         let is_clique = |set: NodeSet| {
-            set.iter()
-                .all(|a| set.without(NodeSet::only(a)).iter().all(|b| row(rows, a).contains(b)))
+            set.iter().all(|a| set.except(a).iter().all(|b| row(rows, a).contains(b)))
         };
         (0..1u64 << rows.len())
             .map(NodeSet::from_bits)

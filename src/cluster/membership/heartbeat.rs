@@ -5,8 +5,8 @@
 //! (1122). A node whose interfaces are all silent for longer is presumed dead (1126), and a regroup
 //! decides the outcome.
 
-use super::{LastReceived, MemberMode, Membership, address, index};
-use crate::step::ClusterContext;
+use super::{LastReceived, Membership, Mode, address, index, interface};
+use crate::context::Context;
 use crate::wire::{ClusterBody, ClusterHeader, Packet, Wire};
 use crate::{ClusterEvent, ClusterObservation, NetworkId, NodeId, NodeSet};
 use std::net::Ipv4Addr;
@@ -18,36 +18,30 @@ impl Membership {
         header: &ClusterHeader,
         network: NetworkId,
         epoch: u64,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         let from = NodeId(header.from);
         if !self.is_current(header) {
-            return self.poison(header, step);
+            return self.poison(header, cx);
         }
-        self.record_reception(from, network, step);
+        self.record_reception(from, network, cx);
         if self.members.contains(from) && epoch > self.epoch && self.regroup.is_none() {
             // The sender has completed a regroup that this node missed.
-            self.start_regroup(epoch + 1, step);
+            self.start_regroup(epoch + 1, cx);
         }
     }
 
     /// Tells a non-member that behaves like a member that it must halt.
-    pub(super) fn poison(&mut self, header: &ClusterHeader, step: &mut ClusterContext<'_>) {
-        let from = NodeId(header.from);
-        let known = self.peers[index(from)].incarnation;
+    pub(super) fn poison(&mut self, header: &ClusterHeader, cx: &mut Context<'_>) {
+        let known = self.incarnation_of(NodeId(header.from));
         // A datagram from an earlier incarnation is merely late; its node has already restarted.
         let late = known != 0 && header.incarnation <= known;
-        if self.mode != MemberMode::Member || late || self.silenced {
+        if self.mode != Mode::Member || late || self.silenced {
             return;
         }
-        let mut poison = self.header(from, step);
-        poison.to_incarnation = header.incarnation;
+
         let body = ClusterBody::Poison { epoch: self.epoch, members: self.members.bits() };
-        let packet = Packet { header: poison, body };
-        let config = step.config;
-        for network in config.internal_networks() {
-            self.send_packet(network, &packet, step);
-        }
+        self.reply(header, body, cx);
     }
 
     /// Records that a packet from `node` arrived on `network`.
@@ -55,54 +49,46 @@ impl Membership {
         &mut self,
         node: NodeId,
         network: NetworkId,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        let place = index(node) * step.config.networks.len() + network.0 as usize;
-        let received = &mut self.last_received[place];
-        received.at = step.now.time;
-        if received.lost {
-            received.lost = false;
-            if self.members.contains(node) {
-                step.log(ClusterEvent::InterfaceResponded { node, network });
-            }
+        let received = &mut self.last_received[interface(cx, node, network)];
+        received.at = cx.now.time;
+        if std::mem::take(&mut received.lost) && self.members.contains(node) {
+            cx.log(ClusterEvent::InterfaceResponded { node, network });
         }
     }
 
     /// Sends this node's heartbeats, and starts a regroup if a member has been silent for too long.
-    pub(super) fn heartbeat_tick(&mut self, step: &mut ClusterContext<'_>) {
-        let dead = self.send_heartbeats(step);
+    pub(super) fn heartbeat_tick(&mut self, cx: &mut Context<'_>) {
+        let dead = self.send_heartbeats(cx);
         if !dead.is_empty() && self.regroup.is_none() {
-            step.observe(ClusterObservation::Silent(dead));
-            self.start_regroup(self.epoch + 1, step);
+            cx.observe(ClusterObservation::Silent(dead));
+            self.start_regroup(self.epoch + 1, cx);
         }
     }
 
     /// Sends this node's heartbeats and returns the members that have been silent for too long. The
     /// network driver does this even while the service hangs.
-    pub(crate) fn send_heartbeats(&mut self, step: &mut ClusterContext<'_>) -> NodeSet {
-        self.schedule_heartbeat(step);
-        let (config, now) = (step.config, step.now.time);
+    pub(crate) fn send_heartbeats(&mut self, cx: &mut Context<'_>) -> NodeSet {
+        self.schedule_heartbeat(cx);
+        let (config, now) = (cx.config, cx.now.time);
         let profile = &config.profile;
         let interface_limit = profile.heartbeat * u64::from(profile.interface_lost_after);
         let node_limit = profile.heartbeat * u64::from(profile.node_lost_after);
+        let (epoch, members) = (self.epoch, self.members.bits());
         let mut dead = NodeSet::EMPTY;
-        for node in self.members.without(NodeSet::only(step.me)).iter() {
+        for node in self.members.except(cx.me).iter() {
             let mut silent = true;
             for network in config.internal_networks() {
-                if address(step, node, network).is_none()
-                    || address(step, step.me, network).is_none()
-                {
+                if address(cx, node, network).is_none() || address(cx, cx.me, network).is_none() {
                     continue;
                 }
-                let body =
-                    ClusterBody::Heartbeat { epoch: self.epoch, members: self.members.bits() };
-                self.send_on(network, node, body, step);
-                let place = index(node) * config.networks.len() + network.0 as usize;
-                let received = &mut self.last_received[place];
+                self.send_on(network, node, ClusterBody::Heartbeat { epoch, members }, cx);
+                let received = &mut self.last_received[interface(cx, node, network)];
                 let silence = now.since(received.at);
                 if silence >= interface_limit && !received.lost {
                     received.lost = true;
-                    step.log(ClusterEvent::InterfaceLost { node, network });
+                    cx.log(ClusterEvent::InterfaceLost { node, network });
                 }
                 silent &= silence >= node_limit;
             }
@@ -119,17 +105,16 @@ impl Membership {
         network: NetworkId,
         from: Ipv4Addr,
         bytes: &[u8],
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         let Ok(Packet { header, body: ClusterBody::Heartbeat { .. } }) = Packet::decode(bytes)
         else {
             return;
         };
         let sender = NodeId(header.from);
-        let known = address(step, sender, network) == Some(from);
-        if self.mode == MemberMode::Member && known && sender != step.me && self.is_current(&header)
-        {
-            self.record_reception(sender, network, step);
+        let known = address(cx, sender, network) == Some(from);
+        if self.mode == Mode::Member && known && sender != cx.me && self.is_current(&header) {
+            self.record_reception(sender, network, cx);
         }
     }
 
@@ -140,29 +125,29 @@ impl Membership {
 
     /// Schedules the next heartbeat at this node's own offset within the period, so that the nodes
     /// do not all send at once.
-    pub(super) fn schedule_heartbeat(&mut self, step: &ClusterContext<'_>) {
+    pub(super) fn schedule_heartbeat(&mut self, cx: &Context<'_>) {
         let alone = self.members.len() < 2;
-        if alone || self.silenced || self.mode != MemberMode::Member {
+        if alone || self.silenced || self.mode != Mode::Member {
             self.heartbeat_due = None;
             return;
         }
-        let period = step.config.profile.heartbeat.nanos().max(1);
-        let share = period / step.config.nodes.len().max(1) as u64;
-        let phase = share * index(step.me) as u64;
-        let now = step.now.time.nanos();
+        let period = cx.config.profile.heartbeat.nanos().max(1);
+        let share = period / cx.config.nodes.len().max(1) as u64;
+        let phase = share * index(cx.me) as u64;
+        let now = cx.now.time.nanos();
         let next = now - now % period + phase;
         self.heartbeat_due = Some(SimTime(if next > now { next } else { next + period }));
     }
 
     /// Restarts the silence timers of a new member, so that it has the full timeout to be heard
     /// from.
-    pub(super) fn restart_silence_timers(&mut self, node: NodeId, step: &ClusterContext<'_>) {
-        let networks = step.config.networks.len();
-        let lost_after = step.config.profile.heartbeat;
+    pub(super) fn restart_silence_timers(&mut self, node: NodeId, cx: &Context<'_>) {
+        let networks = cx.config.networks.len();
+        let lost_after = cx.config.profile.heartbeat;
         for received in &mut self.last_received[index(node) * networks..][..networks] {
             let LastReceived { at, lost } = *received;
-            let stale = lost || step.now.time.since(at) > lost_after;
-            *received = LastReceived { at: step.now.time, lost: stale };
+            let stale = lost || cx.now.time.since(at) > lost_after;
+            *received = LastReceived { at: cx.now.time, lost: stale };
         }
     }
 }

@@ -14,14 +14,23 @@
 //! it. If a member or the sponsor fails during the join, the attempt ends and the joiner starts
 //! over with a new incarnation.
 
-use super::{MemberMode, Membership, index};
-use crate::step::{ClusterContext, Notice, Proposer};
+use super::{Membership, Mode, index};
+use crate::context::{Context, Notice, Proposer};
 use crate::wire::{
     Applicant, ClusterBody, ClusterHeader, JoinMessage, KIND_JOIN, OFFER_BUSY, OFFER_READY, Packet,
     Wire, errors,
 };
 use crate::{ClusterError, ClusterEvent, ClusterObservation, NetworkId, NodeId, NodeSet, Update};
-use winstorm_base::SimTime;
+use winstorm_base::{SimDuration, SimTime};
+
+/// The refusals after which a joining node does not try again.
+const PERMANENT_ERRORS: [ClusterError; 5] = [
+    errors::ACCESS_DENIED,
+    errors::INCOMPATIBLE_VERSIONS,
+    errors::NODE_NOT_FOUND,
+    errors::OTHER_CLUSTER,
+    errors::CALL_FAILED,
+];
 
 /// The joiner's state during a join.
 #[derive(Debug)]
@@ -50,7 +59,7 @@ enum JoinPhase {
     },
     Loaded(NodeId),
     /// Backing off before the next attempt.
-    Resting,
+    BackingOff,
 }
 
 /// The sponsor's state during a join.
@@ -87,7 +96,7 @@ impl Joining {
             JoinPhase::Asked(sponsor)
             | JoinPhase::Loading { sponsor, .. }
             | JoinPhase::Loaded(sponsor) => Some(sponsor),
-            JoinPhase::Seeking | JoinPhase::Resting => None,
+            JoinPhase::Seeking | JoinPhase::BackingOff => None,
         }
     }
 }
@@ -98,34 +107,39 @@ impl Membership {
     ///
     /// The outcome is a `SnapshotArrived`, `NoSponsor` or `JoinRefused` notice. `SnapshotArrived`
     /// is raised again if the attempt fails later and is retried.
-    pub(crate) fn join(&mut self, step: &mut ClusterContext<'_>) {
-        self.seek(0, step);
+    pub(crate) fn join(&mut self, cx: &mut Context<'_>) {
+        self.seek(0, cx);
     }
 
-    fn seek(&mut self, failed: u32, step: &mut ClusterContext<'_>) {
-        self.begin(step);
-        self.mode = MemberMode::Joining;
-        let now = step.now.time;
-        self.joining = Some(Joining {
-            phase: JoinPhase::Seeking,
-            until: now + step.config.profile.join_wait,
-            next: now,
-            busy_until: None,
-            failed_attempts: failed,
-            members: NodeSet::EMPTY,
-        });
-        self.on_join_deadline(step);
+    fn seek(&mut self, failed_attempts: u32, cx: &mut Context<'_>) {
+        self.begin_attempt(JoinPhase::Seeking, cx.config.profile.join_wait, failed_attempts, cx);
+        self.on_join_deadline(cx);
+    }
+
+    /// Starts a join attempt as a new incarnation. The attempt stays in `phase` for at most `timeout`.
+    fn begin_attempt(
+        &mut self,
+        phase: JoinPhase,
+        timeout: SimDuration,
+        failed_attempts: u32,
+        cx: &Context<'_>,
+    ) {
+        self.begin(cx);
+        self.mode = Mode::Joining;
+        let (next, until, members) = (cx.now.time, cx.now.time + timeout, NodeSet::EMPTY);
+        self.joining =
+            Some(Joining { phase, until, next, busy_until: None, failed_attempts, members });
     }
 
     /// Tells the sponsor, the member that is admitting this node, that its snapshot has been
     /// loaded. The sponsor can then propose the `NodeUp` update for this node.
-    pub(crate) fn on_snapshot_loaded(&mut self, sequence: u64, step: &mut ClusterContext<'_>) {
+    pub(crate) fn on_snapshot_loaded(&mut self, sequence: u64, cx: &mut Context<'_>) {
         let Some(joining) = &mut self.joining else { return };
         let JoinPhase::Loading { sponsor, sequence: arrived } = joining.phase else { return };
         if arrived == sequence {
             joining.phase = JoinPhase::Loaded(sponsor);
-            joining.until = step.now.time + step.config.profile.join_timeout;
-            self.send_join(sponsor, &JoinMessage::Loaded { sequence }, step);
+            joining.until = cx.now.time + cx.config.profile.join_timeout;
+            self.send_join(sponsor, &JoinMessage::Loaded { sequence }, cx);
         }
     }
 
@@ -134,10 +148,10 @@ impl Membership {
         header: &ClusterHeader,
         network: NetworkId,
         state: u8,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        let now = step.now.time;
-        let profile = &step.config.profile;
+        let now = cx.now.time;
+        let profile = &cx.config.profile;
         let mine = header.to_incarnation == self.incarnation;
         let Some(joining) = self.joining.as_mut().filter(|_| mine) else { return };
         if joining.phase != JoinPhase::Seeking {
@@ -153,8 +167,8 @@ impl Membership {
             joining.until = now + profile.join_timeout;
             joining.next = now;
             self.add_peer(sponsor, header.incarnation);
-            self.record_reception(sponsor, network, step);
-            self.on_join_deadline(step);
+            self.record_reception(sponsor, network, cx);
+            self.on_join_deadline(cx);
         }
     }
 
@@ -162,7 +176,7 @@ impl Membership {
         &mut self,
         header: &ClusterHeader,
         error: ClusterError,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         if header.to_incarnation != self.incarnation {
             return;
@@ -170,51 +184,32 @@ impl Membership {
         let Some(joining) = &self.joining else { return };
         // Any node may refuse until a sponsor is chosen; after that, only the sponsor.
         if joining.sponsor().is_none_or(|sponsor| sponsor.0 == header.from) {
-            self.attempt_failed(error, step);
+            self.attempt_failed(error, cx);
         }
     }
 
     /// Handles a failed join attempt: gives up if the error is permanent or no tries are left, and
     /// otherwise backs off.
-    fn attempt_failed(&mut self, error: ClusterError, step: &mut ClusterContext<'_>) {
+    fn attempt_failed(&mut self, error: ClusterError, cx: &mut Context<'_>) {
         let Some(joining) = &self.joining else { return };
-        if joining.phase == JoinPhase::Resting {
+        if joining.phase == JoinPhase::BackingOff {
             return;
         }
         let failed = joining.failed_attempts + 1;
-        let for_good = [
-            errors::ACCESS_DENIED,
-            errors::INCOMPATIBLE_VERSIONS,
-            errors::NODE_NOT_FOUND,
-            errors::OTHER_CLUSTER,
-            errors::CALL_FAILED,
-        ]
-        .contains(&error);
+
         if error == errors::ACCESS_DENIED {
-            for network in step.config.internal_networks() {
-                step.log(ClusterEvent::JoinConnectionFailed { network });
+            for network in cx.config.internal_networks() {
+                cx.log(ClusterEvent::JoinConnectionFailed { network });
             }
-            step.log(ClusterEvent::JoinNoNetwork);
+            cx.log(ClusterEvent::JoinNoNetwork);
         }
-        if for_good || failed >= step.config.profile.join_tries {
+        if PERMANENT_ERRORS.contains(&error) || failed >= cx.config.profile.join_tries {
             self.reset();
-            return step.notice(Notice::JoinRefused { error });
+            return cx.notice(Notice::JoinRefused { error });
         }
         // Back off by node index, so that joiners that collided retry one after the other.
-        let rest = step.config.profile.join_probe * (1 + index(step.me) as u64);
-        let until = step.now.time + rest;
-        self.begin(step);
-        self.mode = MemberMode::Joining;
-        let stage = JoinPhase::Resting;
-        let members = NodeSet::EMPTY;
-        self.joining = Some(Joining {
-            phase: stage,
-            until,
-            next: until,
-            busy_until: None,
-            failed_attempts: failed,
-            members,
-        });
+        let backoff = cx.config.profile.join_probe * (1 + index(cx.me) as u64);
+        self.begin_attempt(JoinPhase::BackingOff, backoff, failed, cx);
     }
 
     pub(super) fn next_join_deadline(&self) -> Option<SimTime> {
@@ -226,77 +221,50 @@ impl Membership {
         joining.into_iter().chain(sponsoring).min()
     }
 
-    pub(super) fn on_join_deadline(&mut self, step: &mut ClusterContext<'_>) {
-        let now = step.now.time;
+    pub(super) fn on_join_deadline(&mut self, cx: &mut Context<'_>) {
+        let now = cx.now.time;
         if self.sponsoring.as_ref().is_some_and(|join| join.until <= now) {
-            self.abort_join(errors::JOIN_ABORTED, step);
+            self.abort_join(errors::JOIN_ABORTED, cx);
         }
         let Some(joining) = &mut self.joining else { return };
         if joining.until <= now {
-            let (stage, failed, busy) =
-                (joining.phase, joining.failed_attempts, joining.busy_until);
-            return match (stage, busy) {
-                (JoinPhase::Resting, _) => self.seek(failed, step),
+            let failed = joining.failed_attempts;
+            return match (joining.phase, joining.busy_until) {
+                (JoinPhase::BackingOff, _) => self.seek(failed, cx),
                 (JoinPhase::Seeking, Some(busy)) if busy <= now => {
-                    self.attempt_failed(errors::JOIN_IN_PROGRESS, step);
+                    self.attempt_failed(errors::JOIN_IN_PROGRESS, cx);
                 }
                 (JoinPhase::Seeking, _) => {
                     self.reset();
-                    step.notice(Notice::NoSponsor);
+                    cx.notice(Notice::NoSponsor);
                 }
-                _ => self.attempt_failed(errors::JOIN_ABORTED, step),
+                _ => self.attempt_failed(errors::JOIN_ABORTED, cx),
             };
         }
         if joining.next > now {
             return;
         }
-        joining.next = now + step.config.profile.join_probe;
+        joining.next = now + cx.config.profile.join_probe;
         match joining.phase {
             JoinPhase::Seeking => {
-                let applicant = self.applicant(step);
-                let me = step.me;
-                for node in step.config.node_ids().filter(|&node| node != me) {
-                    self.send_everywhere(node, ClusterBody::Probe(applicant), step);
+                let me = cx.me;
+                for node in cx.config.node_ids().filter(|&node| node != me) {
+                    self.send_everywhere(node, ClusterBody::Probe(self.applicant(cx)), cx);
                 }
             }
             JoinPhase::Asked(sponsor) => {
-                let applicant = self.applicant(step);
-                self.send_everywhere(sponsor, ClusterBody::Join(applicant), step);
+                self.send_everywhere(sponsor, ClusterBody::Join(self.applicant(cx)), cx);
             }
             _ => {}
         }
     }
 
-    fn applicant(&self, step: &ClusterContext<'_>) -> Applicant {
-        let version = step.config.profile.version as u32 + 1;
+    fn applicant(&self, cx: &Context<'_>) -> Applicant {
+        let version = cx.config.profile.version as u32 + 1;
         // Each version is compatible with itself and its predecessor, which allows rolling
         // upgrades.
         let version_lowest = version.saturating_sub(1).max(1);
         Applicant { version_highest: version, version_lowest, account: self.account }
-    }
-
-    fn snapshot_arrived(
-        &mut self,
-        sponsor: NodeId,
-        message: (u64, u64, Vec<(NodeId, u64)>),
-        bytes: &[u8],
-        step: &mut ClusterContext<'_>,
-    ) {
-        let (epoch, sequence, members) = message;
-        let Some(joining) = self.joining.as_mut() else { return };
-        if joining.phase != JoinPhase::Asked(sponsor) {
-            return;
-        }
-        joining.phase = JoinPhase::Loading { sponsor, sequence };
-        joining.until = step.now.time + step.config.profile.join_timeout;
-        joining.members = members.iter().map(|&(node, _)| node).collect();
-        let members_now = joining.members;
-        for (node, incarnation) in members {
-            self.add_peer(node, incarnation);
-        }
-        self.epoch = epoch;
-        let bytes = bytes.to_vec();
-        step.notice(Notice::SnapshotArrived { members: members_now, sequence, bytes });
     }
 }
 
@@ -306,27 +274,25 @@ impl Membership {
         &mut self,
         header: &ClusterHeader,
         network: NetworkId,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         let node = NodeId(header.from);
-        if self.mode != MemberMode::Member || self.silenced {
+        if self.mode != Mode::Member || self.silenced {
             return;
         }
         if self.stale.contains(node) {
             // The sponsor still believes in an earlier connection to this node, so every call fails
             // (Q238009).
-            return self.refuse(header, errors::CALL_FAILED, step);
+            return self.refuse(header, errors::CALL_FAILED, cx);
         }
         if self.evicted.contains(node) {
-            return self.refuse(header, errors::NODE_NOT_FOUND, step);
+            return self.refuse(header, errors::NODE_NOT_FOUND, cx);
         }
-        self.detect_restart(header, step);
+        self.detect_restart(header, cx);
         let state =
-            if self.is_busy(node, header.incarnation, step) { OFFER_BUSY } else { OFFER_READY };
-        let mut answer = self.header(node, step);
-        answer.to_incarnation = header.incarnation;
+            if self.is_busy(node, header.incarnation, cx) { OFFER_BUSY } else { OFFER_READY };
         let body = ClusterBody::Offer { state, members: self.members.bits() };
-        self.send_packet(network, &Packet { header: answer, body }, step);
+        self.send_packet(network, &Packet { header: self.reply_header(header), body }, cx);
     }
 
     pub(super) fn on_join(
@@ -334,33 +300,33 @@ impl Membership {
         header: &ClusterHeader,
         network: NetworkId,
         applicant: Applicant,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         let (node, incarnation) = (NodeId(header.from), header.incarnation);
         let mine = header.to_incarnation == self.incarnation;
-        if self.mode != MemberMode::Member || !mine || self.silenced || self.stale.contains(node) {
+        if self.mode != Mode::Member || !mine || self.silenced || self.stale.contains(node) {
             return;
         }
         let same = |join: &Sponsoring| join.joiner == node && join.incarnation == incarnation;
         if self.sponsoring.as_ref().is_some_and(same) || self.is_current(header) {
             return;
         }
-        self.detect_restart(header, step);
-        let own = self.applicant(step);
+        self.detect_restart(header, cx);
+        let own = self.applicant(cx);
         let apart = applicant.version_highest < own.version_lowest
             || applicant.version_lowest > own.version_highest;
         let error = if self.evicted.contains(node) {
             errors::NODE_NOT_FOUND
         } else if apart {
             errors::INCOMPATIBLE_VERSIONS
-        } else if applicant.account != self.account && step.config.profile.sponsor_keeps_token {
+        } else if applicant.account != self.account && cx.config.profile.sponsor_keeps_token {
             errors::ACCESS_DENIED
-        } else if self.is_busy(node, incarnation, step) {
+        } else if self.is_busy(node, incarnation, cx) {
             errors::JOIN_IN_PROGRESS
         } else {
-            return self.sponsor(node, incarnation, network, step);
+            return self.sponsor(node, incarnation, network, cx);
         };
-        self.refuse(header, error, step);
+        self.refuse(header, error, cx);
     }
 
     /// Starts sponsoring `joiner`. The members are notified before the joiner is sent anything.
@@ -369,29 +335,29 @@ impl Membership {
         joiner: NodeId,
         incarnation: u64,
         network: NetworkId,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         self.add_peer(joiner, incarnation);
-        self.record_reception(joiner, network, step);
-        let waiting = self.members.without(NodeSet::only(step.me));
-        let until = step.now.time + step.config.profile.join_timeout;
-        let stage = SponsorPhase::Announced;
-        self.sponsoring = Some(Sponsoring { joiner, incarnation, waiting, phase: stage, until });
+        self.record_reception(joiner, network, cx);
+        let waiting = self.members.except(cx.me);
+        let until = cx.now.time + cx.config.profile.join_timeout;
+        let phase = SponsorPhase::Announced;
+        self.sponsoring = Some(Sponsoring { joiner, incarnation, waiting, phase, until });
         let message = JoinMessage::Announcement { joiner, incarnation };
         for member in waiting.iter() {
-            self.send_join(member, &message, step);
+            self.send_join(member, &message, cx);
         }
-        self.request_snapshot_if_announced(step);
+        self.request_snapshot_if_announced(cx);
     }
 
     /// Asks the other parts of the service for a snapshot of the cluster state to send to the
     /// joining node. Does nothing until every member has acknowledged the announcement of the join.
-    fn request_snapshot_if_announced(&mut self, step: &mut ClusterContext<'_>) {
+    fn request_snapshot_if_announced(&mut self, cx: &mut Context<'_>) {
         let Some(join) = &mut self.sponsoring else { return };
         if join.phase == SponsorPhase::Announced && join.waiting.is_empty() {
             join.phase = SponsorPhase::Snapshot;
-            join.until = step.now.time + step.config.profile.join_timeout;
-            step.notice(Notice::SnapshotWanted { joiner: join.joiner });
+            join.until = cx.now.time + cx.config.profile.join_timeout;
+            cx.notice(Notice::SnapshotWanted { joiner: join.joiner });
         }
     }
 
@@ -400,19 +366,19 @@ impl Membership {
         &mut self,
         joiner: NodeId,
         sequence: u64,
-        bytes: Vec<u8>,
-        step: &mut ClusterContext<'_>,
+        bytes: &[u8],
+        cx: &mut Context<'_>,
     ) {
         if self.sponsoring.as_ref().is_none_or(|join| join.joiner != joiner) {
             return;
         }
-        let incarnation = |node: NodeId| match node == step.me {
+        let incarnation = |node: NodeId| match node == cx.me {
             true => self.incarnation,
             false => self.peers[index(node)].incarnation,
         };
         let members = self.members.iter().map(|node| (node, incarnation(node))).collect();
-        let message = JoinMessage::Snapshot { epoch: self.epoch, sequence, members, bytes: &bytes };
-        self.send_join(joiner, &message, step);
+        let message = JoinMessage::Snapshot { epoch: self.epoch, sequence, members, bytes };
+        self.send_join(joiner, &message, cx);
     }
 
     /// Ends a join that this node sponsors, because the global update that would add `joiner` to
@@ -421,29 +387,29 @@ impl Membership {
         &mut self,
         joiner: NodeId,
         error: ClusterError,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         if self.sponsoring.as_ref().is_some_and(|join| join.joiner == joiner) {
-            self.end_join(error, step);
+            self.end_join(error, cx);
         }
     }
 
     /// Aborts the sponsored join unless its `NodeUp` update has already been proposed.
-    pub(super) fn abort_join(&mut self, error: ClusterError, step: &mut ClusterContext<'_>) {
+    pub(super) fn abort_join(&mut self, error: ClusterError, cx: &mut Context<'_>) {
         if self.sponsoring.as_ref().is_some_and(|join| join.phase != SponsorPhase::Proposed) {
-            self.end_join(error, step);
+            self.end_join(error, cx);
         }
     }
 
-    fn end_join(&mut self, error: ClusterError, step: &mut ClusterContext<'_>) {
+    fn end_join(&mut self, error: ClusterError, cx: &mut Context<'_>) {
         let Some(Sponsoring { joiner, incarnation, .. }) = self.sponsoring.take() else { return };
-        self.send_everywhere(joiner, ClusterBody::Refusal { error }, step);
+        self.send_everywhere(joiner, ClusterBody::Refusal { error }, cx);
         let message = JoinMessage::End { joiner, incarnation };
-        for member in self.members.without(NodeSet::only(step.me)).iter() {
-            self.send_join(member, &message, step);
+        for member in self.members.except(cx.me).iter() {
+            self.send_join(member, &message, cx);
         }
         self.forget_attempt(joiner, incarnation);
-        if step.config.profile.stale_sponsor {
+        if cx.config.profile.stale_sponsor {
             self.stale.insert(joiner);
         }
     }
@@ -453,41 +419,47 @@ impl Membership {
     ///
     /// If the local node is the one joining, it starts to expect heartbeats from the existing
     /// members. Does nothing if a regroup has cancelled the join in the meantime.
-    pub(crate) fn admit(&mut self, node: NodeId, step: &mut ClusterContext<'_>) {
-        if node == step.me {
+    pub(crate) fn admit(&mut self, node: NodeId, cx: &mut Context<'_>) {
+        if node == cx.me {
             let Some(joining) = self.joining.take() else { return };
-            self.mode = MemberMode::Member;
+            self.mode = Mode::Member;
             self.members = joining.members;
             for member in joining.members.iter() {
-                self.restart_silence_timers(member, step);
+                self.restart_silence_timers(member, cx);
             }
-        } else if self.mode != MemberMode::Member
-            || self.peers.get(index(node)).is_none_or(|peer| peer.incarnation == 0)
-        {
+        } else if self.mode != Mode::Member || self.incarnation_of(node) == 0 {
             return;
         } else {
             self.sponsoring.take_if(|join| join.joiner == node);
             self.pending.take_if(|join| join.joiner == node);
-            self.restart_silence_timers(node, step);
+            self.restart_silence_timers(node, cx);
         }
         self.members.insert(node);
         self.noticed = self.members;
         if self.heartbeat_due.is_none() {
-            self.schedule_heartbeat(step);
+            self.schedule_heartbeat(cx);
         }
-        step.observe(ClusterObservation::Members(self.members));
+        cx.observe(ClusterObservation::Members(self.members));
     }
 
-    pub(super) fn on_join_message(
-        &mut self,
-        from: NodeId,
-        bytes: &[u8],
-        step: &mut ClusterContext<'_>,
-    ) {
+    pub(super) fn on_join_message(&mut self, from: NodeId, bytes: &[u8], cx: &mut Context<'_>) {
         let Ok(message) = JoinMessage::decode(bytes) else { return };
+        // Any message can arrive after the attempt that it belongs to has ended.
         match message {
             JoinMessage::Snapshot { epoch, sequence, members, bytes } => {
-                self.snapshot_arrived(from, (epoch, sequence, members), bytes, step);
+                let Some(joining) = &mut self.joining else { return };
+                if joining.phase != JoinPhase::Asked(from) {
+                    return;
+                }
+                let set = members.iter().map(|&(node, _)| node).collect();
+                joining.phase = JoinPhase::Loading { sponsor: from, sequence };
+                joining.until = cx.now.time + cx.config.profile.join_timeout;
+                joining.members = set;
+                for (node, incarnation) in members {
+                    self.add_peer(node, incarnation);
+                }
+                self.epoch = epoch;
+                cx.notice(Notice::SnapshotArrived { members: set, sequence, bytes: bytes.into() });
             }
             JoinMessage::Loaded { sequence } => {
                 let Some(join) = &mut self.sponsoring else { return };
@@ -496,15 +468,12 @@ impl Membership {
                     // No timeout is needed: the update always either succeeds or fails.
                     join.until = SimTime::MAX;
                     let update = Update::NodeUp { node: from, after: sequence };
-                    step.notice(Notice::Propose {
-                        asker: Proposer::Node(u32::from(from.0)),
-                        update,
-                    });
+                    cx.notice(Notice::Propose { asker: Proposer::SponsorOf(from), update });
                 }
             }
             JoinMessage::Announcement { joiner, incarnation } => {
-                let result = self.on_announcement(joiner, incarnation, from, step);
-                self.send_join(from, &JoinMessage::Answer { joiner, incarnation, result }, step);
+                let result = self.on_announcement(joiner, incarnation, from, cx);
+                self.send_join(from, &JoinMessage::Answer { joiner, incarnation, result }, cx);
             }
             JoinMessage::Answer { joiner, incarnation, result } => {
                 let Some(join) = &mut self.sponsoring else { return };
@@ -512,10 +481,10 @@ impl Membership {
                     return;
                 }
                 if let Err(error) = result {
-                    return self.abort_join(error, step);
+                    return self.abort_join(error, cx);
                 }
                 join.waiting.remove(from);
-                self.request_snapshot_if_announced(step);
+                self.request_snapshot_if_announced(cx);
             }
             JoinMessage::End { joiner, incarnation } => {
                 self.pending
@@ -533,9 +502,9 @@ impl Membership {
         joiner: NodeId,
         incarnation: u64,
         sponsor: NodeId,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) -> Result<(), ClusterError> {
-        let now = step.now.time;
+        let now = cx.now.time;
         let other = |join: &PendingJoin| {
             join.joiner != joiner && self.members.contains(join.sponsor) && join.until > now
         };
@@ -543,27 +512,27 @@ impl Membership {
             || self.members.contains(joiner)
             || self.sponsoring.is_some()
             || self.pending.as_ref().is_some_and(other);
-        if busy || index(joiner) >= self.peers.len() || self.mode != MemberMode::Member {
+        if busy || index(joiner) >= self.peers.len() || self.mode != Mode::Member {
             return Err(errors::JOIN_IN_PROGRESS);
         }
         if let Some(former) = self.pending.take() {
             self.forget_attempt(former.joiner, former.incarnation);
         }
         self.add_peer(joiner, incarnation);
-        let until = now + step.config.profile.join_timeout * 4;
+        let until = now + cx.config.profile.join_timeout * 4;
         self.pending = Some(PendingJoin { joiner, incarnation, sponsor, until });
         Ok(())
     }
 
     /// Ends any join that was in progress when a regroup finished. The joining node is forgotten
     /// unless the regroup made it a member.
-    pub(super) fn forget_joiner(&mut self, step: &mut ClusterContext<'_>) {
+    pub(super) fn forget_joiner(&mut self, cx: &mut Context<'_>) {
         if let Some(join) = self.pending.take() {
             self.forget_attempt(join.joiner, join.incarnation);
         }
         match &self.sponsoring {
             Some(join) if self.members.contains(join.joiner) => self.sponsoring = None,
-            _ => self.end_join(errors::JOIN_ABORTED, step),
+            _ => self.end_join(errors::JOIN_ABORTED, cx),
         }
     }
 
@@ -581,22 +550,22 @@ impl Membership {
     ///
     /// If the sender is a member, a regroup starts at once instead of after missed heartbeats. If
     /// the sender was joining through this node, its previous attempt is aborted.
-    fn detect_restart(&mut self, header: &ClusterHeader, step: &mut ClusterContext<'_>) {
+    fn detect_restart(&mut self, header: &ClusterHeader, cx: &mut Context<'_>) {
         let node = NodeId(header.from);
         let former =
             |join: &Sponsoring| join.joiner == node && join.incarnation < header.incarnation;
         if self.sponsoring.as_ref().is_some_and(former) {
-            self.abort_join(errors::JOIN_ABORTED, step);
+            self.abort_join(errors::JOIN_ABORTED, cx);
         }
         let known = self.peers[index(node)].incarnation;
         if self.members.contains(node) && header.incarnation > known && !self.dead.contains(node) {
             self.dead.insert(node);
-            self.start_regroup(self.current_epoch() + 1, step);
+            self.start_regroup(self.current_epoch() + 1, cx);
         }
     }
 
-    fn is_busy(&self, node: NodeId, incarnation: u64, step: &ClusterContext<'_>) -> bool {
-        let now = step.now.time;
+    fn is_busy(&self, node: NodeId, incarnation: u64, cx: &Context<'_>) -> bool {
+        let now = cx.now.time;
         let other = |join: &PendingJoin| join.joiner != node && join.until > now;
         let stuck = |join: &Sponsoring| join.joiner != node || join.incarnation != incarnation;
         self.regroup.is_some()
@@ -605,40 +574,20 @@ impl Membership {
             || self.pending.as_ref().is_some_and(other)
     }
 
-    pub(super) fn refuse(
-        &self,
-        header: &ClusterHeader,
-        error: ClusterError,
-        step: &mut ClusterContext<'_>,
-    ) {
-        let to = NodeId(header.from);
-        let mut answer = self.header(to, step);
-        answer.to_incarnation = header.incarnation;
-        // Use the sender's instance, so that a node of another cluster accepts the answer.
-        answer.instance = header.instance;
-        let packet = Packet { header: answer, body: ClusterBody::Refusal { error } };
-        for network in step.config.internal_networks() {
-            self.send_packet(network, &packet, step);
-        }
+    pub(super) fn refuse(&self, header: &ClusterHeader, error: ClusterError, cx: &mut Context<'_>) {
+        self.reply(header, ClusterBody::Refusal { error }, cx);
     }
 
     /// Handles a reliable message from an unknown node by informing the sender that its join is no
     /// longer in progress.
-    pub(super) fn on_stray_segment(
-        &mut self,
-        header: &ClusterHeader,
-        step: &mut ClusterContext<'_>,
-    ) {
-        let known = self.peers[index(NodeId(header.from))].incarnation;
-        if self.mode == MemberMode::Member
-            && known == 0
-            && header.to_incarnation == self.incarnation
-        {
-            self.refuse(header, errors::JOIN_NOT_IN_PROGRESS, step);
+    pub(super) fn on_stray_segment(&mut self, header: &ClusterHeader, cx: &mut Context<'_>) {
+        let unknown = self.incarnation_of(NodeId(header.from)) == 0;
+        if self.mode == Mode::Member && unknown && header.to_incarnation == self.incarnation {
+            self.refuse(header, errors::JOIN_NOT_IN_PROGRESS, cx);
         }
     }
 
-    fn send_join(&mut self, to: NodeId, message: &JoinMessage<'_>, step: &mut ClusterContext<'_>) {
-        self.send_kind(to, KIND_JOIN, message.to_bytes(), step);
+    fn send_join(&mut self, to: NodeId, message: &JoinMessage<'_>, cx: &mut Context<'_>) {
+        self.send_kind(to, KIND_JOIN, message.to_bytes(), cx);
     }
 }

@@ -20,7 +20,7 @@ mod regroup;
 #[cfg(test)]
 mod tests;
 
-use super::step::{ClusterContext, Notice};
+use super::context::{Context, Notice};
 use crate::wire::{ClusterBody, ClusterHeader, KIND_JOIN, Packet, RpcKind, Wire, errors};
 use crate::{ClusterObservation, HaltReason, NetworkId, NodeId, NodeSet};
 use channel::Channel;
@@ -32,7 +32,7 @@ use winstorm_base::{SimTime, hash_path};
 /// A node's view of the cluster's membership.
 #[derive(Debug, Default)]
 pub(super) struct Membership {
-    mode: MemberMode,
+    mode: Mode,
     /// The current members of the cluster, as this node sees them. Empty while this node is not a
     /// member.
     members: NodeSet,
@@ -75,7 +75,7 @@ pub(super) struct Membership {
 
 /// This node's relation to the cluster.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-enum MemberMode {
+enum Mode {
     /// The node is not in a cluster.
     #[default]
     Down,
@@ -119,14 +119,14 @@ impl Membership {
     }
 
     /// Makes this node the only member and the quorum owner of a cluster that it has formed.
-    pub(crate) fn formed(&mut self, epoch: u64, step: &mut ClusterContext<'_>) {
-        self.begin(step);
-        self.mode = MemberMode::Member;
-        self.members = NodeSet::only(step.me);
+    pub(crate) fn formed(&mut self, epoch: u64, cx: &mut Context<'_>) {
+        self.begin(cx);
+        self.mode = Mode::Member;
+        self.members = NodeSet::only(cx.me);
         self.noticed = self.members;
         self.epoch = epoch.max(self.epoch + 1);
-        self.quorum_owner = Some(step.me);
-        step.observe(ClusterObservation::Members(self.members));
+        self.quorum_owner = Some(cx.me);
+        cx.observe(ClusterObservation::Members(self.members));
     }
 
     /// Sets the owner of the quorum resource, which every node learns from the global updates.
@@ -156,9 +156,9 @@ impl Membership {
 
     /// Tells all members that this node's system is shutting down, so that they need not wait for
     /// it in an arbitration (KB 309186).
-    pub(crate) fn announce_shutdown(&mut self, step: &mut ClusterContext<'_>) {
-        for node in self.members.without(NodeSet::only(step.me)).iter() {
-            self.send_everywhere(node, ClusterBody::ShutsDown { epoch: self.epoch }, step);
+    pub(crate) fn announce_shutdown(&mut self, cx: &mut Context<'_>) {
+        for node in self.members.except(cx.me).iter() {
+            self.send_everywhere(node, ClusterBody::ShutsDown { epoch: self.epoch }, cx);
         }
     }
 
@@ -172,23 +172,18 @@ impl Membership {
 
     /// Tells all members that this node is leaving, and resets the state without waiting for
     /// replies.
-    pub(crate) fn leave(&mut self, step: &mut ClusterContext<'_>) {
+    pub(crate) fn leave(&mut self, cx: &mut Context<'_>) {
         let sponsor = self.joining.as_ref().and_then(Joining::sponsor);
         let reported = self.members.union(sponsor.into_iter().collect());
-        for node in reported.without(NodeSet::only(step.me)).iter() {
-            self.send_everywhere(node, ClusterBody::Leave { epoch: self.epoch }, step);
+        for node in reported.except(cx.me).iter() {
+            self.send_everywhere(node, ClusterBody::Leave { epoch: self.epoch }, cx);
         }
         self.reset();
     }
 
     /// Records an adapter's link state, if this version can detect it.
-    pub(crate) fn interface(
-        &mut self,
-        network: NetworkId,
-        works: bool,
-        step: &mut ClusterContext<'_>,
-    ) {
-        if !step.config.profile.detects_link_failure {
+    pub(crate) fn interface(&mut self, network: NetworkId, works: bool, cx: &mut Context<'_>) {
+        if !cx.config.profile.detects_link_failure {
             // NT 4.0 checks only its own stack, which does not notice a pulled cable (Q257925).
             return;
         }
@@ -200,26 +195,19 @@ impl Membership {
 
     /// Sends a message reliably and in order to a member or a joining node. Messages to other nodes
     /// are dropped.
-    pub(crate) fn send(
-        &mut self,
-        to: NodeId,
-        kind: RpcKind,
-        body: Vec<u8>,
-        step: &mut ClusterContext<'_>,
-    ) {
-        self.send_kind(to, kind.code(), body, step);
+    pub(crate) fn send(&mut self, to: NodeId, kind: RpcKind, body: Vec<u8>, cx: &mut Context<'_>) {
+        self.send_kind(to, kind.code(), body, cx);
     }
 
-    fn send_kind(&mut self, to: NodeId, kind: u8, body: Vec<u8>, step: &mut ClusterContext<'_>) {
-        let Some(peer) = self.peers.get_mut(index(to)) else { return };
-        if peer.incarnation == 0 || to == step.me {
+    fn send_kind(&mut self, to: NodeId, kind: u8, body: Vec<u8>, cx: &mut Context<'_>) {
+        if self.incarnation_of(to) == 0 || to == cx.me {
             return;
         }
-        if peer.channel.push(kind, body) {
-            self.flush(to, step);
+        if self.peers[index(to)].channel.push(kind, body) {
+            self.flush(to, cx);
         } else if self.members.contains(to) {
             self.dead.insert(to);
-            self.start_regroup(self.current_epoch() + 1, step);
+            self.start_regroup(self.current_epoch() + 1, cx);
         }
     }
 
@@ -229,85 +217,80 @@ impl Membership {
         network: NetworkId,
         from: Ipv4Addr,
         bytes: &[u8],
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        if self.mode == MemberMode::Down {
+        if self.mode == Mode::Down {
             return;
         }
+        // Any host can send any bytes to the cluster port.
         let Ok(Packet { header, body }) = Packet::decode(bytes) else { return };
         let sender = NodeId(header.from);
-        let known = address(step, sender, network) == Some(from) && is_internal(step, network);
-        if !known || header.to != step.me.0 || sender == step.me {
+        let known = address(cx, sender, network) == Some(from) && is_internal(cx, network);
+        if !known || header.to != cx.me.0 || sender == cx.me {
             return;
         }
-        if header.instance != instance(step) {
+        if header.instance != instance(cx) {
             if let ClusterBody::Join(_) | ClusterBody::Probe(_) = body {
-                self.refuse(&header, errors::OTHER_CLUSTER, step);
+                self.refuse(&header, errors::OTHER_CLUSTER, cx);
             }
             return;
         }
         match body {
-            ClusterBody::Heartbeat { epoch, .. } => {
-                self.on_heartbeat(&header, network, epoch, step)
-            }
-            ClusterBody::Regroup(regroup) => self.on_regroup(&header, network, &regroup, step),
+            ClusterBody::Heartbeat { epoch, .. } => self.on_heartbeat(&header, network, epoch, cx),
+            ClusterBody::Regroup(regroup) => self.on_regroup(&header, network, &regroup, cx),
             ClusterBody::Segment(segment) => {
                 if !self.is_current(&header) {
-                    return self.on_stray_segment(&header, step);
+                    return self.on_stray_segment(&header, cx);
                 }
-                self.record_reception(sender, network, step);
+                self.record_reception(sender, network, cx);
                 let mut complete = Vec::new();
                 let channel = &mut self.peers[index(sender)].channel;
-                channel.receive(&segment, step.now.time, &step.config.profile, &mut complete);
-                self.flush(sender, step);
+                channel.receive(&segment, cx.now.time, &cx.config.profile, &mut complete);
+                self.flush(sender, cx);
                 for (kind, body) in complete {
-                    self.deliver(sender, kind, body, step);
+                    self.deliver(sender, kind, body, cx);
                 }
             }
             ClusterBody::Poison { .. } => {
                 let mine = header.to_incarnation == self.incarnation;
-                if mine && self.mode == MemberMode::Member {
-                    self.halt(HaltReason::Poisoned, step);
+                if mine && self.mode == Mode::Member {
+                    self.halt(HaltReason::Poisoned, cx);
                 }
             }
-            ClusterBody::Leave { .. } => {
-                if self.is_current(&header) {
-                    self.on_leave(sender, step);
-                }
-            }
+            ClusterBody::Leave { .. } if self.is_current(&header) => self.on_leave(sender, cx),
             ClusterBody::ShutsDown { .. } => {
                 if self.is_current(&header) && self.members.contains(sender) {
-                    step.notice(Notice::ShutdownAnnounced { node: sender });
+                    cx.notice(Notice::ShutdownAnnounced { node: sender });
                 }
             }
-            ClusterBody::Probe(_) => self.on_probe(&header, network, step),
-            ClusterBody::Join(applicant) => self.on_join(&header, network, applicant, step),
-            ClusterBody::Offer { state, .. } => self.on_offer(&header, network, state, step),
-            ClusterBody::Refusal { error } => self.on_refusal(&header, error, step),
-            ClusterBody::Unknown { .. } => {}
+            ClusterBody::Probe(_) => self.on_probe(&header, network, cx),
+            ClusterBody::Join(applicant) => self.on_join(&header, network, applicant, cx),
+            ClusterBody::Offer { state, .. } => self.on_offer(&header, network, state, cx),
+            ClusterBody::Refusal { error } => self.on_refusal(&header, error, cx),
+            ClusterBody::Leave { .. } | ClusterBody::Unknown { .. } => {}
         }
     }
 
     /// Runs the heartbeat, regroup, retransmission and join timers that are due.
-    pub(crate) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
-        let now = step.now.time;
+    pub(crate) fn on_deadline(&mut self, cx: &mut Context<'_>) {
+        let now = cx.now.time;
         if self.heartbeat_due.is_some_and(|due| due <= now) {
-            self.heartbeat_tick(step);
+            self.heartbeat_tick(cx);
         }
         if self.regroup.as_ref().is_some_and(|regroup| regroup.next_tick <= now) {
-            self.regroup_tick(step);
+            self.regroup_tick(cx);
         }
         if self.rpc_due.is_some_and(|due| due <= now) {
-            for node in step.config.node_ids() {
+            for node in cx.config.node_ids() {
                 let due = self.peers[index(node)].channel.next_deadline();
                 if due.is_some_and(|due| due <= now) {
-                    self.flush(node, step);
+                    self.flush(node, cx);
                 }
             }
             // Reschedule even if the channel that was due has been reset in the meantime.
             self.schedule_messages();
         }
-        self.on_join_deadline(step);
+        self.on_join_deadline(cx);
     }
 
     /// Returns the earliest timer deadline.
@@ -317,39 +300,39 @@ impl Membership {
         timers.into_iter().flatten().min()
     }
 
-    fn on_leave(&mut self, node: NodeId, step: &mut ClusterContext<'_>) {
+    fn on_leave(&mut self, node: NodeId, cx: &mut Context<'_>) {
         if self.members.contains(node) {
             self.left.insert(node);
-            self.start_regroup(self.current_epoch() + 1, step);
+            self.start_regroup(self.current_epoch() + 1, cx);
         } else if self.sponsoring.as_ref().is_some_and(|joins| joins.joiner == node) {
-            self.abort_join(errors::JOIN_ABORTED, step);
+            self.abort_join(errors::JOIN_ABORTED, cx);
         }
     }
 
-    fn deliver(&mut self, from: NodeId, kind: u8, body: Vec<u8>, step: &mut ClusterContext<'_>) {
+    fn deliver(&mut self, from: NodeId, kind: u8, body: Vec<u8>, cx: &mut Context<'_>) {
         if kind == KIND_JOIN {
-            self.on_join_message(from, &body, step);
+            self.on_join_message(from, &body, cx);
         } else if let Ok(kind) = RpcKind::decode(&[kind]) {
-            step.notice(Notice::RpcArrived { from, kind, body });
+            cx.notice(Notice::RpcArrived { from, kind, body });
         }
     }
 
     /// Discards all knowledge of other nodes and assigns this node a new incarnation number, so
     /// that messages addressed to its previous run are rejected.
-    fn begin(&mut self, step: &ClusterContext<'_>) {
+    fn begin(&mut self, cx: &Context<'_>) {
         self.reset();
         // Time advances between two starts of the service, so no incarnation repeats.
-        self.incarnation = step.now.time.nanos().max(self.incarnation + 1);
-        let nodes = step.config.nodes.len();
+        self.incarnation = cx.now.time.nanos().max(self.incarnation + 1);
+        let nodes = cx.config.nodes.len();
         self.peers.resize_with(nodes, Peer::default);
         let never = LastReceived { at: SimTime::ZERO, lost: true };
-        self.last_received = vec![never; nodes * step.config.networks.len()];
+        self.last_received = vec![never; nodes * cx.config.networks.len()];
     }
 
     /// Discards all membership state. Only the incarnation number, the adapter states, the voter
     /// and eviction lists and the account token are kept.
     fn reset(&mut self) {
-        let kept = Membership {
+        *self = Membership {
             incarnation: self.incarnation,
             down: std::mem::take(&mut self.down),
             voters: self.voters,
@@ -357,13 +340,12 @@ impl Membership {
             account: self.account,
             ..Membership::default()
         };
-        *self = kept;
     }
 
     /// Resets the state and requests that the service halt.
-    fn halt(&mut self, reason: HaltReason, step: &mut ClusterContext<'_>) {
+    fn halt(&mut self, reason: HaltReason, cx: &mut Context<'_>) {
         self.reset();
-        step.notice(Notice::Halt(reason));
+        cx.notice(Notice::Halt(reason));
     }
 
     /// Forgets a peer. Its messages are rejected until it joins again.
@@ -386,57 +368,76 @@ impl Membership {
     /// packet must carry the incarnation number known for its sender and must be addressed to this
     /// node's current incarnation.
     fn is_current(&self, header: &ClusterHeader) -> bool {
-        let known = self.peers.get(index(NodeId(header.from))).map_or(0, |peer| peer.incarnation);
+        let known = self.incarnation_of(NodeId(header.from));
         known != 0 && known == header.incarnation && header.to_incarnation == self.incarnation
     }
 
-    fn header(&self, to: NodeId, step: &ClusterContext<'_>) -> ClusterHeader {
+    /// Returns the incarnation of a member or joining node, or zero for any other node.
+    fn incarnation_of(&self, node: NodeId) -> u64 {
+        self.peers.get(index(node)).map_or(0, |peer| peer.incarnation)
+    }
+
+    fn header(&self, to: NodeId, cx: &Context<'_>) -> ClusterHeader {
         ClusterHeader {
-            from: step.me.0,
+            from: cx.me.0,
             to: to.0,
-            instance: instance(step),
+            instance: instance(cx),
             incarnation: self.incarnation,
-            to_incarnation: self.peers.get(index(to)).map_or(0, |peer| peer.incarnation),
+            to_incarnation: self.incarnation_of(to),
         }
     }
 
     /// Sends a packet to a node on one network, if both nodes have an adapter there and this node's
     /// is up.
-    fn send_on(
-        &self,
-        network: NetworkId,
-        to: NodeId,
-        body: ClusterBody<'_>,
-        step: &mut ClusterContext<'_>,
-    ) {
-        let header = self.header(to, step);
-        self.send_packet(network, &Packet { header, body }, step);
+    fn send_on(&self, network: NetworkId, to: NodeId, body: ClusterBody<'_>, cx: &mut Context<'_>) {
+        let header = self.header(to, cx);
+        self.send_packet(network, &Packet { header, body }, cx);
     }
 
-    fn send_packet(&self, network: NetworkId, packet: &Packet<'_>, step: &mut ClusterContext<'_>) {
-        let theirs = address(step, NodeId(packet.header.to), network);
-        let (Some(to), true) = (theirs, self.works(network, step)) else { return };
-        let bytes = step.out.write(|out| packet.encode(out));
-        step.out.push(super::ClusterOutput::Send { network, to, bytes });
+    /// Returns the header for a reply to the packet with the header `request`. The reply names the
+    /// sender's incarnation and cluster instance, so that even a stranger accepts it.
+    fn reply_header(&self, request: &ClusterHeader) -> ClusterHeader {
+        let ClusterHeader { from, to, instance, incarnation: to_incarnation, .. } = *request;
+        ClusterHeader {
+            from: to,
+            to: from,
+            instance,
+            incarnation: self.incarnation,
+            to_incarnation,
+        }
+    }
+
+    /// Replies to a packet on all internal networks.
+    fn reply(&self, request: &ClusterHeader, body: ClusterBody<'_>, cx: &mut Context<'_>) {
+        let packet = Packet { header: self.reply_header(request), body };
+        for network in cx.config.internal_networks() {
+            self.send_packet(network, &packet, cx);
+        }
+    }
+
+    fn send_packet(&self, network: NetworkId, packet: &Packet<'_>, cx: &mut Context<'_>) {
+        let theirs = address(cx, NodeId(packet.header.to), network);
+        let (Some(to), true) = (theirs, self.works(network, cx)) else { return };
+        let bytes = cx.out.write(|out| packet.encode(out));
+        cx.out.push(super::ClusterOutput::Send { network, to, bytes });
     }
 
     /// Sends a packet to a node on all internal networks.
-    fn send_everywhere(&self, to: NodeId, body: ClusterBody<'_>, step: &mut ClusterContext<'_>) {
-        let config = step.config;
-        for network in config.internal_networks() {
-            self.send_on(network, to, body.clone(), step);
+    fn send_everywhere(&self, to: NodeId, body: ClusterBody<'_>, cx: &mut Context<'_>) {
+        for network in cx.config.internal_networks() {
+            self.send_on(network, to, body.clone(), cx);
         }
     }
 
     /// Sends the segments that are due to a node, over the working internal network with the
     /// highest priority (Q174794).
-    fn flush(&mut self, to: NodeId, step: &mut ClusterContext<'_>) {
-        let header = self.header(to, step);
-        let route = self.route(to, step);
-        let (now, profile) = (step.now.time, &step.config.profile);
-        let Some(peer) = self.peers.get_mut(index(to)) else { return };
-        let out = &mut *step.out;
-        peer.channel.poll(now, profile, |segment| {
+    fn flush(&mut self, to: NodeId, cx: &mut Context<'_>) {
+        let header = self.header(to, cx);
+        let route = self.route(to, cx);
+        let (now, profile) = (cx.now.time, &cx.config.profile);
+        let out = &mut *cx.out;
+        self.peers[index(to)].channel.poll(now, profile, |segment| {
+            // Without a route the segment is lost, and is retransmitted later.
             let Some((network, to)) = route else { return };
             let packet = Packet { header, body: ClusterBody::Segment(segment) };
             let bytes = out.write(|out| packet.encode(out));
@@ -449,27 +450,18 @@ impl Membership {
         self.rpc_due = self.peers.iter().filter_map(|peer| peer.channel.next_deadline()).min();
     }
 
-    fn route(&self, to: NodeId, step: &ClusterContext<'_>) -> Option<(NetworkId, Ipv4Addr)> {
+    fn route(&self, to: NodeId, cx: &Context<'_>) -> Option<(NetworkId, Ipv4Addr)> {
         let usable = |network: NetworkId| {
-            let to = address(step, to, network).filter(|_| self.works(network, step))?;
+            let to = address(cx, to, network).filter(|_| self.works(network, cx))?;
             Some((network, to))
         };
-        let received = |network: &NetworkId| !self.last_received_from(to, *network, step).lost;
-        let networks = || step.config.internal_networks();
+        let received = |network: &NetworkId| !self.last_received[interface(cx, to, *network)].lost;
+        let networks = || cx.config.internal_networks();
         networks().filter(received).find_map(usable).or_else(|| networks().find_map(usable))
     }
 
-    fn works(&self, network: NetworkId, step: &ClusterContext<'_>) -> bool {
-        !self.down.contains(&network) && address(step, step.me, network).is_some()
-    }
-
-    fn last_received_from(
-        &self,
-        node: NodeId,
-        network: NetworkId,
-        step: &ClusterContext<'_>,
-    ) -> LastReceived {
-        self.last_received[index(node) * step.config.networks.len() + network.0 as usize]
+    fn works(&self, network: NetworkId, cx: &Context<'_>) -> bool {
+        !self.down.contains(&network) && address(cx, cx.me, network).is_some()
     }
 }
 
@@ -477,16 +469,21 @@ fn index(node: NodeId) -> usize {
     (node.0 as usize).wrapping_sub(1)
 }
 
-fn address(step: &ClusterContext<'_>, node: NodeId, network: NetworkId) -> Option<Ipv4Addr> {
-    step.config.node(node)?.addresses.get(network.0 as usize).copied().flatten()
+/// Returns the index of a node's interface in `Membership::last_received`.
+fn interface(cx: &Context<'_>, node: NodeId, network: NetworkId) -> usize {
+    index(node) * cx.config.networks.len() + network.0 as usize
 }
 
-fn is_internal(step: &ClusterContext<'_>, network: NetworkId) -> bool {
-    step.config.internal_networks().any(|internal| internal == network)
+fn address(cx: &Context<'_>, node: NodeId, network: NetworkId) -> Option<Ipv4Addr> {
+    cx.config.node(node)?.addresses.get(network.0 as usize).copied().flatten()
+}
+
+fn is_internal(cx: &Context<'_>, network: NetworkId) -> bool {
+    cx.config.internal_networks().any(|internal| internal == network)
 }
 
 /// Returns the cluster's instance ID for packet headers. The ID is a hash of the cluster name and
 /// stands in for the identity that Setup gives a real cluster.
-fn instance(step: &ClusterContext<'_>) -> u32 {
-    hash_path(&step.config.name) as u32
+fn instance(cx: &Context<'_>) -> u32 {
+    hash_path(&cx.config.name) as u32
 }

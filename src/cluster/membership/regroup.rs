@@ -19,8 +19,8 @@
 //! and the quorum lets only one of two disjoint ones survive. A further failure starts a regroup
 //! with a higher epoch, which supersedes the current one on every node.
 
-use super::{MemberMode, Membership, clique, index};
-use crate::step::{ClusterContext, Notice};
+use super::{Membership, Mode, clique, index};
+use crate::context::{Context, Notice};
 use crate::wire::{ClusterBody, ClusterHeader, Proposal, Regroup, RegroupStage, errors};
 use crate::{
     ClusterEvent, ClusterObservation, HaltReason, NetworkId, NodeId, NodeSet, QuorumKind,
@@ -69,7 +69,7 @@ pub(super) enum RegroupArbitration {
 }
 
 /// The result of evaluating a regroup stage.
-enum RegroupStageOutcome {
+enum Outcome {
     Stay,
     Enter(RegroupStage),
     Halt(HaltReason),
@@ -78,7 +78,7 @@ enum RegroupStageOutcome {
 
 /// The result of applying the survival rules to a partition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum SurvivalVerdict {
+pub(super) enum Verdict {
     Survives,
     Arbitrates,
     Halts,
@@ -86,23 +86,23 @@ pub(super) enum SurvivalVerdict {
 
 impl Membership {
     /// Handles the result of the arbitration that the regroup requested.
-    pub(crate) fn arbitrated(&mut self, won: bool, step: &mut ClusterContext<'_>) {
+    pub(crate) fn arbitrated(&mut self, won: bool, cx: &mut Context<'_>) {
         if self.arbitration != RegroupArbitration::Pending {
             return;
         }
         self.arbitration = if won { RegroupArbitration::Won } else { RegroupArbitration::None };
         let Some(regroup) = &mut self.regroup else { return };
         if won {
-            self.quorum_owner = Some(step.me);
-            regroup.won.insert(step.me);
-            regroup.owners.insert(step.me);
-        } else if regroup.proposal.is_some_and(|proposal| proposal.arbiter == step.me.0) {
+            self.quorum_owner = Some(cx.me);
+            regroup.won.insert(cx.me);
+            regroup.owners.insert(cx.me);
+        } else if regroup.proposal.is_some_and(|proposal| proposal.arbiter == cx.me.0) {
             // Other nodes of this partition may be able to reach the disk, so let them continue
             // without this node.
-            for node in self.members.without(NodeSet::only(step.me)).iter() {
-                self.send_everywhere(node, ClusterBody::Leave { epoch: self.epoch }, step);
+            for node in self.members.except(cx.me).iter() {
+                self.send_everywhere(node, ClusterBody::Leave { epoch: self.epoch }, cx);
             }
-            self.halt(HaltReason::LostArbitration, step);
+            self.halt(HaltReason::LostArbitration, cx);
         }
     }
 
@@ -119,26 +119,26 @@ impl Membership {
     }
 
     /// Starts a regroup, replacing any that is in progress.
-    pub(super) fn start_regroup(&mut self, epoch: u64, step: &mut ClusterContext<'_>) {
-        if self.mode != MemberMode::Member || self.silenced {
+    pub(super) fn start_regroup(&mut self, epoch: u64, cx: &mut Context<'_>) {
+        if self.mode != Mode::Member || self.silenced {
             return;
         }
         if self.regroup.is_none() {
-            step.observe(ClusterObservation::RegroupBegan);
+            cx.observe(ClusterObservation::RegroupBegan);
         }
-        let me = NodeSet::only(step.me);
+        let me = NodeSet::only(cx.me);
         let if_me = |yes: bool| if yes { me } else { NodeSet::EMPTY };
-        let now = step.now.time;
-        let nodes = step.config.nodes.len();
+        let now = cx.now.time;
+        let nodes = cx.config.nodes.len();
         let won = if_me(self.arbitration == RegroupArbitration::Won);
         self.regroup = Some(Box::new(RegroupState {
             epoch,
             stage: RegroupStage::Activate,
             since: now,
-            next_tick: now + step.config.profile.regroup_tick,
+            next_tick: now + cx.config.profile.regroup_tick,
             rows: vec![NodeSet::EMPTY; nodes],
             frozen: NodeSet::EMPTY,
-            owners: won.union(if_me(self.quorum_owner == Some(step.me))),
+            owners: won.union(if_me(self.quorum_owner == Some(cx.me))),
             won,
             previous: self.members,
             left: self.left,
@@ -146,7 +146,7 @@ impl Membership {
             proposal: None,
             reports: vec![Report { at: now, stage: RegroupStage::Activate, set: 0 }; nodes],
         }));
-        self.abort_join(errors::JOIN_ABORTED, step);
+        self.abort_join(errors::JOIN_ABORTED, cx);
     }
 
     pub(super) fn on_regroup(
@@ -154,9 +154,9 @@ impl Membership {
         header: &ClusterHeader,
         network: NetworkId,
         packet: &Regroup,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        if self.mode != MemberMode::Member
+        if self.mode != Mode::Member
             || self.silenced
             || matches!(packet.stage, RegroupStage::Unknown(_))
         {
@@ -164,11 +164,11 @@ impl Membership {
         }
         let from = NodeId(header.from);
         if !self.is_current(header) {
-            return self.poison(header, step);
+            return self.poison(header, cx);
         }
-        self.record_reception(from, network, step);
+        self.record_reception(from, network, cx);
         let reported = NodeSet::from_bits(packet.members);
-        let joins = reported.contains(step.me) && reported.contains(from);
+        let joins = reported.contains(cx.me) && reported.contains(from);
         if !self.members.contains(from) && !joins {
             return;
         }
@@ -176,7 +176,7 @@ impl Membership {
             // A sender that is past the closing stage has decided without this node's row, so
             // restart the regroup for all nodes.
             let opening = packet.stage < RegroupStage::Pruning;
-            self.start_regroup(packet.epoch + u64::from(!opening), step);
+            self.start_regroup(packet.epoch + u64::from(!opening), cx);
         }
         let member = self.members.contains(from);
         match &mut self.regroup {
@@ -185,11 +185,10 @@ impl Membership {
                     regroup.extra.insert(from);
                 }
                 let hears = !self.dead.contains(from);
-                regroup.merge(from, packet, hears, step);
+                regroup.merge(from, packet, hears, cx);
             }
             None if packet.stage != RegroupStage::Stabilized => {
-                let status = self.status();
-                self.send_on(network, from, ClusterBody::Regroup(status), step);
+                self.send_on(network, from, ClusterBody::Regroup(self.status()), cx);
             }
             _ => {}
         }
@@ -213,68 +212,61 @@ impl Membership {
 
     /// Advances the regroup through as many stages as possible, then sends this node's regroup
     /// state to the other participating nodes.
-    pub(super) fn regroup_tick(&mut self, step: &mut ClusterContext<'_>) {
+    pub(super) fn regroup_tick(&mut self, cx: &mut Context<'_>) {
         while let Some(mut regroup) = self.regroup.take() {
-            let outcome = self.evaluate_stage(&mut regroup, step);
+            let outcome = self.evaluate_stage(&mut regroup, cx);
             let epoch = regroup.epoch;
             self.regroup = Some(regroup);
             match outcome {
-                RegroupStageOutcome::Stay => break,
-                RegroupStageOutcome::Enter(stage) => self.enter(stage, step),
-                RegroupStageOutcome::Halt(reason) => return self.halt(reason, step),
-                RegroupStageOutcome::Restart => {
-                    self.start_regroup(epoch + 1, step);
+                Outcome::Stay => break,
+                Outcome::Enter(stage) => self.enter(stage, cx),
+                Outcome::Halt(reason) => return self.halt(reason, cx),
+                Outcome::Restart => {
+                    self.start_regroup(epoch + 1, cx);
                     break;
                 }
             }
         }
         let Some(regroup) = &mut self.regroup else { return };
-        regroup.next_tick = step.now.time + step.config.profile.regroup_tick;
+        regroup.next_tick = cx.now.time + cx.config.profile.regroup_tick;
         let packet = regroup.packet();
-        self.send_to_candidates(packet, step);
+        self.send_to_candidates(packet, cx);
     }
 
-    fn send_to_candidates(&self, packet: Regroup, step: &mut ClusterContext<'_>) {
+    fn send_to_candidates(&self, packet: Regroup, cx: &mut Context<'_>) {
         let extra = self.regroup.as_ref().map_or(NodeSet::EMPTY, |regroup| regroup.extra);
-        let candidates =
-            self.members.union(extra).without(self.left).without(NodeSet::only(step.me));
+        let candidates = self.members.union(extra).without(self.left).except(cx.me);
         for node in candidates.iter() {
-            self.send_everywhere(node, ClusterBody::Regroup(packet.clone()), step);
+            self.send_everywhere(node, ClusterBody::Regroup(packet.clone()), cx);
         }
     }
 
     /// Decides whether `regroup` stays in its current stage, moves on to the next stage, restarts,
     /// or halts this node.
-    fn evaluate_stage(
-        &mut self,
-        regroup: &mut RegroupState,
-        step: &mut ClusterContext<'_>,
-    ) -> RegroupStageOutcome {
-        let waited = step.now.time.since(regroup.since);
-        let timeout = step.config.profile.regroup_stage_timeout;
+    fn evaluate_stage(&mut self, regroup: &mut RegroupState, cx: &mut Context<'_>) -> Outcome {
+        let waited = cx.now.time.since(regroup.since);
+        let timeout = cx.config.profile.regroup_stage_timeout;
         match regroup.stage {
             RegroupStage::Activate => {
                 let expected = self.members.union(regroup.extra).without(regroup.left);
-                let expected = expected.without(self.dead).without(NodeSet::only(step.me));
-                if regroup.rows[index(step.me)].is_superset(expected) || waited >= timeout {
-                    regroup.frozen.insert(step.me);
-                    return RegroupStageOutcome::Enter(RegroupStage::Closing);
+                let expected = expected.without(self.dead).except(cx.me);
+                if regroup.rows[index(cx.me)].is_superset(expected) || waited >= timeout {
+                    regroup.frozen.insert(cx.me);
+                    return Outcome::Enter(RegroupStage::Closing);
                 }
-                RegroupStageOutcome::Stay
+                Outcome::Stay
             }
-            RegroupStage::Closing => self.evaluate_closing(regroup, waited, step),
+            RegroupStage::Closing => self.evaluate_closing(regroup, waited, cx),
             stage => {
-                if regroup.all_at(stage, step.me) {
-                    return RegroupStageOutcome::Enter(match stage {
+                if regroup.all_at(stage, cx.me) {
+                    return Outcome::Enter(match stage {
                         RegroupStage::Pruning => RegroupStage::Cleanup1,
                         RegroupStage::Cleanup1 => RegroupStage::Cleanup2,
                         _ => RegroupStage::Stabilized,
                     });
                 }
-                match waited >= timeout || regroup.has_silent_node(step) {
-                    true => RegroupStageOutcome::Restart,
-                    false => RegroupStageOutcome::Stay,
-                }
+                let stuck = waited >= timeout || regroup.has_silent_node(cx);
+                if stuck { Outcome::Restart } else { Outcome::Stay }
             }
         }
     }
@@ -283,76 +275,69 @@ impl Membership {
         &mut self,
         regroup: &mut RegroupState,
         waited: SimDuration,
-        step: &mut ClusterContext<'_>,
-    ) -> RegroupStageOutcome {
-        let profile = &step.config.profile;
+        cx: &mut Context<'_>,
+    ) -> Outcome {
+        let profile = &cx.config.profile;
         let timeout = profile.regroup_stage_timeout;
         let Some(proposal) = regroup.proposal else {
-            let ready = regroup.is_matrix_final(step.me) || waited >= timeout;
-            if ready && let Some(proposal) = self.propose(regroup, step) {
-                let halts = proposal.set == 0;
+            let ready = regroup.is_matrix_final(cx.me) || waited >= timeout;
+            if ready && let Some(proposal) = self.propose(regroup, cx) {
                 regroup.proposal = Some(proposal);
                 // Stay for one more tick, so that the others learn the outcome before this node
                 // halts.
-                return if halts {
-                    RegroupStageOutcome::Stay
-                } else {
-                    self.evaluate_closing(regroup, waited, step)
-                };
+                if proposal.set == 0 {
+                    return Outcome::Stay;
+                }
+                return self.evaluate_closing(regroup, waited, cx);
             }
-            return match waited >= timeout * 2 {
-                true => RegroupStageOutcome::Restart,
-                false => RegroupStageOutcome::Stay,
-            };
+            return if waited >= timeout * 2 { Outcome::Restart } else { Outcome::Stay };
         };
         let set = NodeSet::from_bits(proposal.set);
         if set.is_empty() {
-            return RegroupStageOutcome::Halt(HaltReason::LostRegroup);
+            return Outcome::Halt(HaltReason::LostRegroup);
         }
         let too_long = waited >= timeout * 2 + profile.arbitration_max;
-        if !set.contains(step.me) {
+        if !set.contains(cx.me) {
             if set.iter().any(|node| regroup.has_accepted(node, proposal.set)) {
-                return RegroupStageOutcome::Halt(HaltReason::Pruned);
+                return Outcome::Halt(HaltReason::Pruned);
             }
-            return if too_long { RegroupStageOutcome::Restart } else { RegroupStageOutcome::Stay };
+            return if too_long { Outcome::Restart } else { Outcome::Stay };
         }
-        if too_long || regroup.has_silent_node(step) {
-            return RegroupStageOutcome::Restart;
+        if too_long || regroup.has_silent_node(cx) {
+            return Outcome::Restart;
         }
         let arbiter = NodeId(proposal.arbiter);
         if proposal.arbiter == 0 || regroup.won.contains(arbiter) {
-            return RegroupStageOutcome::Enter(RegroupStage::Pruning);
+            return Outcome::Enter(RegroupStage::Pruning);
         }
-        if arbiter == step.me && self.arbitration == RegroupArbitration::None {
+        if arbiter == cx.me && self.arbitration == RegroupArbitration::None {
             self.arbitration = RegroupArbitration::Pending;
-            step.notice(Notice::Arbitrate);
+            cx.notice(Notice::Arbitrate);
         }
-        RegroupStageOutcome::Stay
+        Outcome::Stay
     }
 
     /// Returns a proposal for the new membership, or `None` if another node should make the
     /// proposal. The proposing node is the lowest-numbered one among the nodes that can reach each
     /// other.
-    fn propose(&self, regroup: &RegroupState, step: &ClusterContext<'_>) -> Option<Proposal> {
+    fn propose(&self, regroup: &RegroupState, cx: &Context<'_>) -> Option<Proposal> {
         let both = clique::symmetric(&regroup.rows);
-        let reached = clique::component(&both, step.me);
-        if reached.lowest() != Some(step.me) {
+        let reached = clique::component(&both, cx.me);
+        if reached.lowest() != Some(cx.me) {
             return None;
         }
         let open = reached.without(regroup.left);
         let holders = [regroup.won.intersection(open), regroup.owners.intersection(open)];
         let holder = holders.into_iter().find_map(NodeSet::lowest);
         let set = clique::largest(&both, open, holder.into_iter().collect());
-        let by = step.me.0;
+        let by = cx.me.0;
         let first = holder.or(set.lowest())?.0;
-        let (arbiter, owner) = match self.verdict(regroup, set, holder.is_some(), step) {
-            SurvivalVerdict::Halts => return Some(Proposal { by, ..Proposal::default() }),
-            SurvivalVerdict::Arbitrates => (first, first),
+        let (arbiter, owner) = match self.verdict(regroup, set, holder.is_some(), cx) {
+            Verdict::Halts => return Some(Proposal { by, ..Proposal::default() }),
+            Verdict::Arbitrates => (first, first),
             // Every node of a majority can coordinate its replicas.
-            SurvivalVerdict::Survives if step.config.quorum == QuorumKind::MajorityNodeSet => {
-                (0, first)
-            }
-            SurvivalVerdict::Survives => (0, holder.map_or(0, |owner| owner.0)),
+            Verdict::Survives if cx.config.quorum == QuorumKind::MajorityNodeSet => (0, first),
+            Verdict::Survives => (0, holder.map_or(0, |owner| owner.0)),
         };
         Some(Proposal { by, arbiter, owner, set: set.bits() })
     }
@@ -362,25 +347,21 @@ impl Membership {
         regroup: &RegroupState,
         set: NodeSet,
         holder: bool,
-        step: &ClusterContext<'_>,
-    ) -> SurvivalVerdict {
+        cx: &Context<'_>,
+    ) -> Verdict {
         let lost = regroup.previous.without(set).without(regroup.left);
-        if step.config.quorum == QuorumKind::MajorityNodeSet {
-            let all = step.config.node_ids().collect::<NodeSet>().without(self.evicted);
+        if cx.config.quorum == QuorumKind::MajorityNodeSet {
+            let all = cx.config.node_ids().collect::<NodeSet>().without(self.evicted);
             let voters = self.voters.unwrap_or(all);
             let majority = set.intersection(voters).len() > voters.len() / 2;
             // A set that has lost no node cannot have split in two.
             let whole = set.is_superset(regroup.previous);
-            return if majority || whole {
-                SurvivalVerdict::Survives
-            } else {
-                SurvivalVerdict::Halts
-            };
+            return if majority || whole { Verdict::Survives } else { Verdict::Halts };
         }
-        match step.config.profile.survival {
+        match cx.config.profile.survival {
             // No node has vanished unannounced, and the quorum owner is in the set.
-            SurvivalRule::QuorumOwner if lost.is_empty() && holder => SurvivalVerdict::Survives,
-            SurvivalRule::QuorumOwner => SurvivalVerdict::Arbitrates,
+            SurvivalRule::QuorumOwner if lost.is_empty() && holder => Verdict::Survives,
+            SurvivalRule::QuorumOwner => Verdict::Arbitrates,
             SurvivalRule::PreviousMajority => {
                 majority_of_previous(regroup.previous.without(regroup.left), set)
             }
@@ -388,25 +369,25 @@ impl Membership {
     }
 
     /// Enters `stage` and performs its entry actions.
-    fn enter(&mut self, stage: RegroupStage, step: &mut ClusterContext<'_>) {
-        let Some(regroup) = &mut self.regroup else { return };
+    fn enter(&mut self, stage: RegroupStage, cx: &mut Context<'_>) {
+        let regroup = self.regroup.as_mut().expect("only a running regroup changes its stage");
         regroup.stage = stage;
-        regroup.since = step.now.time;
+        regroup.since = cx.now.time;
         let epoch = regroup.epoch;
-        let set = regroup.proposal.map_or(NodeSet::EMPTY, |p| NodeSet::from_bits(p.set));
+        let set = regroup.proposed_members();
         match stage {
-            RegroupStage::Cleanup1 => self.install(epoch, set, step),
+            RegroupStage::Cleanup1 => self.install(epoch, set, cx),
             RegroupStage::Cleanup2 => {
                 let left = self.noticed.without(set);
                 self.noticed = set;
                 let owner = regroup.proposal.map_or(0, |proposal| proposal.owner);
                 let quorum_owner = (owner != 0).then_some(NodeId(owner));
                 self.quorum_owner = quorum_owner;
-                step.notice(Notice::MembersChanged { members: set, left, quorum_owner, epoch });
+                cx.notice(Notice::MembersChanged { members: set, left, quorum_owner, epoch });
             }
             RegroupStage::Stabilized => {
                 let packet = regroup.packet();
-                self.send_to_candidates(packet, step);
+                self.send_to_candidates(packet, cx);
                 self.regroup = None;
                 self.arbitration = RegroupArbitration::None;
             }
@@ -414,26 +395,26 @@ impl Membership {
         }
     }
 
-    fn install(&mut self, epoch: u64, set: NodeSet, step: &mut ClusterContext<'_>) {
+    fn install(&mut self, epoch: u64, set: NodeSet, cx: &mut Context<'_>) {
         self.epoch = epoch;
         for node in self.members.without(set).iter() {
             if !self.left.contains(node) {
-                for network in step.config.internal_networks() {
-                    step.log(ClusterEvent::InterfaceUnreachable { node, network });
+                for network in cx.config.internal_networks() {
+                    cx.log(ClusterEvent::InterfaceUnreachable { node, network });
                 }
             }
-            step.log(ClusterEvent::NodeRemoved { node });
+            cx.log(ClusterEvent::NodeRemoved { node });
             self.forget(node);
         }
         for node in set.without(self.members).iter() {
-            self.restart_silence_timers(node, step);
+            self.restart_silence_timers(node, cx);
         }
         self.members = set;
         self.left = NodeSet::EMPTY;
         self.dead = NodeSet::EMPTY;
-        self.forget_joiner(step);
-        self.schedule_heartbeat(step);
-        step.observe(ClusterObservation::Members(set));
+        self.forget_joiner(cx);
+        self.schedule_heartbeat(cx);
+        cx.observe(ClusterObservation::Members(set));
     }
 }
 
@@ -443,10 +424,10 @@ impl RegroupState {
     ///
     /// If `hears` is `false`, the packet does not count as evidence that this node can receive from
     /// the sender.
-    fn merge(&mut self, from: NodeId, packet: &Regroup, hears: bool, step: &ClusterContext<'_>) {
+    fn merge(&mut self, from: NodeId, packet: &Regroup, hears: bool, cx: &Context<'_>) {
         let reported = NodeSet::from_bits(packet.row_nodes).iter().zip(&packet.rows);
         for (node, &row) in reported {
-            if node != step.me
+            if node != cx.me
                 && let Some(known) = self.rows.get_mut(index(node))
             {
                 *known = known.union(NodeSet::from_bits(row));
@@ -458,7 +439,7 @@ impl RegroupState {
         self.previous = self.previous.union(NodeSet::from_bits(packet.members));
         self.left = self.left.union(NodeSet::from_bits(packet.left));
         if hears && self.stage == RegroupStage::Activate {
-            self.rows[index(step.me)].insert(from);
+            self.rows[index(cx.me)].insert(from);
         }
         let theirs = packet.proposal;
         let better = self.proposal.is_none_or(|mine| theirs.by < mine.by);
@@ -466,7 +447,7 @@ impl RegroupState {
             self.proposal = Some(theirs);
         }
         let set = if packet.stage >= RegroupStage::Pruning { theirs.set } else { 0 };
-        self.reports[index(from)] = Report { at: step.now.time, stage: packet.stage, set };
+        self.reports[index(from)] = Report { at: cx.now.time, stage: packet.stage, set };
     }
 
     /// Builds the packet in which this node reports its regroup state to the other participating
@@ -509,7 +490,7 @@ impl RegroupState {
     /// Returns `true` if all other nodes of the proposal have accepted it and reached `stage`.
     fn all_at(&self, stage: RegroupStage, me: NodeId) -> bool {
         let Some(proposal) = self.proposal else { return false };
-        let others = NodeSet::from_bits(proposal.set).without(NodeSet::only(me));
+        let others = NodeSet::from_bits(proposal.set).except(me);
         others.iter().all(|node| {
             let there = self.reports.get(index(node)).is_some_and(|report| report.stage >= stage);
             there && self.has_accepted(node, proposal.set)
@@ -517,13 +498,15 @@ impl RegroupState {
     }
 
     /// Returns `true` if a node of the proposal has been silent for too long.
-    fn has_silent_node(&self, step: &ClusterContext<'_>) -> bool {
-        let set = self.proposal.map_or(NodeSet::EMPTY, |p| NodeSet::from_bits(p.set));
-        let limit = step.config.profile.regroup_silence;
-        let silent = |report: &Report| step.now.time.since(report.at) >= limit;
-        set.without(NodeSet::only(step.me))
-            .iter()
-            .any(|node| self.reports.get(index(node)).is_none_or(silent))
+    fn has_silent_node(&self, cx: &Context<'_>) -> bool {
+        let limit = cx.config.profile.regroup_silence;
+        let silent = |report: &Report| cx.now.time.since(report.at) >= limit;
+        let others = self.proposed_members().except(cx.me);
+        others.iter().any(|node| self.reports.get(index(node)).is_none_or(silent))
+    }
+
+    fn proposed_members(&self) -> NodeSet {
+        NodeSet::from_bits(self.proposal.unwrap_or_default().set)
     }
 }
 
@@ -533,16 +516,16 @@ impl RegroupState {
 /// A partition survives if it contains more than half of the previous members. With exactly half,
 /// it survives if it contains the lowest-numbered previous member. If there were only two members,
 /// a lone node must instead win the arbitration for the quorum.
-pub(super) fn majority_of_previous(previous: NodeSet, set: NodeSet) -> SurvivalVerdict {
+pub(super) fn majority_of_previous(previous: NodeSet, set: NodeSet) -> Verdict {
     let stayed = set.intersection(previous);
     let half = stayed.len() * 2 == previous.len();
     let tie_breaker = previous.lowest().is_some_and(|node| set.contains(node));
     let most = set.is_superset(previous) || stayed.len() * 2 > previous.len();
     if most || (half && stayed.len() >= 2 && tie_breaker) {
-        SurvivalVerdict::Survives
+        Verdict::Survives
     } else if previous.len() == 2 && stayed.len() == 1 {
-        SurvivalVerdict::Arbitrates
+        Verdict::Arbitrates
     } else {
-        SurvivalVerdict::Halts
+        Verdict::Halts
     }
 }

@@ -3,80 +3,59 @@
 //! Database changes are proposed here. Requests about groups and resources go to the failover
 //! manager, which forwards them to the owner and returns its answer.
 
-use super::NodeService;
+use super::Service;
 use crate::checkpoint::ListedCheckpoint;
-use crate::step::{ClusterContext, Proposer};
+use crate::context::{Context, Proposer};
+use crate::database::set_value;
 use crate::wire::{CheckpointMessage, RpcKind, Wire, errors};
-use crate::{
-    ClusterError, ClusterOutput, Control, DbChange, NodeSet, QuorumKind, ResourceId, ResourceState,
-    Update,
-};
+use crate::{ClusterError, Control, DbData, QuorumKind, ResourceId, ResourceState, Update};
 use winstorm_registry::KeyPath;
 
-pub(super) fn refuse(request: u32, error: ClusterError, step: &mut ClusterContext<'_>) {
-    step.out.push(ClusterOutput::Answer { request, result: Err(error) });
-}
-
-impl NodeService {
-    pub(super) fn control(
-        &mut self,
-        request: u32,
-        control: &Control,
-        step: &mut ClusterContext<'_>,
-    ) {
+impl Service {
+    pub(super) fn control(&mut self, request: u32, control: &Control, cx: &mut Context<'_>) {
         if !self.is_member() {
-            return refuse(request, errors::SERVICE_NOT_ACTIVE, step);
+            return cx.answer(request, Err(errors::SERVICE_NOT_ACTIVE));
         }
-        let database = &self.database;
-        match control {
+        let members = self.membership.members();
+        let changes = match control {
             Control::DeleteCheckpoint { resource, key } => {
-                match database.delete_checkpoint(*resource, key) {
-                    Ok((_, changes)) => self.change(request, changes, step),
-                    Err(error) => refuse(request, error, step),
-                }
+                self.database.delete_checkpoint(*resource, key)
             }
-            Control::DeleteResource(id) if step.config.quorum == QuorumKind::Disk(*id) => {
-                refuse(request, errors::INVALID_ON_QUORUM, step);
+            Control::DeleteResource(id) if cx.config.quorum == QuorumKind::Disk(*id) => {
+                Err(errors::INVALID_ON_QUORUM)
             }
             Control::CreateResource(changes) | Control::ChangeDatabase(changes) => {
-                self.change(request, changes.clone(), step);
+                Ok(changes.clone())
             }
             Control::SetQuorumLogMax(bytes) => {
-                let changes = database.set_quorum_log_max(*bytes);
-                self.change(request, changes, step);
+                Ok(vec![set_value("Quorum", "MaxQuorumLogSize", DbData::Number(*bytes))])
             }
-            Control::EvictNode(node) => {
-                let last = self.membership.members() == NodeSet::only(*node);
-                match database.evict(*node) {
-                    _ if self.membership.members().contains(*node) && !last => {
-                        refuse(request, errors::CANT_EVICT_ACTIVE_NODE, step);
-                    }
-                    Ok(changes) => self.change(request, changes, step),
-                    Err(error) => refuse(request, error, step),
-                }
+            // Only the last member may be evicted while it is up.
+            Control::EvictNode(node) if members.contains(*node) && members.len() > 1 => {
+                Err(errors::CANT_EVICT_ACTIVE_NODE)
             }
+            Control::EvictNode(node) => self.database.evict(*node),
             Control::RecoverCheckpoints => {
-                for to in self.membership.members().without(NodeSet::only(step.me)).iter() {
-                    step.send(to, RpcKind::Checkpoint, &CheckpointMessage::Recover);
+                for to in members.except(cx.me).iter() {
+                    cx.send(to, RpcKind::Checkpoint, &CheckpointMessage::Recover);
                 }
-                self.recover_checkpoints(step);
+                self.recover_checkpoints(cx);
                 // Success only means "accepted": each owner saves its keys asynchronously and does
                 // not report back.
-                step.out.push(ClusterOutput::Answer { request, result: Ok(()) });
+                return cx.answer(request, Ok(()));
             }
-            other => self.failover.control(request, other, step),
+            other => return self.failover.control(request, other, cx),
+        };
+        match changes {
+            // A change that fails here would halt every node that tried to apply it.
+            Ok(changes) if self.database.accepts(&changes).is_err() => {
+                cx.answer(request, Err(errors::INVALID_PARAMETER))
+            }
+            Ok(changes) => {
+                self.updates.propose(Proposer::Control(request), Update::Database(changes), cx)
+            }
+            Err(error) => cx.answer(request, Err(error)),
         }
-    }
-
-    /// Proposes database changes. The request is answered once every member has applied them.
-    fn change(&mut self, request: u32, changes: Vec<DbChange>, step: &mut ClusterContext<'_>) {
-        // A change that fails here would fail everywhere, and halt every node that tried to apply
-        // it.
-        if self.database.accepts(&changes).is_err() {
-            return refuse(request, errors::INVALID_PARAMETER, step);
-        }
-        let update = Update::Database(changes);
-        self.updates.propose(Proposer::Control(request), update, step);
     }
 
     /// Proposes a global update that deletes a resource owned by this node. The failover manager
@@ -85,14 +64,11 @@ impl NodeService {
         &mut self,
         asker: Proposer,
         resource: ResourceId,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         match self.database.delete_resource(resource) {
-            Ok(changes) => {
-                let update = Update::Database(changes);
-                self.updates.propose(asker, update, step);
-            }
-            Err(error) => self.proposed(asker, Err(error), step),
+            Ok(changes) => self.updates.propose(asker, Update::Database(changes), cx),
+            Err(error) => self.proposed(asker, Err(error), cx),
         }
     }
 
@@ -100,15 +76,15 @@ impl NodeService {
         &mut self,
         asker: Proposer,
         result: Result<(), ClusterError>,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         match asker {
-            Proposer::Failover(number) => self.failover.proposed(number, result, step),
-            Proposer::Checkpoints(number) => self.checkpoints.proposed(number, result, step),
-            Proposer::Control(request) => step.out.push(ClusterOutput::Answer { request, result }),
-            Proposer::Node(number) => {
-                if let (Some(joiner), Err(error)) = (self.sponsored.remove(&number), result) {
-                    self.membership.join_failed(joiner, error, step);
+            Proposer::Failover(number) => self.failover.proposed(number, result, cx),
+            Proposer::Checkpoints(number) => self.checkpoints.proposed(number, result, cx),
+            Proposer::Control(request) => cx.answer(request, result),
+            Proposer::SponsorOf(joiner) => {
+                if let Err(error) = result {
+                    self.membership.join_failed(joiner, error, cx);
                 }
             }
         }
@@ -116,15 +92,14 @@ impl NodeService {
 }
 
 /// Checkpoints.
-impl NodeService {
+impl Service {
     /// Returns the checkpoints of all resources, as listed in the database.
     pub(super) fn listed_checkpoints(&self) -> Vec<ListedCheckpoint> {
-        let all = self.database.all_checkpoints().into_iter();
         let list = |(resource, number, key)| {
             let file = self.database.checkpoint_file(resource, number);
             ListedCheckpoint { resource, number, key, file }
         };
-        all.map(list).collect()
+        self.database.all_checkpoints().into_iter().map(list).collect()
     }
 
     /// Adds a checkpoint for `key`, after the failover manager has confirmed that this node owns
@@ -134,32 +109,31 @@ impl NodeService {
         asker: Proposer,
         resource: ResourceId,
         key: &KeyPath,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         let (number, changes) = match self.database.add_checkpoint(resource, key) {
             Ok(added) => added,
-            Err(error) => return self.proposed(asker, Err(error), step),
+            Err(error) => return self.proposed(asker, Err(error), cx),
         };
         let file = self.database.checkpoint_file(resource, number);
         let listed = ListedCheckpoint { resource, number, key: key.clone(), file };
         let online = self.failover.state(resource) == Some(ResourceState::Online);
-        self.checkpoints.add(asker, listed, changes, online, step);
+        self.checkpoints.add(asker, listed, changes, online, cx);
     }
 
     /// Handles another node's request to recreate the checkpoints of all resources.
-    pub(super) fn checkpoint_rpc(&mut self, body: &[u8], step: &mut ClusterContext<'_>) {
+    pub(super) fn checkpoint_rpc(&mut self, body: &[u8], cx: &mut Context<'_>) {
         if CheckpointMessage::decode(body) == Ok(CheckpointMessage::Recover) {
-            self.recover_checkpoints(step);
+            self.recover_checkpoints(cx);
         }
     }
 
-    fn recover_checkpoints(&mut self, step: &mut ClusterContext<'_>) {
-        let failover = &self.failover;
-        let mine = |r: &ResourceId| failover.owner_of_resource(*r) == Some(step.me);
+    fn recover_checkpoints(&mut self, cx: &mut Context<'_>) {
+        let mine = |r: &ResourceId| self.failover.owner_of_resource(*r) == Some(cx.me);
         let all = self.database.all_checkpoints().into_iter();
         let mut resources: Vec<ResourceId> =
             all.map(|(resource, _, _)| resource).filter(mine).collect();
         resources.dedup();
-        self.checkpoints.save_all(&resources, step);
+        self.checkpoints.save_all(&resources, cx);
     }
 }

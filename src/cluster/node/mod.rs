@@ -17,18 +17,18 @@ mod quorum_disk;
 mod startup;
 
 use super::checkpoint::Checkpoints;
+use super::context::{Context, Notice};
 use super::disks::DiskDriver;
 use super::failover::Failover;
 use super::global_update::GlobalUpdates;
 use super::membership::Membership;
 use super::quorum::Quorum;
-use super::step::{ClusterContext, Notice, Proposer};
 use crate::wire::{RpcKind, Snapshot, Wire, errors};
 use crate::{
     ClusterConfig, ClusterError, ClusterEvent, ClusterInput, ClusterOutput, Database, DbChange,
-    GroupId, HaltReason, NodeId, NodeSet, Part, ResourceConfig, ResourceId, StartSwitches, Update,
+    GroupId, HaltReason, NodeId, NodeSet, Part, ResourceConfig, ResourceId, StartSwitches,
 };
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use winstorm_base::{Machine, Now, Outbox, SimTime};
 
@@ -41,7 +41,7 @@ const NOTICES_MAX: u32 = 1 << 20;
 
 /// The lifecycle phase of the cluster service.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-enum ServicePhase {
+enum Phase {
     #[default]
     Stopped,
     Joining,
@@ -59,12 +59,12 @@ pub struct ClusterNode {
     /// Whether the service's threads are hung. Its drivers keep running.
     hung: bool,
     notices: VecDeque<Notice>,
-    service: NodeService,
+    service: Service,
 }
 
 /// The service's components and their shared state, all of which is reset at each start.
 #[derive(Debug, Default)]
-struct NodeService {
+struct Service {
     membership: Membership,
     disks: DiskDriver,
     quorum: Quorum,
@@ -72,7 +72,7 @@ struct NodeService {
     failover: Failover,
     checkpoints: Checkpoints,
     database: Database,
-    phase: ServicePhase,
+    phase: Phase,
     switches: StartSwitches,
     /// The number of attempts to join or form since the service started.
     starts: u32,
@@ -80,9 +80,7 @@ struct NodeService {
     flush: Option<SimTime>,
     /// The sponsor's snapshot, kept until this node is a member.
     snapshot: Option<Snapshot>,
-    /// The joining nodes that this node is sponsoring, keyed by the request number of the `NodeUp`
-    /// update that it proposed for each.
-    sponsored: BTreeMap<u32, NodeId>,
+
     /// The database changes that wait to be logged, each with its sequence number. Changes wait
     /// while this node owns the quorum but has not yet opened the quorum log.
     held_logs: VecDeque<(u64, Vec<DbChange>)>,
@@ -92,8 +90,8 @@ struct NodeService {
     /// Whether this node is still the quorum owner but has released the disk. The update that names
     /// the next owner is in flight.
     quorum_released: bool,
-    /// A pending release of the quorum disk, which waits until no regroup is running. `Some(true)`
-    /// is a graceful release, and `Some(false)` an abrupt one.
+    /// Whether the pending release of the quorum disk is orderly, or `None` if no release is
+    /// pending. A release waits while a regroup is running.
     deferred_quorum_release: Option<bool>,
 }
 
@@ -106,7 +104,7 @@ impl ClusterNode {
             me,
             hung: false,
             notices: VecDeque::new(),
-            service: NodeService::default(),
+            service: Service::default(),
         }
     }
 
@@ -130,7 +128,7 @@ impl ClusterNode {
 
     /// Returns `true` if the service is running, even if it is not yet a member.
     pub fn is_running(&self) -> bool {
-        self.service.phase != ServicePhase::Stopped
+        self.service.phase != Phase::Stopped
     }
 
     /// Returns `true` if this node is a member of a cluster.
@@ -176,26 +174,26 @@ impl Machine for ClusterNode {
 
     fn handle(&mut self, input: ClusterInput<'_>, now: Now, out: &mut Outbox<ClusterOutput>) {
         let ClusterNode { config, me, hung, notices, service } = self;
-        let step = &mut ClusterContext { now, config, me: *me, out, notices };
+        let cx = &mut Context { now, config, me: *me, out, notices };
         if let ClusterInput::Start { hive, switches } = input {
-            service.start(hive, switches, step);
+            service.start(hive, switches, cx);
         } else if *hung {
-            return service.driver_input(input, step);
-        } else if service.phase != ServicePhase::Stopped {
-            service.input(input, step);
+            return service.driver_input(input, cx);
+        } else if service.phase != Phase::Stopped {
+            service.input(input, cx);
         } else if let ClusterInput::Control { request, .. } = input {
-            control::refuse(request, errors::SERVICE_NOT_ACTIVE, step);
+            cx.answer(request, Err(errors::SERVICE_NOT_ACTIVE));
         }
-        service.dispatch_notices(step);
+        service.dispatch_notices(cx);
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<ClusterOutput>) {
         let ClusterNode { config, me, hung, notices, service } = self;
-        let step = &mut ClusterContext { now, config, me: *me, out, notices };
+        let cx = &mut Context { now, config, me: *me, out, notices };
         match (service.phase, hung) {
-            (ServicePhase::Stopped, _) => {}
-            (_, true) => service.driver_deadline(step),
-            (_, false) => service.on_deadline(step),
+            (Phase::Stopped, _) => {}
+            (_, true) => service.driver_deadline(cx),
+            (_, false) => service.on_deadline(cx),
         }
     }
 
@@ -221,204 +219,198 @@ impl Machine for ClusterNode {
 }
 
 /// Input handling.
-impl NodeService {
+impl Service {
     fn is_member(&self) -> bool {
-        matches!(self.phase, ServicePhase::Member | ServicePhase::Leaving)
+        matches!(self.phase, Phase::Member | Phase::Leaving)
     }
 
-    fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
-        let now = step.now.time;
+    fn on_deadline(&mut self, cx: &mut Context<'_>) {
+        let now = cx.now.time;
         let due = |at: Option<SimTime>| at.is_some_and(|at| at <= now);
         if due(self.membership.next_deadline()) {
-            self.membership.on_deadline(step);
+            self.membership.on_deadline(cx);
         }
         if due(self.disks.next_deadline()) {
-            self.disks.on_deadline(step);
+            self.disks.on_deadline(cx);
         }
         if due(self.quorum.next_deadline()) {
-            let (database, disks) = (&self.database, &mut self.disks);
-            self.quorum.on_deadline(database, disks, step);
+            self.quorum.on_deadline(&self.database, &mut self.disks, cx);
         }
-        self.dispatch_notices(step);
+        self.dispatch_notices(cx);
         if due(self.failover.next_deadline()) {
-            self.failover.on_deadline(step);
+            self.failover.on_deadline(cx);
         }
         if due(self.checkpoints.next_deadline()) {
-            self.checkpoints.on_deadline(step);
+            self.checkpoints.on_deadline(cx);
         }
         if due(self.flush) && self.is_member() {
-            self.write_database(step);
+            self.write_database(cx);
         }
-        self.dispatch_notices(step);
+        self.dispatch_notices(cx);
     }
 
-    fn start(
-        &mut self,
-        hive: Option<&[u8]>,
-        switches: StartSwitches,
-        step: &mut ClusterContext<'_>,
-    ) {
-        if self.phase != ServicePhase::Stopped {
+    fn start(&mut self, hive: Option<&[u8]>, switches: StartSwitches, cx: &mut Context<'_>) {
+        if self.phase != Phase::Stopped {
             return;
         }
         // Two starts of a service never fall within the same 10 ms.
-        let updates = GlobalUpdates::new((step.now.time.0 / 10_000_000) as u32);
-        *self = NodeService { updates, switches, starts: 1, ..NodeService::default() };
-        step.notices.clear();
+        let updates = GlobalUpdates::new((cx.now.time.0 / 10_000_000) as u32);
+        *self = Service { updates, switches, starts: 1, ..Service::default() };
+        cx.notices.clear();
         let database = match hive {
-            None => Ok(Database::initial(step.config)),
+            None => Ok(Database::initial(cx.config)),
             Some(bytes) => Database::load(bytes),
         };
         let Ok(database) = database else {
-            step.log(ClusterEvent::DatabaseNotOpened);
-            step.log(ClusterEvent::Fatal { error: ClusterError(1017) });
-            return step.out.push(ClusterOutput::Halted(HaltReason::CannotStart));
+            cx.log(ClusterEvent::DatabaseNotOpened);
+            cx.log(ClusterEvent::Fatal { error: ClusterError(1017) });
+            return cx.out.push(ClusterOutput::Halted(HaltReason::CannotStart));
         };
         self.database = database;
         self.quorum.start(switches);
-        self.phase = ServicePhase::Joining;
+        self.phase = Phase::Joining;
         self.membership.set_account(switches.account);
         self.membership.set_voters(switches.force_quorum);
-        self.membership.join(step);
+        self.membership.join(cx);
     }
 
-    fn input(&mut self, input: ClusterInput<'_>, step: &mut ClusterContext<'_>) {
+    fn input(&mut self, input: ClusterInput<'_>, cx: &mut Context<'_>) {
         match input {
-            ClusterInput::Start { .. } => {}
-            ClusterInput::Stop { shutting_down } => self.stop(shutting_down, step),
+            ClusterInput::Start { .. } => unreachable!("`handle` takes this input itself"),
+            ClusterInput::Stop { shutting_down } => self.stop(shutting_down, cx),
             ClusterInput::Datagram { network, from, bytes } => {
-                self.membership.datagram(network, from, bytes, step);
+                self.membership.datagram(network, from, bytes, cx);
             }
             ClusterInput::Interface { network, works } => {
                 self.quorum.interface(network, works);
-                self.membership.interface(network, works, step);
+                self.membership.interface(network, works, cx);
             }
             ClusterInput::Scsi { ticket, result } => match ticket.part {
-                Part::Disks => self.disks.scsi(ticket, result, step),
-                Part::Quorum => self.quorum.scsi(ticket, result, &mut self.disks, step),
+                Part::Disks => self.disks.scsi(ticket, result, cx),
+                Part::Quorum => self.quorum.scsi(ticket, result, &mut self.disks, cx),
                 _ => {}
             },
-            ClusterInput::File { ticket, result } => {
-                if ticket.part == Part::Quorum {
-                    let database = &self.database;
-                    self.quorum.file(ticket, result, database, step);
-                }
+            ClusterInput::File { ticket, result } if ticket.part == Part::Quorum => {
+                self.quorum.file(ticket, result, &self.database, cx);
             }
-            ClusterInput::Registry { ticket, reply } => {
-                if ticket.part == Part::Checkpoints {
-                    self.checkpoints.registry(ticket, reply, step);
-                }
+            ClusterInput::Registry { ticket, reply } if ticket.part == Part::Checkpoints => {
+                self.checkpoints.registry(ticket, reply, cx);
             }
+            // Nothing waits for the writes to this node's own copy of the database.
+            ClusterInput::File { .. } | ClusterInput::Registry { .. } => {}
             ClusterInput::Resource { resource, event } => {
-                self.failover.resource(resource, event, step);
+                self.failover.resource(resource, event, cx);
             }
-            ClusterInput::Control { request, control } => self.control(request, control, step),
+            ClusterInput::Control { request, control } => self.control(request, control, cx),
         }
     }
 
-    fn stop(&mut self, shutting_down: bool, step: &mut ClusterContext<'_>) {
+    fn stop(&mut self, shutting_down: bool, cx: &mut Context<'_>) {
         match self.phase {
-            ServicePhase::Stopped | ServicePhase::Leaving => {}
-            ServicePhase::Joining | ServicePhase::Arbitrating | ServicePhase::Forming => {
-                self.disks.halt(step);
-                self.stopped(step);
+            Phase::Stopped | Phase::Leaving => {}
+            Phase::Joining | Phase::Arbitrating | Phase::Forming => {
+                self.disks.halt(cx);
+                self.stopped(cx);
             }
-            ServicePhase::Member => {
-                self.phase = ServicePhase::Leaving;
-                if shutting_down && step.config.profile.trusts_announced_shutdown {
-                    self.membership.announce_shutdown(step);
+            Phase::Member => {
+                self.phase = Phase::Leaving;
+                if shutting_down && cx.config.profile.trusts_announced_shutdown {
+                    self.membership.announce_shutdown(cx);
                 }
                 if shutting_down {
                     self.membership.stop_heartbeats();
                 }
-                self.failover.stop(shutting_down, step);
+                self.failover.stop(shutting_down, cx);
             }
         }
     }
 
-    fn stopped(&mut self, step: &mut ClusterContext<'_>) {
-        self.phase = ServicePhase::Stopped;
-        step.notices.clear();
-        step.log(ClusterEvent::ServiceStopped);
-        step.out.push(ClusterOutput::Stopped);
+    fn stopped(&mut self, cx: &mut Context<'_>) {
+        self.phase = Phase::Stopped;
+        cx.notices.clear();
+        cx.log(ClusterEvent::ServiceStopped);
+        cx.out.push(ClusterOutput::Stopped);
     }
 
     /// Ends the service immediately.
-    fn halt(&mut self, reason: HaltReason, step: &mut ClusterContext<'_>) {
-        self.failover.halt(step);
-        self.disks.halt(step);
+    fn halt(&mut self, reason: HaltReason, cx: &mut Context<'_>) {
+        self.failover.halt(cx);
+        self.disks.halt(cx);
         if reason == HaltReason::CannotStart {
-            step.log(ClusterEvent::CannotJoinOrForm);
+            cx.log(ClusterEvent::CannotJoinOrForm);
         }
-        step.log(ClusterEvent::HadToStop);
-        self.phase = ServicePhase::Stopped;
-        step.notices.clear();
-        step.out.push(ClusterOutput::Halted(reason));
+        cx.log(ClusterEvent::HadToStop);
+        self.phase = Phase::Stopped;
+        cx.notices.clear();
+        cx.out.push(ClusterOutput::Halted(reason));
     }
 }
 
 /// Driver activity while the service is hung.
-impl NodeService {
-    fn driver_input(&mut self, input: ClusterInput<'_>, step: &mut ClusterContext<'_>) {
+impl Service {
+    fn driver_input(&mut self, input: ClusterInput<'_>, cx: &mut Context<'_>) {
         match input {
             ClusterInput::Datagram { network, from, bytes } => {
-                self.membership.driver_datagram(network, from, bytes, step);
+                self.membership.driver_datagram(network, from, bytes, cx);
             }
             ClusterInput::Scsi { ticket, result } if ticket.part == Part::Disks => {
-                self.disks.scsi(ticket, result, step);
+                self.disks.scsi(ticket, result, cx);
             }
             _ => {}
         }
     }
 
-    fn driver_deadline(&mut self, step: &mut ClusterContext<'_>) {
-        let now = step.now.time;
+    fn driver_deadline(&mut self, cx: &mut Context<'_>) {
+        let now = cx.now.time;
         let due = |at: Option<SimTime>| at.is_some_and(|at| at <= now);
         if due(self.membership.driver_deadline()) {
-            self.membership.send_heartbeats(step);
+            self.membership.send_heartbeats(cx);
         }
         if due(self.disks.next_deadline()) {
-            self.disks.on_deadline(step);
+            self.disks.on_deadline(cx);
         }
     }
 }
 
 /// Notice dispatch.
-impl NodeService {
+impl Service {
     /// Dispatches queued notices, including those raised along the way, until the queue is empty.
-    fn dispatch_notices(&mut self, step: &mut ClusterContext<'_>) {
+    fn dispatch_notices(&mut self, cx: &mut Context<'_>) {
         for _ in 0..NOTICES_MAX {
-            if step.notices.is_empty() && self.deferred_quorum_release.is_some() {
-                self.release_deferred_quorum(step);
+            if cx.notices.is_empty() && self.deferred_quorum_release.is_some() {
+                self.release_deferred_quorum(cx);
             }
-            let Some(notice) = step.notices.pop_front() else { return };
-            if self.phase == ServicePhase::Stopped {
-                step.notices.clear();
+            let Some(notice) = cx.notices.pop_front() else { return };
+            if self.phase == Phase::Stopped {
+                cx.notices.clear();
                 return;
             }
-            self.notice(notice, step);
+            self.notice(notice, cx);
         }
-        panic!("parts of the cluster service tell each other things for ever");
+        panic!("the components of the cluster service notify each other endlessly");
     }
 
-    fn notice(&mut self, notice: Notice, step: &mut ClusterContext<'_>) {
-        let quorum_disk = step.config.quorum_disk();
+    fn notice(&mut self, notice: Notice, cx: &mut Context<'_>) {
+        let quorum_disk = cx.config.quorum_disk();
         match notice {
-            Notice::Rpc { to, kind, body } => self.membership.send(to, kind, body, step),
-            Notice::RpcArrived { from, kind, body } => self.rpc(from, kind, &body, step),
+            Notice::Rpc { to, kind, body } => self.membership.send(to, kind, body, cx),
+            Notice::RpcArrived { from, kind, body } => self.rpc(from, kind, &body, cx),
             Notice::Arbitrate => {
-                let all = (self.membership.partition(), self.membership.epoch());
-                self.quorum.arbitrate(all, &mut self.disks, step);
+                let (members, epoch) = (self.membership.partition(), self.membership.epoch());
+                self.quorum.arbitrate(members, epoch, &mut self.disks, cx);
             }
             Notice::MembersChanged { members, left, quorum_owner, epoch } => {
-                self.updates.members_changed(members, epoch, step);
-                self.members_changed((members, epoch), left, quorum_owner, step);
+                self.updates.members_changed(members, epoch, cx);
+                self.set_quorum_owner(quorum_owner, cx);
+                self.quorum.members_changed(members, epoch, &self.database, cx);
+                self.failover.members_changed(members, left, quorum_owner, cx);
+                self.quorum_follows_its_group(quorum_owner, cx);
             }
             Notice::ShutdownAnnounced { node } => self.quorum.announced_shutdown(node),
-            Notice::NoSponsor => self.form(step),
+            Notice::NoSponsor => self.form(cx),
             Notice::JoinRefused { error } | Notice::CannotForm { error } => {
-                step.log(ClusterEvent::Fatal { error });
-                self.halt(HaltReason::CannotStart, step);
+                cx.log(ClusterEvent::Fatal { error });
+                self.halt(HaltReason::CannotStart, cx);
             }
             Notice::SnapshotWanted { joiner } => {
                 let snapshot = Snapshot {
@@ -428,80 +420,74 @@ impl NodeService {
                     quorum_owner: self.quorum.owner(),
                 };
                 let sequence = self.updates.sequence();
-                let bytes = snapshot.to_bytes();
-                self.membership.send_snapshot(joiner, sequence, bytes, step);
+                self.membership.send_snapshot(joiner, sequence, &snapshot.to_bytes(), cx);
             }
             Notice::SnapshotArrived { members, sequence, bytes } => {
-                self.load_snapshot(members, sequence, &bytes, step);
+                self.load_snapshot(members, sequence, &bytes, cx);
             }
-            Notice::Arbitrated { won } => self.arbitrated(won, step),
+            Notice::Arbitrated { won } => self.arbitrated(won, cx),
             Notice::DiskOnline { disk, ok } => {
                 if ok {
                     self.quorum_released &= Some(disk) != quorum_disk;
-                    self.quorum.disk_online(disk, &self.database, step);
-                    self.write_held_logs(step);
+                    self.quorum.disk_online(disk, &self.database, cx);
+                    self.write_held_logs(cx);
                 } else {
-                    self.quorum.disk_failed(disk, step);
+                    self.quorum.disk_failed(disk, cx);
                 }
-                if self.phase != ServicePhase::Forming {
-                    self.failover.disk_online(disk, ok, step);
+                if self.phase != Phase::Forming {
+                    self.failover.disk_online(disk, ok, cx);
                 }
             }
-            Notice::DiskOffline { disk } => self.disk_offline(disk, step),
-            Notice::ReservationLost { disk } => match Some(disk) == step.config.quorum_disk() {
-                true => self.halt(HaltReason::LostQuorum, step),
-                false => self.failover.disk_lost(disk, step),
+            Notice::DiskOffline { disk } => self.disk_offline(disk, cx),
+            Notice::ReservationLost { disk } => match Some(disk) == quorum_disk {
+                true => self.halt(HaltReason::LostQuorum, cx),
+                false => self.failover.disk_lost(disk, cx),
             },
             Notice::DatabaseReady { epoch, sequence, hive } => {
-                self.formed(epoch, sequence, &hive, step);
+                self.formed(epoch, sequence, &hive, cx);
             }
-            Notice::Logged { sequence, result } => self.updates.logged(sequence, result, step),
-            Notice::QuorumClosed => self.quorum_closed(step),
+            Notice::Logged { sequence, result } => self.updates.logged(sequence, result, cx),
+            Notice::QuorumClosed => self.quorum_closed(cx),
             Notice::QuorumFile { ticket, path, operation } => {
-                self.quorum.file_request(ticket, path, operation, step);
+                self.quorum.file_request(ticket, path, operation, cx);
             }
             Notice::QuorumFileDone { ticket, result } => {
-                self.checkpoints.file_done(ticket, result, step);
+                self.checkpoints.file_done(ticket, result, cx);
             }
-            Notice::Apply { sequence, update } => self.apply(sequence, update, step),
+            Notice::Apply { sequence, update } => self.apply(sequence, update, cx),
             Notice::WriteLog { sequence, changes } => {
                 self.held_logs.push_back((sequence, changes));
-                self.write_held_logs(step);
+                self.write_held_logs(cx);
             }
-            Notice::Proposed { asker, result } => self.proposed(asker, result, step),
-            Notice::Propose { asker, update } => {
-                if let (Proposer::Node(number), Update::NodeUp { node, .. }) = (asker, &update) {
-                    self.sponsored.insert(number, *node);
-                }
-                self.updates.propose(asker, update, step);
-            }
-            Notice::RestoreKeys { resource } => self.checkpoints.restore(resource, step),
-            Notice::Restored { resource } => self.failover.restored(resource, step),
-            Notice::WatchKeys { resource } => self.checkpoints.watch(resource, step),
-            Notice::SaveKeys { resource, save } => self.checkpoints.close(resource, save, step),
-            Notice::Saved { resource } => self.failover.saved(resource, step),
+            Notice::Proposed { asker, result } => self.proposed(asker, result, cx),
+            Notice::Propose { asker, update } => self.updates.propose(asker, update, cx),
+            Notice::RestoreKeys { resource } => self.checkpoints.restore(resource, cx),
+            Notice::Restored { resource } => self.failover.restored(resource, cx),
+            Notice::WatchKeys { resource } => self.checkpoints.watch(resource, cx),
+            Notice::SaveKeys { resource, save } => self.checkpoints.close(resource, save, cx),
+            Notice::Saved { resource } => self.failover.saved(resource, cx),
             Notice::TakeDisk { disk, skip_chkdsk, conditional_mount } => {
-                self.disks.take(disk, skip_chkdsk, conditional_mount, step);
+                self.disks.take(disk, skip_chkdsk, conditional_mount, cx);
             }
-            Notice::GiveDisk { disk, orderly } => self.release_disk(disk, orderly, step),
-            Notice::AllOffline => self.quorum.close(&self.database, step),
-            Notice::GroupMoved { group, to } => self.group_moved(group, to, step),
+            Notice::GiveDisk { disk, orderly } => self.release_disk(disk, orderly, cx),
+            Notice::AllOffline => self.quorum.close(&self.database, cx),
+            Notice::GroupMoved { group, to } => self.group_moved(group, to, cx),
             Notice::DeleteResource { asker, resource } => {
-                self.delete_resource(asker, resource, step);
+                self.delete_resource(asker, resource, cx);
             }
             Notice::AddCheckpoint { asker, resource, key } => {
-                self.add_checkpoint(asker, resource, &key, step);
+                self.add_checkpoint(asker, resource, &key, cx);
             }
-            Notice::Halt(reason) => self.halt(reason, step),
+            Notice::Halt(reason) => self.halt(reason, cx),
         }
     }
 
-    fn rpc(&mut self, from: NodeId, kind: RpcKind, body: &[u8], step: &mut ClusterContext<'_>) {
+    fn rpc(&mut self, from: NodeId, kind: RpcKind, body: &[u8], cx: &mut Context<'_>) {
         match kind {
-            RpcKind::GlobalUpdate => self.updates.rpc(from, body, step),
-            RpcKind::Failover => self.failover.rpc(from, body, step),
-            RpcKind::QuorumFile => self.quorum.rpc(from, body, step),
-            RpcKind::Checkpoint => self.checkpoint_rpc(body, step),
+            RpcKind::GlobalUpdate => self.updates.rpc(from, body, cx),
+            RpcKind::Failover => self.failover.rpc(from, body, cx),
+            RpcKind::QuorumFile => self.quorum.rpc(from, body, cx),
+            RpcKind::Checkpoint => self.checkpoint_rpc(body, cx),
         }
     }
 }

@@ -1,46 +1,37 @@
 //! This node's handling of the quorum disk: ownership, logging, and when the disk may be released.
 
-use super::{NodeService, ServicePhase};
-use crate::step::ClusterContext;
+use super::{Phase, Service};
+use crate::context::Context;
 use crate::wire::errors;
 use crate::{DiskId, GroupId, NodeId, QuorumKind};
 
-impl NodeService {
+impl Service {
     /// Informs the components of the new quorum owner, which may be this node or `None`.
-    pub(super) fn set_quorum_owner(
-        &mut self,
-        owner: Option<NodeId>,
-        step: &mut ClusterContext<'_>,
-    ) {
-        self.quorum_released &= owner == Some(step.me);
+    pub(super) fn set_quorum_owner(&mut self, owner: Option<NodeId>, cx: &mut Context<'_>) {
+        self.quorum_released &= owner == Some(cx.me);
         self.membership.set_quorum_owner(owner);
-        self.quorum.set_owner(owner, step);
-        self.write_held_logs(step);
-        self.updates.set_quorum_owner(owner, step);
+        self.quorum.set_owner(owner, cx);
+        self.write_held_logs(cx);
+        self.updates.set_quorum_owner(owner, cx);
     }
 
     /// Makes `to` the quorum owner if the group that has moved to that node contains the quorum
     /// resource.
-    pub(super) fn group_moved(
-        &mut self,
-        group: GroupId,
-        to: NodeId,
-        step: &mut ClusterContext<'_>,
-    ) {
-        let its_group = step.config.quorum_resource().map(|resource| resource.group);
+    pub(super) fn group_moved(&mut self, group: GroupId, to: NodeId, cx: &mut Context<'_>) {
+        let its_group = cx.config.quorum_resource().map(|resource| resource.group);
         // A node that has died in the meantime never gets the quorum. The holder named by the
         // regroup keeps it until a node claims the group.
         if its_group != Some(group) || !self.membership.members().contains(to) {
             return;
         }
-        self.set_quorum_owner(Some(to), step);
+        self.set_quorum_owner(Some(to), cx);
         // This node may have won the disk back in a regroup while the group was moving to another
         // node.
-        if let Some(disk) = step.config.quorum_disk()
-            && to != step.me
+        if let Some(disk) = cx.config.quorum_disk()
+            && to != cx.me
             && self.disks.is_held(disk)
         {
-            self.disks.give(disk, true, step);
+            self.disks.give(disk, true, cx);
         }
     }
 
@@ -52,14 +43,14 @@ impl NodeService {
     pub(super) fn quorum_follows_its_group(
         &mut self,
         holder: Option<NodeId>,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        let QuorumKind::Disk(resource) = step.config.quorum else { return };
+        let QuorumKind::Disk(resource) = cx.config.quorum else { return };
         let owner = self.failover.owner_of_resource(resource);
         if let Some(owner) = owner.filter(|owner| Some(*owner) != holder)
-            && let Some(group) = step.config.quorum_resource().map(|resource| resource.group)
+            && let Some(group) = cx.config.quorum_resource().map(|resource| resource.group)
         {
-            self.group_moved(group, owner, step);
+            self.group_moved(group, owner, cx);
         }
     }
 
@@ -67,43 +58,37 @@ impl NodeService {
     ///
     /// The quorum disk is not released until a running regroup has ended. The regroup may rely on
     /// this node having won the disk, and a release would let the next challenger win it too.
-    pub(super) fn release_disk(
-        &mut self,
-        disk: DiskId,
-        orderly: bool,
-        step: &mut ClusterContext<'_>,
-    ) {
-        if Some(disk) == step.config.quorum_disk() && self.membership.is_in_regroup() {
+    pub(super) fn release_disk(&mut self, disk: DiskId, orderly: bool, cx: &mut Context<'_>) {
+        if Some(disk) == cx.config.quorum_disk() && self.membership.is_in_regroup() {
             self.deferred_quorum_release = Some(orderly);
             return;
         }
-        if self.quorum.prepare_release(disk, orderly, &self.database, step) {
-            self.disks.give(disk, orderly, step);
+        if self.quorum.prepare_release(disk, orderly, &self.database, cx) {
+            self.disks.give(disk, orderly, cx);
         }
     }
 
     /// Releases the quorum disk if its release was postponed because of a regroup. Does nothing
     /// while the regroup is still running.
-    pub(super) fn release_deferred_quorum(&mut self, step: &mut ClusterContext<'_>) {
-        if self.deferred_quorum_release.is_some()
-            && !self.membership.is_in_regroup()
-            && let (Some(orderly), Some(disk)) =
-                (self.deferred_quorum_release.take(), step.config.quorum_disk())
+    pub(super) fn release_deferred_quorum(&mut self, cx: &mut Context<'_>) {
+        if !self.membership.is_in_regroup()
+            && let Some(orderly) = self.deferred_quorum_release.take()
+            && let Some(disk) = cx.config.quorum_disk()
         {
-            self.release_disk(disk, orderly, step);
+            self.release_disk(disk, orderly, cx);
         }
     }
 
     /// Handles the completed release of a disk.
-    pub(super) fn disk_offline(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
-        let is_quorum = Some(disk) == step.config.quorum_disk();
-        self.quorum_released |= is_quorum && self.quorum.owner() == Some(step.me);
-        self.failover.disk_offline(disk, step);
+    pub(super) fn disk_offline(&mut self, disk: DiskId, cx: &mut Context<'_>) {
+        let is_quorum = Some(disk) == cx.config.quorum_disk();
+        self.quorum_released |= is_quorum && self.quorum.owner() == Some(cx.me);
+        self.failover.disk_offline(disk, cx);
         if is_quorum {
-            self.write_held_logs(step);
+            self.write_held_logs(cx);
         }
         if is_quorum && self.releasing_quorum {
-            self.finish_leaving(step);
+            self.finish_leaving(cx);
         }
     }
 
@@ -114,40 +99,39 @@ impl NodeService {
     ///
     /// If this node has released the quorum disk but has not yet told the other nodes, the changes
     /// are rejected. The next update must be the one that names the new quorum owner.
-    pub(super) fn write_held_logs(&mut self, step: &mut ClusterContext<'_>) {
-        let mounted = step.config.quorum_disk().is_none_or(|disk| self.disks.is_mounted(disk));
-        let is_owner = self.quorum.owner() == Some(step.me);
+    pub(super) fn write_held_logs(&mut self, cx: &mut Context<'_>) {
+        let mounted = cx.config.quorum_disk().is_none_or(|disk| self.disks.is_mounted(disk));
+        let is_owner = self.quorum.owner() == Some(cx.me);
         if is_owner && !mounted && !self.switches.fix_quorum {
             while self.quorum_released
                 && let Some((sequence, _)) = self.held_logs.pop_front()
             {
-                let refused = Err(errors::NOT_ONLINE);
-                self.updates.logged(sequence, refused, step);
+                self.updates.logged(sequence, Err(errors::NOT_ONLINE), cx);
             }
             return;
         }
         while let Some((sequence, changes)) = self.held_logs.pop_front() {
-            self.quorum.log(sequence, &changes, &self.database, step);
+            self.quorum.log(sequence, &changes, &self.database, cx);
         }
     }
 
     /// Releases the quorum disk after the log has closed, as the last step of a graceful stop.
-    pub(super) fn quorum_closed(&mut self, step: &mut ClusterContext<'_>) {
-        if self.phase != ServicePhase::Leaving {
+    pub(super) fn quorum_closed(&mut self, cx: &mut Context<'_>) {
+        if self.phase != Phase::Leaving {
             return;
         }
-        match step.config.quorum_disk() {
+        match cx.config.quorum_disk() {
             Some(disk) if self.disks.is_mounted(disk) => {
                 self.releasing_quorum = true;
-                self.disks.give(disk, true, step);
+                self.disks.give(disk, true, cx);
             }
-            _ => self.finish_leaving(step),
+            _ => self.finish_leaving(cx),
         }
     }
 
-    pub(super) fn finish_leaving(&mut self, step: &mut ClusterContext<'_>) {
-        self.write_database(step);
-        self.membership.leave(step);
-        self.stopped(step);
+    pub(super) fn finish_leaving(&mut self, cx: &mut Context<'_>) {
+        self.write_database(cx);
+        self.membership.leave(cx);
+        self.stopped(cx);
     }
 }

@@ -10,15 +10,15 @@
 //! does not yet know it has lost (Q289863). From Windows 2000 SP1 on, every node takes at least
 //! [`arbitration_min`](crate::ClusterProfile::arbitration_min).
 
+use crate::context::{Context, Notice};
 use crate::disks::DiskDriver;
-use crate::step::{ClusterContext, Notice};
 use crate::{ClusterEvent, ClusterObservation, DiskId, Part, ScsiCommand, ScsiResult, Ticket};
 use winstorm_base::{SimDuration, SimTime};
 
 /// The state machine that arbitrates for the quorum disk.
 #[derive(Debug, Default)]
 pub(super) struct Arbitration {
-    phase: ArbitrationPhase,
+    phase: Phase,
     /// The earliest time at which the current arbitration may be reported as won.
     earliest: SimTime,
     /// The deadline of the current arbitration. If there is no result by then, this node loses.
@@ -31,7 +31,7 @@ pub(super) struct Arbitration {
 
 /// The role that this node takes in an arbitration.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum ArbitrationStrategy {
+pub(super) enum Strategy {
     /// The node holds the disk and defends it against challengers. The result is not reported
     /// before the minimum arbitration time has passed.
     Defend,
@@ -47,7 +47,7 @@ pub(super) enum ArbitrationStrategy {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-enum ArbitrationPhase {
+enum Phase {
     #[default]
     Idle,
     /// The owner is checking that it still holds the disk.
@@ -75,7 +75,7 @@ enum ArbitrationPhase {
 impl Arbitration {
     /// Returns `true` if an arbitration is in progress.
     pub(super) fn is_running(&self) -> bool {
-        self.phase != ArbitrationPhase::Idle
+        self.phase != Phase::Idle
     }
 
     /// Starts an arbitration, whose outcome is reported in an `Arbitrated` notice.
@@ -84,35 +84,34 @@ impl Arbitration {
     /// also answers this request.
     pub(super) fn begin(
         &mut self,
-        manner: ArbitrationStrategy,
+        strategy: Strategy,
         disk: DiskId,
         disks: &mut DiskDriver,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         if self.is_running() {
             return;
         }
-        let now = step.now.time;
-        let profile = &step.config.profile;
+        let now = cx.now.time;
+        let profile = &cx.config.profile;
         self.earliest = now + profile.arbitration_min;
         self.latest = now + profile.arbitration_max;
-        let challenge = matches!(manner, ArbitrationStrategy::Challenge { .. });
-        step.observe(ClusterObservation::ArbitrationBegan { challenge });
-        match manner {
-            ArbitrationStrategy::Defend | ArbitrationStrategy::Keep => {
-                let at_once =
-                    manner == ArbitrationStrategy::Keep || profile.arbitration_min.is_zero();
+        let challenge = matches!(strategy, Strategy::Challenge { .. });
+        cx.observe(ClusterObservation::ArbitrationBegan { challenge });
+        match strategy {
+            Strategy::Defend | Strategy::Keep => {
+                let at_once = strategy == Strategy::Keep || profile.arbitration_min.is_zero();
                 let until = (!at_once).then_some(self.earliest);
-                self.phase = ArbitrationPhase::Checking { until };
-                self.send(disk, ScsiCommand::Reserve, step);
+                self.phase = Phase::Checking { until };
+                self.send(disk, ScsiCommand::Reserve, cx);
             }
-            ArbitrationStrategy::Yield => {
-                disks.yield_to_others(disk, step);
-                self.phase = ArbitrationPhase::Yielding { until: self.latest };
+            Strategy::Yield => {
+                disks.yield_to_others(disk, cx);
+                self.phase = Phase::Yielding { until: self.latest };
             }
-            ArbitrationStrategy::Challenge { wait } => {
-                self.phase = ArbitrationPhase::Resetting { wait };
-                self.send(disk, ScsiCommand::Reset, step);
+            Strategy::Challenge { wait } => {
+                self.phase = Phase::Resetting { wait };
+                self.send(disk, ScsiCommand::Reset, cx);
             }
         }
     }
@@ -124,55 +123,51 @@ impl Arbitration {
         result: ScsiResult,
         disk: DiskId,
         disks: &mut DiskDriver,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         if ticket.number != self.command || !self.is_running() {
             return;
         }
-        let now = step.now.time;
-        let profile = &step.config.profile;
+        let now = cx.now.time;
+        let profile = &cx.config.profile;
         match (self.phase, result) {
-            (ArbitrationPhase::Checking { until: None }, ScsiResult::Done) => {
-                disks.adopt(disk, self.sent, step);
-                self.end(true, step);
+            (Phase::Checking { until: None }, ScsiResult::Done) => {
+                disks.adopt(disk, self.sent, cx);
+                self.end(true, cx);
             }
-            (ArbitrationPhase::Checking { until: Some(until) }, ScsiResult::Done) => {
-                disks.adopt(disk, self.sent, step);
-                self.phase = ArbitrationPhase::Defending { until: until.max(now) };
+            (Phase::Checking { until: Some(until) }, ScsiResult::Done) => {
+                disks.adopt(disk, self.sent, cx);
+                self.phase = Phase::Defending { until: until.max(now) };
             }
-            (ArbitrationPhase::Resetting { wait }, ScsiResult::Done) => {
-                self.phase = ArbitrationPhase::Waiting { wait, until: now + wait };
+            (Phase::Resetting { wait }, ScsiResult::Done) => {
+                self.phase = Phase::Waiting { wait, until: now + wait };
             }
-            (ArbitrationPhase::Reserving { .. }, ScsiResult::Done) => {
+            (Phase::Reserving { .. }, ScsiResult::Done) => {
                 // A winner that finished before the minimum arbitration time waits out the
                 // remainder.
-                disks.adopt(disk, self.sent, step);
+                disks.adopt(disk, self.sent, cx);
                 let until = self.earliest;
                 if until > now && !profile.planted.hasty_challenger {
-                    self.phase = ArbitrationPhase::Settling { until };
+                    self.phase = Phase::Settling { until };
                 } else {
-                    self.end(true, step);
+                    self.end(true, cx);
                 }
             }
-            (ArbitrationPhase::Reserving { wait }, ScsiResult::Disturbed)
-                if now + wait <= self.latest =>
-            {
+            (Phase::Reserving { wait }, ScsiResult::Disturbed) if now + wait <= self.latest => {
                 // Another challenger's reset may have broken the reservation of a live owner.
-                self.phase = ArbitrationPhase::Waiting { wait, until: now + wait };
+                self.phase = Phase::Waiting { wait, until: now + wait };
             }
             (
-                ArbitrationPhase::Checking { .. }
-                | ArbitrationPhase::Resetting { .. }
-                | ArbitrationPhase::Reserving { .. },
+                Phase::Checking { .. } | Phase::Resetting { .. } | Phase::Reserving { .. },
                 failure,
             ) => {
                 match failure {
-                    ScsiResult::Missing => step.log(ClusterEvent::DiskMissing { disk }),
-                    ScsiResult::Failed => step.log(ClusterEvent::DiskSilent { disk }),
+                    ScsiResult::Missing => cx.log(ClusterEvent::DiskMissing { disk }),
+                    ScsiResult::Failed => cx.log(ClusterEvent::DiskSilent { disk }),
                     _ => {}
                 }
-                disks.lost(disk, step);
-                self.end(false, step);
+                disks.lost(disk, cx);
+                self.end(false, cx);
             }
             _ => {}
         }
@@ -183,72 +178,67 @@ impl Arbitration {
         &mut self,
         disk: DiskId,
         disks: &mut DiskDriver,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        let now = step.now.time;
+        let now = cx.now.time;
         if self.next_deadline().is_none_or(|at| at > now) {
             return;
         }
         match self.phase {
-            ArbitrationPhase::Defending { .. } => {
+            Phase::Defending { .. } => {
                 // Check once more: the last renewal may predate the challenger's reservation.
                 if disks.is_held(disk) {
-                    self.phase = ArbitrationPhase::Checking { until: None };
-                    self.send(disk, ScsiCommand::Reserve, step);
+                    self.phase = Phase::Checking { until: None };
+                    self.send(disk, ScsiCommand::Reserve, cx);
                 } else {
-                    self.end(false, step);
+                    self.end(false, cx);
                 }
             }
-            ArbitrationPhase::Settling { .. } => {
-                let won = disks.is_held(disk);
-                self.end(won, step);
+            Phase::Settling { .. } => self.end(disks.is_held(disk), cx),
+            Phase::Yielding { .. } => {
+                self.phase = Phase::Checking { until: None };
+                self.send(disk, ScsiCommand::Reserve, cx);
             }
-            ArbitrationPhase::Yielding { .. } => {
-                self.phase = ArbitrationPhase::Checking { until: None };
-                self.send(disk, ScsiCommand::Reserve, step);
-            }
-            ArbitrationPhase::Waiting { .. } if now > self.latest => self.end(false, step),
-            ArbitrationPhase::Waiting { wait, .. } => {
-                self.phase = ArbitrationPhase::Reserving { wait };
-                let minds = step.config.profile.challenger_minds_resets;
+            Phase::Waiting { .. } if now > self.latest => self.end(false, cx),
+            Phase::Waiting { wait, .. } => {
+                self.phase = Phase::Reserving { wait };
+                let minds = cx.config.profile.challenger_minds_resets;
                 let reserve = ScsiCommand::ReserveUndisturbed;
-                self.send(disk, if minds { reserve } else { ScsiCommand::Reserve }, step);
+                self.send(disk, if minds { reserve } else { ScsiCommand::Reserve }, cx);
             }
             // The bus is not responding.
-            ArbitrationPhase::Checking { .. }
-            | ArbitrationPhase::Resetting { .. }
-            | ArbitrationPhase::Reserving { .. } => {
-                disks.lost(disk, step);
-                self.end(false, step);
+            Phase::Checking { .. } | Phase::Resetting { .. } | Phase::Reserving { .. } => {
+                disks.lost(disk, cx);
+                self.end(false, cx);
             }
-            ArbitrationPhase::Idle => {}
+            Phase::Idle => {}
         }
     }
 
     /// Returns the time at which the current phase ends, or `None` if idle.
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
         match self.phase {
-            ArbitrationPhase::Defending { until }
-            | ArbitrationPhase::Settling { until }
-            | ArbitrationPhase::Yielding { until }
-            | ArbitrationPhase::Waiting { until, .. } => Some(until),
-            ArbitrationPhase::Checking { .. }
-            | ArbitrationPhase::Resetting { .. }
-            | ArbitrationPhase::Reserving { .. } => Some(self.latest),
-            ArbitrationPhase::Idle => None,
+            Phase::Defending { until }
+            | Phase::Settling { until }
+            | Phase::Yielding { until }
+            | Phase::Waiting { until, .. } => Some(until),
+            Phase::Checking { .. } | Phase::Resetting { .. } | Phase::Reserving { .. } => {
+                Some(self.latest)
+            }
+            Phase::Idle => None,
         }
     }
 
-    fn send(&mut self, disk: DiskId, command: ScsiCommand, step: &mut ClusterContext<'_>) {
+    fn send(&mut self, disk: DiskId, command: ScsiCommand, cx: &mut Context<'_>) {
         self.command = self.command.wrapping_add(1);
-        self.sent = step.now.time;
+        self.sent = cx.now.time;
         let ticket = Ticket { part: Part::Quorum, number: self.command };
-        step.scsi(ticket, disk, command);
+        cx.scsi(ticket, disk, command);
     }
 
-    fn end(&mut self, won: bool, step: &mut ClusterContext<'_>) {
-        self.phase = ArbitrationPhase::Idle;
-        step.observe(ClusterObservation::ArbitrationEnded { won });
-        step.notice(Notice::Arbitrated { won });
+    fn end(&mut self, won: bool, cx: &mut Context<'_>) {
+        self.phase = Phase::Idle;
+        cx.observe(ClusterObservation::ArbitrationEnded { won });
+        cx.notice(Notice::Arbitrated { won });
     }
 }

@@ -5,7 +5,9 @@
 //! product accesses the files from another node was never published.) All operations are
 //! idempotent.
 
-use crate::step::{ClusterContext, Notice};
+use super::FilePurpose;
+use super::volume::QuorumVolume;
+use crate::context::{Context, Notice};
 use crate::wire::{FileMessage, QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use crate::{FileOperation, FileResult, NodeId, Ticket};
 use std::collections::BTreeMap;
@@ -31,9 +33,8 @@ pub(super) struct Files {
     /// This node's pending requests, keyed by the request number that identifies them in messages
     /// to other nodes.
     local: BTreeMap<u32, FileRequest>,
-    /// Requests from other nodes that wait until this node can reach the quorum's files. Each entry
-    /// is `(sender, sender's request number, path, operation)`.
-    remote: Vec<(NodeId, u32, String, QuorumFileOperation)>,
+    /// Requests from other nodes that wait until this node can reach the quorum's files.
+    remote: Vec<RemoteRequest>,
     count: u32,
 }
 
@@ -59,11 +60,13 @@ pub(super) enum FileRequester {
     Remote(NodeId, u32),
 }
 
-/// A file operation to perform on this node.
-pub(super) struct FileTask {
-    pub purpose: FileRequester,
-    pub path: String,
-    pub work: FileOperation,
+/// A request from `node`, which assigned the number.
+#[derive(Debug)]
+struct RemoteRequest {
+    node: NodeId,
+    number: u32,
+    path: String,
+    operation: QuorumFileOperation,
 }
 
 impl Files {
@@ -73,56 +76,46 @@ impl Files {
         ticket: Ticket,
         path: String,
         operation: QuorumFileOperation,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         if self.local.len() >= REQUESTS_MAX {
             let result = QuorumFileResult::Failed;
-            return step.notice(Notice::QuorumFileDone { ticket, result });
+            return cx.notice(Notice::QuorumFileDone { ticket, result });
         }
         self.count = self.count.wrapping_add(1);
-        let until = step.now.time + REQUEST_TIMEOUT;
+        let until = cx.now.time + REQUEST_TIMEOUT;
         let request = FileRequest { ticket, path, operation, until, retry_at: None, sent_to: None };
         self.local.insert(self.count, request);
     }
 
-    /// Sends the pending requests to the quorum owner.
-    ///
-    /// If `is_here` is `true`, the quorum's files are on this node. The requests are then returned
-    /// as tasks for the caller to perform.
-    pub(super) fn send(
-        &mut self,
-        is_here: bool,
-        owner: Option<NodeId>,
-        step: &mut ClusterContext<'_>,
-    ) -> Vec<FileTask> {
-        let mut tasks = Vec::new();
-        let to = if is_here { Some(step.me) } else { owner.filter(|node| *node != step.me) };
-        let Some(to) = to else { return tasks };
-        let now = step.now.time;
+    /// Performs the pending requests of all nodes on this node's `volume`.
+    pub(super) fn perform(&mut self, volume: &mut QuorumVolume, cx: &mut Context<'_>) {
+        for (number, request) in self.assign(cx.me, cx.now.time) {
+            let purpose = FilePurpose::File(FileRequester::Local(number));
+            volume.begin(purpose, &request.path, to_file_operation(&request.operation), cx);
+        }
+        for RemoteRequest { node, number, path, operation } in self.remote.drain(..) {
+            let purpose = FilePurpose::File(FileRequester::Remote(node, number));
+            volume.begin(purpose, &path, to_file_operation(&operation), cx);
+        }
+    }
+
+    /// Sends this node's pending requests to `owner`, another node that owns the quorum.
+    pub(super) fn forward(&mut self, owner: NodeId, cx: &mut Context<'_>) {
+        for (number, request) in self.assign(owner, cx.now.time) {
+            let (path, operation) = (request.path.clone(), request.operation.clone());
+            cx.send(owner, RpcKind::QuorumFile, &FileMessage::Request { number, path, operation });
+        }
+    }
+
+    /// Yields the requests that are ready to be sent to `to`, and marks each as sent.
+    fn assign(&mut self, to: NodeId, now: SimTime) -> impl Iterator<Item = (u32, &FileRequest)> {
         let is_due =
-            |r: &FileRequest| r.sent_to != Some(to) && r.retry_at.is_none_or(|at| at <= now);
-        for (number, request) in self.local.iter_mut().filter(|(_, r)| is_due(r)) {
+            move |r: &FileRequest| r.sent_to != Some(to) && r.retry_at.is_none_or(|at| at <= now);
+        self.local.iter_mut().filter(move |(_, r)| is_due(r)).map(move |(&number, request)| {
             (request.sent_to, request.retry_at) = (Some(to), None);
-            if is_here {
-                let work = to_file_operation(&request.operation);
-                tasks.push(FileTask {
-                    purpose: FileRequester::Local(*number),
-                    path: request.path.clone(),
-                    work,
-                });
-            } else {
-                let (path, operation) = (request.path.clone(), request.operation.clone());
-                let message = FileMessage::Request { number: *number, path, operation };
-                step.send(to, RpcKind::QuorumFile, &message);
-            }
-        }
-        if is_here {
-            for (node, number, path, operation) in std::mem::take(&mut self.remote) {
-                let work = to_file_operation(&operation);
-                tasks.push(FileTask { purpose: FileRequester::Remote(node, number), path, work });
-            }
-        }
-        tasks
+            (number, &*request)
+        })
     }
 
     /// Marks the requests sent to `node` for resending, because it has left or no longer has the
@@ -135,17 +128,17 @@ impl Files {
 
     /// Drops the queued requests of a node that has left.
     pub(crate) fn forget_node(&mut self, node: NodeId) {
-        self.remote.retain(|(from, ..)| *from != node);
+        self.remote.retain(|request| request.node != node);
     }
 
     /// Handles a message from another node.
-    pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
+    pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], cx: &mut Context<'_>) {
         match FileMessage::decode(body) {
             Ok(FileMessage::Request { number, path, operation }) => {
                 if self.remote.len() < REQUESTS_MAX {
-                    self.remote.push((from, number, path, operation));
+                    self.remote.push(RemoteRequest { node: from, number, path, operation });
                 } else {
-                    answer(from, number, QuorumFileResult::Failed, step);
+                    answer(from, number, QuorumFileResult::Failed, cx);
                 }
             }
             Ok(FileMessage::NotHere { number }) => {
@@ -153,23 +146,24 @@ impl Files {
                 if let Some(request) = self.local.get_mut(&number)
                     && request.sent_to == Some(from)
                 {
-                    (request.sent_to, request.retry_at) = (None, Some(step.now.time + RETRY_DELAY));
+                    (request.sent_to, request.retry_at) = (None, Some(cx.now.time + RETRY_DELAY));
                 }
             }
             Ok(FileMessage::Answer { number, result })
                 if self.local.get(&number).is_some_and(|r| r.sent_to == Some(from)) =>
             {
-                self.finish(number, result, step);
+                self.finish(number, result, cx);
             }
+            // The request has timed out or been sent elsewhere, or the sender is faulty.
             Ok(FileMessage::Answer { .. }) | Err(_) => {}
         }
     }
 
     /// Returns the queued remote requests to their senders, because this node does not own the
     /// quorum.
-    pub(crate) fn send_back(&mut self, step: &mut ClusterContext<'_>) {
-        for (node, number, ..) in std::mem::take(&mut self.remote) {
-            step.send(node, RpcKind::QuorumFile, &FileMessage::NotHere { number });
+    pub(crate) fn send_back(&mut self, cx: &mut Context<'_>) {
+        for RemoteRequest { node, number, .. } in self.remote.drain(..) {
+            cx.send(node, RpcKind::QuorumFile, &FileMessage::NotHere { number });
         }
     }
 
@@ -182,7 +176,7 @@ impl Files {
         purpose: FileRequester,
         outcome: FileResult,
         again: bool,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         let result = match outcome {
             FileResult::Done => QuorumFileResult::Done,
@@ -196,23 +190,20 @@ impl Files {
         match purpose {
             FileRequester::Local(number) if again && result == QuorumFileResult::Failed => {
                 if let Some(request) = self.local.get_mut(&number) {
-                    (request.sent_to, request.retry_at) = (None, Some(step.now.time + RETRY_DELAY));
+                    (request.sent_to, request.retry_at) = (None, Some(cx.now.time + RETRY_DELAY));
                 }
             }
-            FileRequester::Local(number) => self.finish(number, result, step),
-            FileRequester::Remote(node, number) => answer(node, number, result, step),
+            FileRequester::Local(number) => self.finish(number, result, cx),
+            FileRequester::Remote(node, number) => answer(node, number, result, cx),
         }
     }
 
     /// Fails the requests that have timed out. Requests whose retry delay has passed become ready
     /// to be sent again.
-    pub(super) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
-        let now = step.now.time;
-        while let Some((number, request)) = self.local.first_key_value() {
-            if request.until > now {
-                break;
-            }
-            self.finish(*number, QuorumFileResult::Failed, step);
+    pub(super) fn on_deadline(&mut self, cx: &mut Context<'_>) {
+        let now = cx.now.time;
+        while let Some((number, _)) = self.local.first_key_value().filter(|(_, r)| r.until <= now) {
+            self.finish(*number, QuorumFileResult::Failed, cx);
         }
         for request in self.local.values_mut().filter(|r| r.retry_at.is_some_and(|at| at <= now)) {
             request.retry_at = None;
@@ -225,9 +216,9 @@ impl Files {
         self.local.values().filter_map(|request| request.retry_at).chain(oldest).min()
     }
 
-    fn finish(&mut self, number: u32, result: QuorumFileResult, step: &mut ClusterContext<'_>) {
+    fn finish(&mut self, number: u32, result: QuorumFileResult, cx: &mut Context<'_>) {
         if let Some(request) = self.local.remove(&number) {
-            step.notice(Notice::QuorumFileDone { ticket: request.ticket, result });
+            cx.notice(Notice::QuorumFileDone { ticket: request.ticket, result });
         }
     }
 }
@@ -243,6 +234,6 @@ fn to_file_operation(operation: &QuorumFileOperation) -> FileOperation {
     }
 }
 
-fn answer(to: NodeId, number: u32, result: QuorumFileResult, step: &mut ClusterContext<'_>) {
-    step.send(to, RpcKind::QuorumFile, &FileMessage::Answer { number, result });
+fn answer(to: NodeId, number: u32, result: QuorumFileResult, cx: &mut Context<'_>) {
+    cx.send(to, RpcKind::QuorumFile, &FileMessage::Answer { number, result });
 }

@@ -14,7 +14,7 @@
 use super::log::{LOG, LogCheckpoint, LogRecord};
 use super::volume::QuorumVolume;
 use super::{FilePurpose, log};
-use crate::step::{ClusterContext, Notice};
+use crate::context::{Context, Notice};
 use crate::wire::errors;
 use crate::{ClusterError, ClusterEvent, Database, DiskId, FileOperation, FileResult, HaltReason};
 use std::collections::VecDeque;
@@ -48,16 +48,15 @@ pub(super) struct QuorumJournal {
     /// The number of changes logged since the last checkpoint. Changes are numbered from 1, so this
     /// is also the number of the last change record.
     pub count: u64,
-    jobs: VecDeque<JournalJob>,
-    activity: Option<JournalActivity>,
-    /// Recent changes that may not have been applied to the database yet, as
-    /// `(sequence number, encoded change)`.
+    jobs: VecDeque<Job>,
+    activity: Option<Activity>,
+    /// Recent changes that may not have been applied to the database yet.
     ///
     /// A checkpoint of the database could miss these changes, so they are kept here even after they
     /// are logged. The list stays short, because only one global update is in progress at a time.
-    recent: Vec<(u64, Vec<u8>)>,
+    recent: Vec<EncodedChange>,
     /// The maximum log size in bytes, if the cluster has been configured with one.
-    max: Option<u32>,
+    pub max: Option<u32>,
     timer: Option<SimTime>,
     /// Whether the final checkpoint before closing has been attempted.
     is_closing: bool,
@@ -71,14 +70,14 @@ pub(super) struct QuorumJournal {
 /// The quorum volume and cluster database that a journal operation works on. If the volume becomes
 /// unavailable, `QuorumJournal::forget` must be called to reset the journal.
 pub(super) struct JournalContext<'a, 's> {
-    pub volume: &'a mut QuorumVolume<FilePurpose>,
+    pub volume: &'a mut QuorumVolume,
     pub database: &'a Database,
-    pub step: &'a mut ClusterContext<'s>,
+    pub cx: &'a mut Context<'s>,
 }
 
 /// The reason for a checkpoint.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum CheckpointReason {
+pub(super) enum Reason {
     Form,
     NodeDown,
     Opened,
@@ -87,47 +86,58 @@ pub(super) enum CheckpointReason {
     Shutdown,
 }
 
-/// A queued unit of work for the journal.
-#[derive(Clone, PartialEq, Eq, Debug)]
-enum JournalJob {
-    Change { sequence: u64, body: Vec<u8> },
-    Checkpoint(CheckpointReason),
+/// A database change in its wire encoding, with the sequence number of its global update.
+#[derive(Debug)]
+pub(super) struct EncodedChange {
+    pub sequence: u64,
+    pub body: Vec<u8>,
+}
+
+/// A queued unit of work for the journal. `Off`, `Owner` and `Regroup` append the [`LogRecord`] of
+/// the same name.
+#[derive(Debug)]
+enum Job {
+    Change(EncodedChange),
+    Checkpoint(Reason),
     Off,
     Owner,
     Regroup,
     Close,
-    Release { disk: DiskId, orderly: bool, last: bool },
+    Release { disk: DiskId, last: bool },
 }
 
-/// The journal's file operation in flight.
+/// The journal's file operation in flight. Lengths are those of the bytes being written.
 #[derive(Debug)]
-enum JournalActivity {
-    Append { record: AppendedRecord, length: usize },
+enum Activity {
+    Append { job: Job, length: usize },
     Save(PendingCheckpoint),
     Reset { saving: PendingCheckpoint, length: usize },
 }
 
-#[derive(Debug)]
-enum AppendedRecord {
-    Change { sequence: u64, body: Vec<u8> },
-    Off,
-    Owner,
-    Regroup,
+impl Activity {
+    /// Returns the change that waits for this operation, if any.
+    fn into_change(self) -> Option<EncodedChange> {
+        match self {
+            Activity::Append { job: Job::Change(change), .. } => Some(change),
+            Activity::Append { .. } => None,
+            Activity::Save(saving) | Activity::Reset { saving, .. } => saving.waiting_change,
+        }
+    }
 }
 
 /// A checkpoint in progress.
 #[derive(Debug)]
 struct PendingCheckpoint {
-    reason: CheckpointReason,
+    reason: Reason,
     sequence: u64,
     checkpoint: LogCheckpoint,
-    /// A change to log once the checkpoint is complete: its sequence number and body.
-    waiting_change: Option<(u64, Vec<u8>)>,
+    /// A change to log once the checkpoint is complete.
+    waiting_change: Option<EncodedChange>,
 }
 
 /// An event that the journal reports to the quorum component.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum JournalEvent {
+pub(super) enum Event {
     /// The node that is forming the cluster has finished writing its checkpoint. The field holds
     /// the Windows error if the write failed.
     Formed(Result<(), ClusterError>),
@@ -149,124 +159,105 @@ impl QuorumJournal {
         length: usize,
         logging: bool,
         old: Vec<u32>,
-        step: &ClusterContext<'_>,
+        cx: &Context<'_>,
     ) {
-        let interval = step.config.profile.hive_checkpoint_interval;
+        let interval = cx.config.profile.hive_checkpoint_interval;
         self.is_open = true;
         (self.number, self.length, self.logging, self.old_checkpoints) =
             (number, length, logging, old);
         (self.is_torn, self.is_closing) = (false, false);
-        self.timer = (!interval.is_zero()).then_some(step.now.time + interval);
+        self.timer = (!interval.is_zero()).then_some(cx.now.time + interval);
     }
 
-    /// Sets the maximum size of the log in bytes.
-    pub(crate) fn set_max(&mut self, bytes: u32) {
-        self.max = Some(bytes);
-    }
-
-    fn max(&self, step: &ClusterContext<'_>) -> usize {
-        self.max.unwrap_or(step.config.profile.quorum_log_max) as usize
+    fn max(&self, cx: &Context<'_>) -> usize {
+        self.max.unwrap_or(cx.config.profile.quorum_log_max) as usize
     }
 
     /// Queues a checkpoint ahead of all other jobs. Used while the log is being opened.
-    pub(crate) fn checkpoint_first(&mut self, why: CheckpointReason) {
-        self.jobs.push_front(JournalJob::Checkpoint(why));
+    pub(crate) fn checkpoint_first(&mut self, why: Reason) {
+        self.jobs.push_front(Job::Checkpoint(why));
     }
 
     /// Queues a job that records the new quorum owner in the log. The job runs before all other
     /// queued jobs.
     pub(crate) fn owner_first(&mut self) {
-        self.jobs.push_front(JournalJob::Owner);
+        self.jobs.push_front(Job::Owner);
     }
 
     /// Queues a change to be logged.
-    pub(super) fn change(&mut self, sequence: u64, body: Vec<u8>, step: &mut ClusterContext<'_>) {
+    pub(super) fn change(&mut self, change: EncodedChange, cx: &mut Context<'_>) {
         if self.jobs.len() >= JOBS_MAX {
-            return step.notice(Notice::Logged { sequence, result: Err(errors::NOT_ENOUGH_SPACE) });
+            return report(Some(change), Err(errors::NOT_ENOUGH_SPACE), cx);
         }
-        self.jobs.push_back(JournalJob::Change { sequence, body });
+        self.jobs.push_back(Job::Change(change));
     }
 
     /// Keeps in memory a change that this node does not need to write to the log.
     ///
     /// The change is kept until it has been applied to the database, because a checkpoint taken
     /// before that point would not contain it.
-    pub(crate) fn skip_change(&mut self, sequence: u64, body: Vec<u8>, database: &Database) {
+    pub(crate) fn skip_change(&mut self, change: EncodedChange, database: &Database) {
         self.forget_saved(database);
-        self.recent.retain(|(other, _)| *other < sequence);
-        self.recent.push((sequence, body));
+        self.remember(change);
+    }
+
+    fn remember(&mut self, change: EncodedChange) {
+        self.recent.retain(|other| other.sequence < change.sequence);
+        self.recent.push(change);
     }
 
     /// Drops the remembered changes that have been applied to the database. If a checkpoint is
     /// being written, changes newer than that checkpoint are kept.
     fn forget_saved(&mut self, database: &Database) {
         let saved = match &self.activity {
-            Some(JournalActivity::Save(saving) | JournalActivity::Reset { saving, .. }) => {
-                saving.sequence
-            }
-            Some(JournalActivity::Append { .. }) | None => database.sequence,
+            Some(Activity::Save(saving) | Activity::Reset { saving, .. }) => saving.sequence,
+            Some(Activity::Append { .. }) | None => database.sequence,
         };
-        self.recent.retain(|(sequence, _)| *sequence > saved);
+        self.recent.retain(|change| change.sequence > saved);
     }
 
     /// Returns `true` if `database` contains every change that the journal has handled, whether or
     /// not the change was written to the log.
     pub(super) fn is_settled(&self, database: &Database) -> bool {
-        self.recent.iter().all(|(sequence, _)| *sequence <= database.sequence)
+        self.recent.iter().all(|change| change.sequence <= database.sequence)
     }
 
     /// Switches quorum logging on or off after a membership change. `wanted` is `true` if changes
     /// should now be logged, and `gone` is `true` if a node has left the cluster.
-    pub(crate) fn nodes_changed(&mut self, wanted: bool, gone: bool, step: &ClusterContext<'_>) {
+    pub(crate) fn nodes_changed(&mut self, wanted: bool, gone: bool, cx: &Context<'_>) {
         self.logging_wanted = wanted;
         if !self.is_open {
             return;
         }
-        let again = gone && step.config.profile.checkpoint_at_every_node_down;
+        let again = gone && cx.config.profile.checkpoint_at_every_node_down;
         if wanted && (!self.logging || again) {
-            self.jobs.push_back(JournalJob::Checkpoint(CheckpointReason::NodeDown));
+            self.jobs.push_back(Job::Checkpoint(Reason::NodeDown));
         } else if wanted && gone {
             // The record must be written before any change is confirmed in the new membership.
-            self.jobs.push_front(JournalJob::Regroup);
+            self.jobs.push_front(Job::Regroup);
         } else if !wanted && self.logging {
-            self.jobs.push_back(JournalJob::Off);
+            self.jobs.push_back(Job::Off);
         }
     }
 
     /// Queues the closing of the log when the service stops.
     pub(super) fn close(&mut self) {
-        self.jobs.push_back(JournalJob::Close);
+        self.jobs.push_back(Job::Close);
     }
 
-    /// Queues a job that releases the disk. `last` is `true` if no other node is left to take over
+    /// Queues an orderly release of the disk. `last` is `true` if no other node is left to take over
     /// the disk.
-    pub(super) fn release(&mut self, disk: DiskId, orderly: bool, last: bool) {
-        self.jobs.push_back(JournalJob::Release { disk, orderly, last });
+    pub(super) fn release(&mut self, disk: DiskId, last: bool) {
+        self.jobs.push_back(Job::Release { disk, last });
     }
 
     /// Resets the journal after this node has lost the quorum.
     ///
-    /// This node no longer needs to log its pending changes, so each of them is reported as
+    /// This node no longer needs to log its pending changes, so each of them is event as
     /// successfully logged.
-    pub(super) fn forget(&mut self, step: &mut ClusterContext<'_>) {
-        let done = self.activity.take();
-        let jobs = std::mem::take(&mut self.jobs);
-        if let Some(
-            JournalActivity::Append { record: AppendedRecord::Change { sequence, .. }, .. }
-            | JournalActivity::Save(PendingCheckpoint {
-                waiting_change: Some((sequence, _)), ..
-            })
-            | JournalActivity::Reset {
-                saving: PendingCheckpoint { waiting_change: Some((sequence, _)), .. },
-                ..
-            },
-        ) = done
-        {
-            step.notice(Notice::Logged { sequence, result: Ok(()) });
-        }
-        for job in jobs {
-            self.forget_job(job, step);
-        }
+    pub(super) fn forget(&mut self, cx: &mut Context<'_>) {
+        report(self.activity.take().and_then(Activity::into_change), Ok(()), cx);
+        self.jobs.drain(..).for_each(|job| complete(job, cx));
         *self = QuorumJournal {
             logging_wanted: self.logging_wanted,
             recent: std::mem::take(&mut self.recent),
@@ -277,134 +268,106 @@ impl QuorumJournal {
         };
     }
 
-    fn forget_job(&mut self, job: JournalJob, step: &mut ClusterContext<'_>) {
-        match job {
-            JournalJob::Change { sequence, .. } => {
-                step.notice(Notice::Logged { sequence, result: Ok(()) })
-            }
-            JournalJob::Close => step.notice(Notice::QuorumClosed),
-            JournalJob::Release { disk, orderly, .. } => {
-                step.notice(Notice::GiveDisk { disk, orderly })
-            }
-            JournalJob::Checkpoint(_)
-            | JournalJob::Off
-            | JournalJob::Owner
-            | JournalJob::Regroup => {}
-        }
-    }
-
     /// Returns the time of the next periodic checkpoint.
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
         self.timer
     }
 
     /// Queues the periodic checkpoint if it is due.
-    pub(super) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
-        let profile = &step.config.profile;
-        if self.timer.is_some_and(|at| at <= step.now.time) {
-            self.timer = Some(step.now.time + profile.hive_checkpoint_interval);
+    pub(super) fn on_deadline(&mut self, cx: &mut Context<'_>) {
+        let profile = &cx.config.profile;
+        if self.timer.is_some_and(|at| at <= cx.now.time) {
+            self.timer = Some(cx.now.time + profile.hive_checkpoint_interval);
             if profile.false_checkpoint_report {
-                step.log(ClusterEvent::CheckpointRecordMissing);
+                cx.log(ClusterEvent::CheckpointRecordMissing);
             }
-            self.jobs.push_back(JournalJob::Checkpoint(CheckpointReason::Timer));
+            self.jobs.push_back(Job::Checkpoint(Reason::Timer));
         }
     }
 
     /// Runs queued jobs until one has to wait for the disk.
-    pub(crate) fn run_jobs(&mut self, on: &mut JournalContext<'_, '_>) -> Option<JournalEvent> {
+    pub(crate) fn run_jobs(&mut self, on: &mut JournalContext<'_, '_>) -> Option<Event> {
         self.forget_saved(on.database);
-        let mut reported = None;
+        let mut event = None;
         while self.is_open && self.activity.is_none() {
             let Some(job) = self.jobs.pop_front() else { break };
-            let now = self.do_job(job, on);
-            reported = reported.or(now);
+            event = event.or(self.do_job(job, on));
         }
-        reported
+        event
     }
 
-    fn do_job(&mut self, job: JournalJob, on: &mut JournalContext<'_, '_>) -> Option<JournalEvent> {
+    fn do_job(&mut self, job: Job, on: &mut JournalContext<'_, '_>) -> Option<Event> {
         match job {
-            JournalJob::Change { sequence, body } => self.do_change(sequence, body, on),
-            JournalJob::Checkpoint(why) => return self.save(why, None, on),
-            JournalJob::Off if self.logging_wanted || !self.logging => {}
-            JournalJob::Off => self.append(AppendedRecord::Off, &LogRecord::Off, on),
-            JournalJob::Owner => {
-                self.append(AppendedRecord::Owner, &LogRecord::Owner(on.step.me), on)
-            }
-            JournalJob::Regroup => self.append(AppendedRecord::Regroup, &LogRecord::Regroup, on),
-            JournalJob::Close | JournalJob::Release { .. } => return self.do_close(job, on),
+            Job::Change(change) => self.do_change(change, on),
+            Job::Checkpoint(why) => return self.save(why, None, on),
+            Job::Off if self.logging_wanted || !self.logging => {}
+            Job::Off => self.append(job, &LogRecord::Off, on),
+            Job::Owner => self.append(job, &LogRecord::Owner(on.cx.me), on),
+            Job::Regroup => self.append(job, &LogRecord::Regroup, on),
+            Job::Close | Job::Release { .. } => return self.do_close(job, on),
         }
         None
     }
 
-    fn do_change(&mut self, sequence: u64, body: Vec<u8>, on: &mut JournalContext<'_, '_>) {
-        let max = self.max(on.step);
-        let length = log::CHANGE_HEADER + body.len();
+    fn do_change(&mut self, change: EncodedChange, on: &mut JournalContext<'_, '_>) {
+        let max = self.max(on.cx);
+        let length = log::CHANGE_HEADER + change.body.len();
         if !self.logging_wanted && !self.logging {
-            self.skip_change(sequence, body, on.database);
-            on.step.notice(Notice::Logged { sequence, result: Ok(()) });
+            on.cx.notice(Notice::Logged { sequence: change.sequence, result: Ok(()) });
+            self.skip_change(change, on.database);
         } else if length > max {
-            on.step.notice(Notice::Logged { sequence, result: Err(errors::RECORD_EXCEEDS_MAX) });
+            report(Some(change), Err(errors::RECORD_EXCEEDS_MAX), on.cx);
         } else if !self.logging || self.is_torn {
-            self.save(CheckpointReason::NodeDown, Some((sequence, body)), on);
+            self.save(Reason::NodeDown, Some(change), on);
         } else if self.length + length > max {
-            self.save(CheckpointReason::LogFull, Some((sequence, body)), on);
+            self.save(Reason::LogFull, Some(change), on);
         } else {
-            let mut bytes = Vec::new();
-            self.put_change(sequence, self.count + 1, &body, &mut bytes);
-            let record = AppendedRecord::Change { sequence, body };
-            self.activity = Some(JournalActivity::Append { record, length: bytes.len() });
-            on.volume.begin(FilePurpose::Journal, LOG, FileOperation::Append(bytes), on.step);
+            let record = LogRecord::Change { number: self.count + 1, body: change.body.clone() };
+            self.append(Job::Change(change), &record, on);
         }
     }
 
-    fn put_change(&self, sequence: u64, number: u64, body: &[u8], out: &mut Vec<u8>) {
-        let record = LogRecord::Change { number, body: body.to_vec() };
-        log::put(self.epoch, sequence, &record, out);
+    fn put_change(&self, change: &EncodedChange, number: u64, out: &mut Vec<u8>) {
+        let record = LogRecord::Change { number, body: change.body.clone() };
+        log::put(self.epoch, change.sequence, &record, out);
     }
 
-    fn append(
-        &mut self,
-        appended: AppendedRecord,
-        record: &LogRecord,
-        on: &mut JournalContext<'_, '_>,
-    ) {
+    /// Starts appending `record`, the record of `job`, to the log.
+    fn append(&mut self, job: Job, record: &LogRecord, on: &mut JournalContext<'_, '_>) {
+        let sequence =
+            if let Job::Change(change) = &job { change.sequence } else { on.database.sequence };
         let mut bytes = Vec::new();
-        log::put(self.epoch, on.database.sequence, record, &mut bytes);
-        self.activity = Some(JournalActivity::Append { record: appended, length: bytes.len() });
-        on.volume.begin(FilePurpose::Journal, LOG, FileOperation::Append(bytes), on.step);
+        log::put(self.epoch, sequence, record, &mut bytes);
+        self.activity = Some(Activity::Append { job, length: bytes.len() });
+        on.volume.begin(FilePurpose::Journal, LOG, FileOperation::Append(bytes), on.cx);
     }
 
     /// Starts a checkpoint by writing the hive to a new file.
     fn save(
         &mut self,
-        why: CheckpointReason,
-        then: Option<(u64, Vec<u8>)>,
+        why: Reason,
+        then: Option<EncodedChange>,
         on: &mut JournalContext<'_, '_>,
-    ) -> Option<JournalEvent> {
-        let profile = &on.step.config.profile;
+    ) -> Option<Event> {
+        let profile = &on.cx.config.profile;
         let mut bytes = on.database.save();
         let checksum = profile.checkpoint_checksum.then(|| crc32fast::hash(&bytes));
         if self.registry_fails {
-            if why == CheckpointReason::Shutdown && profile.shutdown_checkpoint_unchecked {
+            if why == Reason::Shutdown && profile.shutdown_checkpoint_unchecked {
                 bytes.truncate(bytes.len() / 2);
             } else {
-                on.step.log(ClusterEvent::CheckpointNotObtained);
-                self.refuse(then, errors::NOT_ENOUGH_SPACE, on.step);
-                return (why == CheckpointReason::Form)
-                    .then_some(JournalEvent::Formed(Err(errors::LOG_NOT_USABLE)));
+                on.cx.log(ClusterEvent::CheckpointNotObtained);
+                report(then, Err(errors::NOT_ENOUGH_SPACE), on.cx);
+                return (why == Reason::Form).then_some(Event::Formed(Err(errors::LOG_NOT_USABLE)));
             }
         }
         let number = self.number.wrapping_add(1);
         let checkpoint = LogCheckpoint { number, logging: self.logging_wanted, checksum };
-        self.activity = Some(JournalActivity::Save(PendingCheckpoint {
-            reason: why,
-            sequence: on.database.sequence,
-            checkpoint,
-            waiting_change: then,
-        }));
+        let sequence = on.database.sequence;
+        let saving = PendingCheckpoint { reason: why, sequence, checkpoint, waiting_change: then };
+        self.activity = Some(Activity::Save(saving));
         let work = FileOperation::put(bytes, profile.quorum_files_atomic);
-        on.volume.begin(FilePurpose::Journal, &log::checkpoint_name(number), work, on.step);
+        on.volume.begin(FilePurpose::Journal, &log::checkpoint_name(number), work, on.cx);
         None
     }
 
@@ -413,113 +376,94 @@ impl QuorumJournal {
         &mut self,
         outcome: &FileResult,
         on: &mut JournalContext<'_, '_>,
-    ) -> Option<JournalEvent> {
+    ) -> Option<Event> {
         self.forget_saved(on.database);
         match (self.activity.take()?, outcome) {
-            (JournalActivity::Append { record, length }, FileResult::Done) => {
+            (Activity::Append { job, length }, FileResult::Done) => {
                 self.length += length;
-                self.appended(record, on.step);
+                self.appended(job, on.cx);
                 None
             }
-            (JournalActivity::Append { record, .. }, FileResult::Full) => {
+            (append @ Activity::Append { .. }, FileResult::Full) => {
                 // A new log may be smaller.
                 self.is_torn = true;
-                match record {
-                    AppendedRecord::Change { sequence, body } => {
-                        self.save(CheckpointReason::LogFull, Some((sequence, body)), on)
-                    }
-                    AppendedRecord::Off | AppendedRecord::Owner | AppendedRecord::Regroup => {
-                        self.save(CheckpointReason::LogFull, None, on)
-                    }
-                }
+                self.save(Reason::LogFull, append.into_change(), on)
             }
-            (JournalActivity::Save(saving), FileResult::Done) => {
+            (Activity::Save(saving), FileResult::Done) => {
                 self.reset(saving, on);
                 None
             }
-            (JournalActivity::Reset { saving, length }, FileResult::Done) => {
+            (Activity::Reset { saving, length }, FileResult::Done) => {
                 self.checkpoint_made(saving, length, on)
             }
-            (
-                JournalActivity::Save(saving) | JournalActivity::Reset { saving, .. },
-                FileResult::Full,
-            ) => {
-                on.step.log(ClusterEvent::QuorumNearlyFull);
-                on.step.log(ClusterEvent::QuorumWriteFailed { error: errors::DISK_FULL });
-                on.step.log(ClusterEvent::CheckpointNotObtained);
+            (Activity::Save(saving) | Activity::Reset { saving, .. }, FileResult::Full) => {
+                on.cx.log(ClusterEvent::QuorumNearlyFull);
+                on.cx.log(ClusterEvent::QuorumWriteFailed { error: errors::DISK_FULL });
+                on.cx.log(ClusterEvent::CheckpointNotObtained);
                 self.old_checkpoints.push(saving.checkpoint.number);
                 self.delete_old(on);
-                let is_form = saving.reason == CheckpointReason::Form;
-                self.refuse(saving.waiting_change, errors::NOT_ENOUGH_SPACE, on.step);
-                is_form.then_some(JournalEvent::Formed(Err(errors::DISK_FULL)))
+                let is_form = saving.reason == Reason::Form;
+                report(saving.waiting_change, Err(errors::NOT_ENOUGH_SPACE), on.cx);
+                is_form.then_some(Event::Formed(Err(errors::DISK_FULL)))
             }
-            (doing, _) => self.failed(doing, on.step),
+            (activity, _) => self.failed(activity, on.cx),
         }
     }
 
     /// Handles a disk failure, after which the service can no longer guarantee durability.
-    fn failed(
-        &mut self,
-        doing: JournalActivity,
-        step: &mut ClusterContext<'_>,
-    ) -> Option<JournalEvent> {
-        let (is_form, then) = match doing {
-            JournalActivity::Save(saving) | JournalActivity::Reset { saving, .. } => {
-                (saving.reason == CheckpointReason::Form, saving.waiting_change)
+    fn failed(&mut self, activity: Activity, cx: &mut Context<'_>) -> Option<Event> {
+        let is_form = match &activity {
+            Activity::Save(saving) | Activity::Reset { saving, .. } => {
+                saving.reason == Reason::Form
             }
-            JournalActivity::Append {
-                record: AppendedRecord::Change { sequence, body }, ..
-            } => (false, Some((sequence, body))),
-            JournalActivity::Append { .. } => (false, None),
+            Activity::Append { .. } => false,
         };
-        step.log(ClusterEvent::QuorumWriteFailed { error: ClusterError(21) });
+        cx.log(ClusterEvent::QuorumWriteFailed { error: ClusterError(21) });
         if is_form {
-            return Some(JournalEvent::Formed(Err(errors::LOG_NOT_USABLE)));
+            return Some(Event::Formed(Err(errors::LOG_NOT_USABLE)));
         }
-        step.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
-        self.refuse(then, errors::LOG_NOT_USABLE, step);
-        step.notice(Notice::Halt(HaltReason::Inconsistent));
+        cx.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
+        report(activity.into_change(), Err(errors::LOG_NOT_USABLE), cx);
+        cx.notice(Notice::Halt(HaltReason::Inconsistent));
         None
     }
 
-    fn appended(&mut self, record: AppendedRecord, step: &mut ClusterContext<'_>) {
-        match record {
-            AppendedRecord::Change { sequence, body } => {
-                self.count += 1;
-                self.recent.retain(|(other, _)| *other < sequence);
-                self.recent.push((sequence, body));
-                step.notice(Notice::Logged { sequence, result: Ok(()) });
-            }
-            AppendedRecord::Off => self.logging = false,
-            AppendedRecord::Owner | AppendedRecord::Regroup => {}
+    /// Completes a job whose record has reached the disk.
+    fn appended(&mut self, job: Job, cx: &mut Context<'_>) {
+        if let Job::Change(change) = job {
+            self.count += 1;
+            cx.notice(Notice::Logged { sequence: change.sequence, result: Ok(()) });
+            self.remember(change);
+        } else if let Job::Off = job {
+            self.logging = false;
         }
     }
 
     /// Replaces the log with one that starts at the checkpoint just written.
     fn reset(&mut self, mut saving: PendingCheckpoint, on: &mut JournalContext<'_, '_>) {
-        let profile = &on.step.config.profile;
-        let max = self.max(on.step);
+        let profile = &on.cx.config.profile;
+        let max = self.max(on.cx);
         let mut bytes = log::header();
         let first = LogRecord::Checkpoint(saving.checkpoint);
         log::put(self.epoch, saving.sequence, &first, &mut bytes);
         // A change in flight was logged but is not in the checkpoint, so carry it over.
         self.count = 0;
-        for (sequence, body) in self.recent.iter().filter(|(s, _)| *s > saving.sequence) {
+        for change in self.recent.iter().filter(|change| change.sequence > saving.sequence) {
             self.count += 1;
-            self.put_change(*sequence, self.count, body, &mut bytes);
+            self.put_change(change, self.count, &mut bytes);
         }
-        if let Some((sequence, body)) = &saving.waiting_change {
-            let drops = saving.reason == CheckpointReason::LogFull && profile.full_log_drops_change;
-            if bytes.len() + log::CHANGE_HEADER + body.len() > max {
-                self.refuse(saving.waiting_change.take(), errors::LOG_EXCEEDS_MAX, on.step);
+        if let Some(change) = &saving.waiting_change {
+            let drops = saving.reason == Reason::LogFull && profile.full_log_drops_change;
+            if bytes.len() + log::CHANGE_HEADER + change.body.len() > max {
+                report(saving.waiting_change.take(), Err(errors::LOG_EXCEEDS_MAX), on.cx);
             } else if !drops {
-                self.put_change(*sequence, self.count + 1, body, &mut bytes);
+                self.put_change(change, self.count + 1, &mut bytes);
             }
         }
         let length = bytes.len();
         let work = FileOperation::put(bytes, profile.quorum_files_atomic);
-        self.activity = Some(JournalActivity::Reset { saving, length });
-        on.volume.begin(FilePurpose::Journal, LOG, work, on.step);
+        self.activity = Some(Activity::Reset { saving, length });
+        on.volume.begin(FilePurpose::Journal, LOG, work, on.cx);
     }
 
     fn checkpoint_made(
@@ -527,7 +471,7 @@ impl QuorumJournal {
         saving: PendingCheckpoint,
         length: usize,
         on: &mut JournalContext<'_, '_>,
-    ) -> Option<JournalEvent> {
+    ) -> Option<Event> {
         if self.number != 0 {
             self.old_checkpoints.push(self.number);
         }
@@ -535,27 +479,16 @@ impl QuorumJournal {
         (self.length, self.logging) = (length, saving.checkpoint.logging);
         self.is_torn = false;
         self.delete_old(on);
-        if let Some((sequence, body)) = saving.waiting_change {
-            self.appended(AppendedRecord::Change { sequence, body }, on.step);
+        if let Some(change) = saving.waiting_change {
+            self.appended(Job::Change(change), on.cx);
         }
-        (saving.reason == CheckpointReason::Form).then_some(JournalEvent::Formed(Ok(())))
+        (saving.reason == Reason::Form).then_some(Event::Formed(Ok(())))
     }
 
     fn delete_old(&mut self, on: &mut JournalContext<'_, '_>) {
         for number in std::mem::take(&mut self.old_checkpoints) {
             let name = log::checkpoint_name(number);
-            on.volume.begin(FilePurpose::Nothing, &name, FileOperation::Delete, on.step);
-        }
-    }
-
-    fn refuse(
-        &mut self,
-        change: Option<(u64, Vec<u8>)>,
-        error: ClusterError,
-        step: &mut ClusterContext<'_>,
-    ) {
-        if let Some((sequence, _)) = change {
-            step.notice(Notice::Logged { sequence, result: Err(error) });
+            on.volume.begin(FilePurpose::Nothing, &name, FileOperation::Delete, on.cx);
         }
     }
 
@@ -563,19 +496,32 @@ impl QuorumJournal {
     ///
     /// A final checkpoint is written first if this Windows version writes one at shutdown and no
     /// other node will write it.
-    fn do_close(
-        &mut self,
-        job: JournalJob,
-        on: &mut JournalContext<'_, '_>,
-    ) -> Option<JournalEvent> {
-        let last = matches!(job, JournalJob::Close | JournalJob::Release { last: true, .. });
-        if last && on.step.config.profile.checkpoint_at_shutdown && !self.is_closing {
+    fn do_close(&mut self, job: Job, on: &mut JournalContext<'_, '_>) -> Option<Event> {
+        let last = matches!(job, Job::Close | Job::Release { last: true, .. });
+        if last && on.cx.config.profile.checkpoint_at_shutdown && !self.is_closing {
             self.is_closing = true;
             self.jobs.push_front(job);
-            return self.save(CheckpointReason::Shutdown, None, on);
+            return self.save(Reason::Shutdown, None, on);
         }
         self.is_open = false;
-        self.forget_job(job, on.step);
+        complete(job, on.cx);
         None
+    }
+}
+
+/// Raises the notice that the requester of `job` waits for, without writing anything.
+fn complete(job: Job, cx: &mut Context<'_>) {
+    match job {
+        Job::Change(change) => report(Some(change), Ok(()), cx),
+        Job::Close => cx.notice(Notice::QuorumClosed),
+        Job::Release { disk, .. } => cx.notice(Notice::GiveDisk { disk, orderly: true }),
+        Job::Checkpoint(_) | Job::Off | Job::Owner | Job::Regroup => {}
+    }
+}
+
+/// Reports the result of logging `change`, if there is one.
+fn report(change: Option<EncodedChange>, result: Result<(), ClusterError>, cx: &mut Context<'_>) {
+    if let Some(EncodedChange { sequence, .. }) = change {
+        cx.notice(Notice::Logged { sequence, result });
     }
 }

@@ -111,12 +111,12 @@ pub(super) enum LogError {
 /// The checkpoint and changes to recover from a log.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Replay {
-    /// The last checkpoint, with the sequence number of the last change it contains.
-    pub checkpoint: Option<(u64, LogCheckpoint)>,
-    /// The changes after the checkpoint, in order, with their sequence numbers.
-    pub changes: Vec<(u64, Vec<u8>)>,
-    /// The change number of each entry in `changes`. Change numbers restart after each checkpoint.
-    numbers: Vec<u64>,
+    /// The last checkpoint.
+    pub checkpoint: Option<LogCheckpoint>,
+    /// The sequence number of the last update that `checkpoint` contains.
+    pub checkpoint_sequence: u64,
+    /// The changes after the checkpoint, in order.
+    pub changes: Vec<LoggedChange>,
     /// Whether logging was still on at the end of the log.
     pub logging: bool,
     /// The sequence number up to which the log is known to be complete.
@@ -125,12 +125,19 @@ pub(super) struct Replay {
     pub epoch: u64,
 }
 
+/// A change to replay.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct LoggedChange {
+    /// The sequence number of the global update.
+    pub sequence: u64,
+    /// The position among the changes since the checkpoint.
+    number: u64,
+    pub body: Vec<u8>,
+}
+
 /// Returns the file header of a log.
 pub(super) fn header() -> Vec<u8> {
-    let mut out = Vec::with_capacity(256);
-    out.extend_from_slice(&MAGIC);
-    out.extend_from_slice(&VERSION.to_le_bytes());
-    out
+    [MAGIC, VERSION.to_le_bytes()].concat()
 }
 
 /// Appends an encoded record to `out`.
@@ -167,10 +174,7 @@ pub(super) fn put(epoch: u64, sequence: u64, record: &LogRecord, out: &mut Vec<u
 ///
 /// Fails if `bytes` is not a quorum log, or is corrupt other than by a torn last record.
 pub(super) fn read(bytes: &[u8]) -> Result<Log, LogError> {
-    let begins = bytes
-        .get(..HEADER)
-        .is_some_and(|head| head[..4] == MAGIC && head[4..8] == VERSION.to_le_bytes());
-    if !begins {
+    if !bytes.starts_with(&header()) {
         return Err(LogError::NoLog);
     }
     let mut log = Log { length: HEADER, ..Log::default() };
@@ -215,22 +219,21 @@ pub(super) fn replay(log: Log, keeps_earlier: bool) -> Replay {
         replay.epoch = replay.epoch.max(epoch);
         match record {
             LogRecord::Checkpoint(checkpoint) => {
-                (replay.changes, replay.numbers) = (Vec::new(), Vec::new());
-                replay.checkpoint = Some((sequence, checkpoint));
+                replay.changes.clear();
+                (replay.checkpoint, replay.checkpoint_sequence) = (Some(checkpoint), sequence);
                 replay.logging = checkpoint.logging;
                 replay.tail = sequence;
             }
             LogRecord::Change { number, .. }
-                if keeps_earlier && replay.numbers.contains(&number) => {}
+                if keeps_earlier && replay.changes.iter().any(|it| it.number == number) => {}
             LogRecord::Change { number, body } => {
-                replay.undo(|earlier, other| other >= number || earlier >= sequence);
-                replay.changes.push((sequence, body));
-                replay.numbers.push(number);
+                replay.undo(|last| last.number >= number || last.sequence >= sequence);
+                replay.changes.push(LoggedChange { sequence, number, body });
                 replay.tail = sequence;
             }
             LogRecord::Owner(_) => {
                 if !keeps_earlier {
-                    replay.undo(|other, _| other > sequence);
+                    replay.undo(|last| last.sequence > sequence);
                 }
                 replay.tail = sequence;
             }
@@ -248,20 +251,14 @@ impl Replay {
     /// A change number is separate from the log's sequence number, and restarts after each
     /// checkpoint.
     pub(super) fn applied(&self, sequence: u64) -> u64 {
-        let both = self.changes.iter().zip(&self.numbers);
-        both.filter(|((s, _), _)| *s <= sequence).map(|(_, number)| *number).max().unwrap_or(0)
+        let applied = self.changes.iter().filter(|change| change.sequence <= sequence);
+        applied.map(|change| change.number).max().unwrap_or(0)
     }
 
-    /// Discards trailing changes that were logged but never applied.
-    ///
-    /// `is_so` receives the sequence number and change number of the last change, and returns
-    /// `true` to discard that change. This repeats until it returns `false`.
-    fn undo(&mut self, is_so: impl Fn(u64, u64) -> bool) {
-        while let (Some((sequence, _)), Some(number)) = (self.changes.last(), self.numbers.last())
-            && is_so(*sequence, *number)
-        {
+    /// Discards changes from the end for as long as `never_applied` holds for the last one.
+    fn undo(&mut self, never_applied: impl Fn(&LoggedChange) -> bool) {
+        while self.changes.last().is_some_and(&never_applied) {
             self.changes.pop();
-            self.numbers.pop();
         }
     }
 }

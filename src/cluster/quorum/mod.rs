@@ -25,16 +25,16 @@ mod tests;
 mod volume;
 mod votes;
 
-use super::disks::{DiskDriver, quorum_mount};
-use super::step::{ClusterContext, Notice};
+use super::context::{Context, Notice};
+use super::disks::DiskDriver;
 use crate::wire::{QuorumFileOperation, encode_list, errors};
 use crate::{
     Database, DbChange, DiskId, FileLocation, FileOperation, FileResult, NetworkId, NetworkRole,
     NodeId, NodeSet, QuorumKind, ScsiResult, StartSwitches, Ticket,
 };
-use arbitration::{Arbitration, ArbitrationStrategy};
+use arbitration::{Arbitration, Strategy};
 use files::{FileRequester, Files};
-use journal::{JournalContext, QuorumJournal};
+use journal::{EncodedChange, JournalContext, QuorumJournal};
 pub(super) use log::LOG;
 use opening::{OpeningPhase, QuorumOpening};
 use volume::{QuorumVolume, TICKETS_MAX};
@@ -55,15 +55,15 @@ pub(super) struct Quorum {
     /// everything that was written to the quorum up to this epoch, but may have missed later
     /// writes.
     held_in_epoch: u64,
-    /// The membership epoch at the time of this node's last arbitration. The epoch is saved here
-    /// because this component does not otherwise learn of it until later.
+    /// The membership epoch at the time of this node's last arbitration. `journal.epoch` can be older,
+    /// because it is updated only when the regroup ends.
     arbitrated_in_epoch: u64,
     /// Whether this node has closed the log while still holding the disk.
     is_closed: bool,
     arbitration: Arbitration,
     votes: Votes,
     opening: Option<QuorumOpening>,
-    volume: QuorumVolume<FilePurpose>,
+    volume: QuorumVolume,
     journal: QuorumJournal,
     files: Files,
     /// Whether this node is releasing the quorum disk. Disk operations are expected to fail during
@@ -89,43 +89,39 @@ impl Quorum {
     }
 
     /// Starts arbitration for the quorum: this node defends the quorum if it holds it, and
-    /// otherwise tries to take it. The result is reported in an `Arbitrated` notice.
+    /// otherwise tries to take it. The result is event in an `Arbitrated` notice.
     ///
     /// `members` are the nodes in this node's partition. Only one member arbitrates, and it is the
     /// quorum owner if the owner is a member. `epoch` is the epoch of the previous membership.
     pub(crate) fn arbitrate(
         &mut self,
-        (members, epoch): (NodeSet, u64),
+        members: NodeSet,
+        epoch: u64,
         disks: &mut DiskDriver,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         self.arbitrated_in_epoch = epoch;
-        let disk = match step.config.quorum {
-            _ if self.switches.fix_quorum => None,
-            QuorumKind::Disk(_) => step.config.quorum_disk(),
-            QuorumKind::Local | QuorumKind::MajorityNodeSet => None,
-        };
-        let Some(disk) = disk else {
-            if step.config.quorum == QuorumKind::MajorityNodeSet && !self.switches.fix_quorum {
-                return self.votes.begin(self.voters(step), step);
+        let Some(disk) = cx.config.quorum_disk().filter(|_| !self.switches.fix_quorum) else {
+            if cx.config.quorum == QuorumKind::MajorityNodeSet && !self.switches.fix_quorum {
+                return self.votes.begin(self.voters(cx), cx);
             }
-            return step.notice(Notice::Arbitrated { won: true });
+            return cx.notice(Notice::Arbitrated { won: true });
         };
-        let manner = if disks.is_held(disk) {
-            self.defence(members, step)
+        let strategy = if disks.is_held(disk) {
+            self.defence(members, cx)
         } else {
-            ArbitrationStrategy::Challenge { wait: self.challenge_wait(step) }
+            Strategy::Challenge { wait: self.challenge_wait(cx) }
         };
-        self.arbitration.begin(manner, disk, disks, step);
+        self.arbitration.begin(strategy, disk, disks, cx);
     }
 
     /// Returns the nodes that make up the majority node set.
-    fn voters(&self, step: &ClusterContext<'_>) -> NodeSet {
-        self.switches.force_quorum.unwrap_or_else(|| step.config.node_ids().collect())
+    fn voters(&self, cx: &Context<'_>) -> NodeSet {
+        self.switches.force_quorum.unwrap_or_else(|| cx.config.node_ids().collect())
     }
 
-    fn challenge_wait(&self, step: &ClusterContext<'_>) -> SimDuration {
-        let profile = &step.config.profile;
+    fn challenge_wait(&self, cx: &Context<'_>) -> SimDuration {
+        let profile = &cx.config.profile;
         if profile.planted.hasty_challenger {
             profile.reservation_renewal / 3
         } else if !self.in_cluster && profile.booting_node_takes_quorum {
@@ -135,23 +131,23 @@ impl Quorum {
         }
     }
 
-    fn defence(&self, members: NodeSet, step: &ClusterContext<'_>) -> ArbitrationStrategy {
-        let profile = &step.config.profile;
+    fn defence(&self, members: NodeSet, cx: &Context<'_>) -> Strategy {
+        let profile = &cx.config.profile;
         let gone = self.members.without(members);
         if profile.trusts_announced_shutdown && self.announced.is_superset(gone) && !gone.is_empty()
         {
-            ArbitrationStrategy::Keep
-        } else if profile.isolated_owner_yields && self.in_cluster && self.is_isolated(step) {
-            ArbitrationStrategy::Yield
+            Strategy::Keep
+        } else if profile.isolated_owner_yields && self.in_cluster && self.is_isolated(cx) {
+            Strategy::Yield
         } else {
-            ArbitrationStrategy::Defend
+            Strategy::Defend
         }
     }
 
     /// Returns `true` if this node has client networks and all of them have failed.
-    fn is_isolated(&self, step: &ClusterContext<'_>) -> bool {
-        let Some(node) = step.config.node(step.me) else { return false };
-        let for_clients = (0u8..).zip(&step.config.networks).filter(|(i, network)| {
+    fn is_isolated(&self, cx: &Context<'_>) -> bool {
+        let Some(node) = cx.config.node(cx.me) else { return false };
+        let for_clients = (0u8..).zip(&cx.config.networks).filter(|(i, network)| {
             matches!(network.role, NetworkRole::Client | NetworkRole::All)
                 && node.addresses.get(usize::from(*i)).is_some_and(Option::is_some)
         });
@@ -176,28 +172,26 @@ impl Quorum {
     /// Mounts the quorum and replays its log over `database`. Called when a node that is forming a
     /// cluster has won arbitration.
     ///
-    /// The outcome is reported in a `DatabaseReady` or `CannotForm` notice.
+    /// The outcome is event in a `DatabaseReady` or `CannotForm` notice.
     pub(crate) fn form(
         &mut self,
         database: &Database,
         disks: &mut DiskDriver,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        self.members = NodeSet::only(step.me);
+        self.members = NodeSet::only(cx.me);
         self.in_cluster = true;
         if self.switches.fix_quorum {
-            return self.ready(database, step);
+            return self.ready(database, cx);
         }
-        self.owner = Some(step.me);
-        self.journal.logging_wanted = self.wants_logging(database, step);
+        self.owner = Some(cx.me);
+        self.journal.logging_wanted = self.wants_logging(database, cx);
         self.opening = Some(QuorumOpening::new(true));
-        match quorum_mount(step.config) {
-            Some((disk, skip, conditional)) => disks.take(disk, skip, conditional, step),
-            None => {
-                self.open_volume(step);
-                self.mounted(database, step);
-            }
+        if cx.config.quorum_disk().is_some() {
+            return disks.take_quorum(cx);
         }
+        self.open_volume(cx);
+        self.mounted(database, cx);
     }
 
     /// Returns the node that owns the quorum resource, as far as this node knows.
@@ -207,7 +201,7 @@ impl Quorum {
 
     /// Sets the maximum size of the quorum log in bytes (`SetClusterQuorumResource`).
     pub(crate) fn set_log_max(&mut self, bytes: u32) {
-        self.journal.set_max(bytes);
+        self.journal.max = Some(bytes);
     }
 
     /// Sets whether this node's registry is failing, in which case no hive can be saved (Q238173).
@@ -217,21 +211,21 @@ impl Quorum {
     }
 
     /// Records the new quorum owner, which may be this node.
-    pub(crate) fn set_owner(&mut self, owner: Option<NodeId>, step: &mut ClusterContext<'_>) {
+    pub(crate) fn set_owner(&mut self, owner: Option<NodeId>, cx: &mut Context<'_>) {
         if self.owner == owner {
             return;
         }
-        if owner == Some(step.me) {
+        if owner == Some(cx.me) {
             self.on_acquired();
         }
         let before = std::mem::replace(&mut self.owner, owner);
         if let Some(before) = before {
             self.files.owner_gone(before);
         }
-        if owner != Some(step.me) {
-            self.close_volume(step);
+        if owner != Some(cx.me) {
+            self.close_volume(cx);
         }
-        self.dispatch_file_requests(step);
+        self.dispatch_file_requests(cx);
     }
 
     fn on_acquired(&mut self) {
@@ -239,34 +233,29 @@ impl Quorum {
     }
 
     /// Opens the log if the disk that came online on this node is the quorum disk.
-    pub(crate) fn disk_online(
-        &mut self,
-        disk: DiskId,
-        database: &Database,
-        step: &mut ClusterContext<'_>,
-    ) {
-        if step.config.quorum_disk() != Some(disk)
+    pub(crate) fn disk_online(&mut self, disk: DiskId, database: &Database, cx: &mut Context<'_>) {
+        if cx.config.quorum_disk() != Some(disk)
             || self.switches.fix_quorum
             || self.volume.is_open()
         {
             return;
         }
-        if self.owner.replace(step.me) != Some(step.me) {
+        if self.owner.replace(cx.me) != Some(cx.me) {
             self.on_acquired();
         }
         self.opening.get_or_insert_with(|| QuorumOpening::new(false));
         self.volume.open(FileLocation::Disk(disk));
-        self.mounted(database, step);
+        self.mounted(database, cx);
     }
 
     /// Handles a disk that failed to come online on this node.
-    pub(crate) fn disk_failed(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
-        let is_quorum = step.config.quorum_disk() == Some(disk);
+    pub(crate) fn disk_failed(&mut self, disk: DiskId, cx: &mut Context<'_>) {
+        let is_quorum = cx.config.quorum_disk() == Some(disk);
         if is_quorum && let Some(opening) = self.opening.take() {
             if opening.forms {
-                step.notice(Notice::CannotForm { error: errors::ONLINE_FAILED });
+                cx.notice(Notice::CannotForm { error: errors::ONLINE_FAILED });
             } else {
-                self.close_volume(step);
+                self.close_volume(cx);
             }
         }
     }
@@ -280,20 +269,20 @@ impl Quorum {
         disk: DiskId,
         orderly: bool,
         database: &Database,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) -> bool {
-        let is_quorum = step.config.quorum_disk() == Some(disk);
+        let is_quorum = cx.config.quorum_disk() == Some(disk);
         if !is_quorum || !self.volume.is_open() {
             return true;
         }
         if !orderly || !self.journal.is_open() {
-            self.close_volume(step);
+            self.close_volume(cx);
             return true;
         }
         if !self.is_leaving {
             (self.is_leaving, self.is_closed) = (true, true);
-            self.journal.release(disk, orderly, self.is_alone(step));
-            self.run_journal(database, step);
+            self.journal.release(disk, self.is_alone(cx));
+            self.run_journal(database, cx);
         }
         false
     }
@@ -304,9 +293,10 @@ impl Quorum {
     /// (Q217147).
     pub(crate) fn members_changed(
         &mut self,
-        (members, epoch): (NodeSet, u64),
+        members: NodeSet,
+        epoch: u64,
         database: &Database,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         self.journal.epoch = epoch;
         let gone = self.members.without(members);
@@ -320,41 +310,41 @@ impl Quorum {
                 self.owner = None;
             }
         }
-        self.coordinate_node_set(database, step);
-        let wanted = self.wants_logging(database, step);
-        self.journal.nodes_changed(wanted, !gone.is_empty(), step);
-        self.run_journal(database, step);
+        self.coordinate_node_set(database, cx);
+        let wanted = self.wants_logging(database, cx);
+        self.journal.nodes_changed(wanted, !gone.is_empty(), cx);
+        self.run_journal(database, cx);
     }
 
     /// Opens the majority node set if a regroup has just made this node the quorum owner. If the
     /// set is already open, requests the votes of all its nodes again.
     ///
     /// Called whenever the membership changes.
-    fn coordinate_node_set(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
-        if step.config.quorum != QuorumKind::MajorityNodeSet
-            || self.owner != Some(step.me)
+    fn coordinate_node_set(&mut self, database: &Database, cx: &mut Context<'_>) {
+        if cx.config.quorum != QuorumKind::MajorityNodeSet
+            || self.owner != Some(cx.me)
             || self.switches.fix_quorum
         {
             return;
         }
         if self.volume.is_open() {
-            return self.votes.hold(self.voters(step), step);
+            return self.votes.hold(self.voters(cx), cx);
         }
-        self.journal.logging_wanted = self.wants_logging(database, step);
+        self.journal.logging_wanted = self.wants_logging(database, cx);
         self.opening = Some(QuorumOpening::new(false));
-        self.open_volume(step);
-        self.mounted(database, step);
+        self.open_volume(cx);
+        self.mounted(database, cx);
     }
 
-    fn is_alone(&self, step: &ClusterContext<'_>) -> bool {
-        self.members == NodeSet::only(step.me)
+    fn is_alone(&self, cx: &Context<'_>) -> bool {
+        self.members == NodeSet::only(cx.me)
     }
 
     /// Returns `true` if changes must be logged, which is the case while any node that has not been
     /// evicted is down.
-    fn wants_logging(&self, database: &Database, step: &ClusterContext<'_>) -> bool {
+    fn wants_logging(&self, database: &Database, cx: &Context<'_>) -> bool {
         let nodes = Some(database.nodes()).filter(|nodes| !nodes.is_empty());
-        !self.members.is_superset(nodes.unwrap_or_else(|| step.config.node_ids().collect()))
+        !self.members.is_superset(nodes.unwrap_or_else(|| cx.config.node_ids().collect()))
     }
 
     /// Logs a change if this node owns the quorum and logging is on. The outcome is a `Logged`
@@ -364,22 +354,22 @@ impl Quorum {
         sequence: u64,
         changes: &[DbChange],
         database: &Database,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        let mut body = Vec::new();
-        encode_list(changes, &mut body);
+        let mut change = EncodedChange { sequence, body: Vec::new() };
+        encode_list(changes, &mut change.body);
         let is_here = self.journal.is_open() || self.opening.is_some();
         let is_off = self.switches.fix_quorum || self.switches.no_quorum_logging;
         if is_here && !is_off && !self.is_closed {
-            self.journal.change(sequence, body, step);
-            return self.run_journal(database, step);
+            self.journal.change(change, cx);
+            return self.run_journal(database, cx);
         }
         // The next quorum owner has the change too, unless there is no other member.
-        if self.is_closed && self.is_alone(step) && !is_off {
-            return step.notice(Notice::Logged { sequence, result: Err(errors::NOT_ONLINE) });
+        if self.is_closed && self.is_alone(cx) && !is_off {
+            return cx.notice(Notice::Logged { sequence, result: Err(errors::NOT_ONLINE) });
         }
-        self.journal.skip_change(sequence, body, database);
-        step.notice(Notice::Logged { sequence, result: Ok(()) });
+        self.journal.skip_change(change, database);
+        cx.notice(Notice::Logged { sequence, result: Ok(()) });
     }
 
     /// Performs an operation on a file of the quorum resource. If another node owns the quorum, the
@@ -389,27 +379,27 @@ impl Quorum {
         ticket: Ticket,
         path: String,
         operation: QuorumFileOperation,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        self.files.enqueue(ticket, path, operation, step);
-        self.dispatch_file_requests(step);
+        self.files.enqueue(ticket, path, operation, cx);
+        self.dispatch_file_requests(cx);
     }
 
     /// Handles another node's message about files of the quorum resource.
-    pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
-        self.files.rpc(from, body, step);
-        self.dispatch_file_requests(step);
+    pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], cx: &mut Context<'_>) {
+        self.files.rpc(from, body, cx);
+        self.dispatch_file_requests(cx);
     }
 
     /// Writes a final checkpoint and closes the files when the service stops. The outcome is a
     /// `QuorumClosed` notice.
-    pub(crate) fn close(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
+    pub(crate) fn close(&mut self, database: &Database, cx: &mut Context<'_>) {
         self.is_closed = true;
         if self.journal.is_open() {
             self.journal.close();
-            self.run_journal(database, step);
+            self.run_journal(database, cx);
         } else {
-            step.notice(Notice::QuorumClosed);
+            cx.notice(Notice::QuorumClosed);
         }
     }
 
@@ -419,12 +409,12 @@ impl Quorum {
         ticket: Ticket,
         result: ScsiResult,
         disks: &mut DiskDriver,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        if let Some((disk, skip, conditional)) = quorum_mount(step.config) {
+        if let Some(disk) = cx.config.quorum_disk() {
             let was_running = self.arbitration.is_running();
-            self.arbitration.scsi(ticket, result, disk, disks, step);
-            self.arbitrated(was_running, (disk, skip, conditional), disks, step);
+            self.arbitration.scsi(ticket, result, disk, disks, cx);
+            self.arbitrated(was_running, disk, disks, cx);
         }
     }
 
@@ -433,15 +423,15 @@ impl Quorum {
     fn arbitrated(
         &mut self,
         was_running: bool,
-        (disk, skip, conditional): (DiskId, bool, bool),
+        disk: DiskId,
         disks: &mut DiskDriver,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         let won = was_running && !self.arbitration.is_running() && disks.is_held(disk);
         if won && self.in_cluster && self.opening.is_none() && !self.volume.is_open() {
-            self.set_owner(Some(step.me), step);
+            self.set_owner(Some(cx.me), cx);
             self.opening = Some(QuorumOpening::new(false));
-            disks.take(disk, skip, conditional, step);
+            disks.take_quorum(cx);
         }
     }
 
@@ -451,19 +441,19 @@ impl Quorum {
         ticket: Ticket,
         result: FileResult,
         database: &Database,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         if ticket.number > TICKETS_MAX {
-            return self.votes.ended(ticket, result, self.members, step);
+            return self.votes.ended(ticket, result, self.members, cx);
         }
         if result == FileResult::Failed {
-            self.votes.renew_soon(step);
+            self.votes.renew_soon(cx);
         }
-        for (purpose, outcome) in self.volume.ended(ticket, result, step) {
+        for (purpose, outcome) in self.volume.ended(ticket, result, cx) {
             if outcome == FileResult::Failed && self.in_cluster {
-                self.votes.failed(self.members, step);
+                self.votes.failed(self.members, cx);
             }
-            self.file_done(purpose, outcome, database, step);
+            self.file_done(purpose, outcome, database, cx);
         }
     }
 
@@ -472,22 +462,20 @@ impl Quorum {
         purpose: FilePurpose,
         outcome: FileResult,
         database: &Database,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         match purpose {
             FilePurpose::Nothing => {}
-            FilePurpose::Opening => self.continue_opening(outcome, database, step),
-            FilePurpose::File(whom) => {
-                self.files.ended(whom, outcome, self.is_leaving, step);
-                self.dispatch_file_requests(step);
+            FilePurpose::Opening => self.continue_opening(outcome, database, cx),
+            FilePurpose::File(requester) => {
+                self.files.ended(requester, outcome, self.is_leaving, cx);
+                self.dispatch_file_requests(cx);
             }
             FilePurpose::Journal => {
-                let reported = self.journal.ended(
-                    &outcome,
-                    &mut JournalContext { volume: &mut self.volume, database, step },
-                );
-                self.formed(reported, step);
-                self.run_journal(database, step);
+                let on = &mut JournalContext { volume: &mut self.volume, database, cx };
+                let event = self.journal.ended(&outcome, on);
+                self.formed(event, cx);
+                self.run_journal(database, cx);
             }
         }
     }
@@ -497,18 +485,18 @@ impl Quorum {
         &mut self,
         database: &Database,
         disks: &mut DiskDriver,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
-        if let Some((disk, skip, conditional)) = quorum_mount(step.config) {
+        if let Some(disk) = cx.config.quorum_disk() {
             let was_running = self.arbitration.is_running();
-            self.arbitration.on_deadline(disk, disks, step);
-            self.arbitrated(was_running, (disk, skip, conditional), disks, step);
+            self.arbitration.on_deadline(disk, disks, cx);
+            self.arbitrated(was_running, disk, disks, cx);
         }
-        self.votes.on_deadline(step);
-        self.journal.on_deadline(step);
-        self.files.on_deadline(step);
-        self.dispatch_file_requests(step);
-        self.run_journal(database, step);
+        self.votes.on_deadline(cx);
+        self.journal.on_deadline(cx);
+        self.files.on_deadline(cx);
+        self.dispatch_file_requests(cx);
+        self.run_journal(database, cx);
     }
 
     /// Returns the time of the earliest pending timer.
@@ -523,73 +511,73 @@ impl Quorum {
     }
 
     /// Opens a quorum that is not a shared disk and therefore needs no mount.
-    fn open_volume(&mut self, step: &mut ClusterContext<'_>) {
-        match step.config.quorum {
+    fn open_volume(&mut self, cx: &mut Context<'_>) {
+        match cx.config.quorum {
             QuorumKind::MajorityNodeSet => {
-                let voters = self.voters(step);
-                self.votes.hold(voters, step);
-                self.volume.open_replicas(voters, step);
+                let voters = self.voters(cx);
+                self.votes.hold(voters, cx);
+                self.volume.open_replicas(voters, cx);
             }
             QuorumKind::Local | QuorumKind::Disk(_) => self.volume.open(FileLocation::Own),
         }
     }
 
     /// Starts listing the files on the newly available volume.
-    fn mounted(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
+    fn mounted(&mut self, database: &Database, cx: &mut Context<'_>) {
         (self.is_leaving, self.is_closed) = (false, false);
-        self.dispatch_file_requests(step);
+        self.dispatch_file_requests(cx);
         if self.switches.no_quorum_logging {
             if self.opening.take().is_some_and(|opening| opening.forms) {
-                self.ready(database, step);
+                self.ready(database, cx);
             }
             return;
         }
         if let Some(opening) = &mut self.opening {
             opening.phase = OpeningPhase::Listing;
-            self.volume.begin(FilePurpose::Opening, r"MSCS\", FileOperation::List, step);
+            self.volume.begin(FilePurpose::Opening, r"MSCS\", FileOperation::List, cx);
         }
     }
 
     /// Closes the volume when its files are no longer reachable from this node.
-    fn close_volume(&mut self, step: &mut ClusterContext<'_>) {
+    fn close_volume(&mut self, cx: &mut Context<'_>) {
         for purpose in self.volume.close() {
-            if let FilePurpose::File(whom) = purpose {
-                self.files.ended(whom, FileResult::Failed, true, step);
+            if let FilePurpose::File(requester) = purpose {
+                self.files.ended(requester, FileResult::Failed, true, cx);
             }
         }
-        if self.owner == Some(step.me) {
+        if self.owner == Some(cx.me) {
             // Everything written so far was written by this node.
             self.held_in_epoch = self.held_in_epoch.max(self.journal.epoch);
         }
-        self.journal.forget(step);
-        self.votes.release(step);
+        self.journal.forget(cx);
+        self.votes.release(cx);
         self.opening = None;
         self.is_leaving = false;
-        self.files.owner_gone(step.me);
+        self.files.owner_gone(cx.me);
     }
 
-    fn run_journal(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
-        if matches!(&self.opening, Some(QuorumOpening { phase: OpeningPhase::Writing { .. }, .. }))
-        {
+    fn run_journal(&mut self, database: &Database, cx: &mut Context<'_>) {
+        if let Some(QuorumOpening { phase: OpeningPhase::Writing { .. }, .. }) = self.opening {
             return;
         }
-        let reported =
-            self.journal.run_jobs(&mut JournalContext { volume: &mut self.volume, database, step });
-        self.formed(reported, step);
+        let event =
+            self.journal.run_jobs(&mut JournalContext { volume: &mut self.volume, database, cx });
+        self.formed(event, cx);
         if self.is_leaving && !self.journal.is_open() {
-            self.close_volume(step);
+            self.close_volume(cx);
         }
     }
 
     /// Dispatches the pending file requests.
-    fn dispatch_file_requests(&mut self, step: &mut ClusterContext<'_>) {
-        let is_here = self.volume.is_open() && !self.is_leaving;
-        if self.owner.is_some_and(|owner| owner != step.me) {
-            self.files.send_back(step);
+    fn dispatch_file_requests(&mut self, cx: &mut Context<'_>) {
+        let remote_owner = self.owner.filter(|owner| *owner != cx.me);
+        if remote_owner.is_some() {
+            self.files.send_back(cx);
         }
-        for task in self.files.send(is_here, self.owner, step) {
-            let purpose = FilePurpose::File(task.purpose);
-            self.volume.begin(purpose, &task.path, task.work, step);
+        if self.volume.is_open() && !self.is_leaving {
+            self.files.perform(&mut self.volume, cx);
+        } else if let Some(owner) = remote_owner {
+            self.files.forward(owner, cx);
         }
     }
 }

@@ -5,10 +5,10 @@
 //! Changes made while every node was up reach the quorum only with the next checkpoint. Windows
 //! versions differ most in how they treat a missing or damaged log or checkpoint; see [`BadLogPolicy`].
 
-use super::journal::{CheckpointReason, JournalContext, JournalEvent, TOMBSTONE};
-use super::log::{LOG, Log, LogCheckpoint, LogError, Replay};
+use super::journal::{Event, JournalContext, Reason, TOMBSTONE};
+use super::log::{LOG, Log, LogError, LoggedChange, Replay};
 use super::{FilePurpose, Quorum, log};
-use crate::step::{ClusterContext, Notice};
+use crate::context::{Context, Notice};
 use crate::wire::{Wire, errors};
 use crate::{
     BadLogPolicy, CLUSDB, ClusterError, ClusterEvent, ClusterObservation, Database, FileLocation,
@@ -39,11 +39,11 @@ pub(super) enum OpeningPhase {
     /// The log is being read.
     ReadingLog,
     /// A checkpoint is being read.
-    ReadingCheckpoint { replay: Replay, named: Option<LogCheckpoint> },
+    ReadingCheckpoint { replay: Replay },
     /// A fresh quorum log is being written, which marks the quorum as newly created.
-    NewLog { database: Box<Database> },
+    NewLog { database: Database },
     /// The forming node's first checkpoint is being written.
-    Writing { database: Box<Database> },
+    Writing { database: Database },
 }
 
 /// The forming node's decision on how to recover the database.
@@ -52,7 +52,7 @@ pub(super) enum LogRemedy {
     /// Use the node's local copy of the database.
     Own,
     /// Read the checkpoint with the given `number`, then replay the logged changes on top of it.
-    Load { replay: Replay, number: u32, named: Option<LogCheckpoint> },
+    Load { replay: Replay, number: u32 },
     /// No cluster can be formed.
     Refuse(ClusterError),
 }
@@ -90,24 +90,18 @@ impl QuorumOpening {
 
     /// Classifies the log from its contents. `bytes` is `None` if the file is missing.
     pub(crate) fn classify_log(&self, bytes: Option<&[u8]>) -> FoundLog {
-        let has = |path: &str| self.names.iter().any(|name| name.eq_ignore_ascii_case(path));
-        if has(TOMBSTONE) {
+        if self.has_file(TOMBSTONE) {
             return FoundLog::Missing;
         }
         match bytes {
-            None if self.is_new() => FoundLog::Empty,
+            None if self.newest_checkpoint().is_none() && !self.has_file(LOG) => FoundLog::Empty,
             None => FoundLog::Missing,
-            Some(bytes) => match log::read(bytes) {
-                Ok(log) => FoundLog::Good(log),
-                Err(error) => FoundLog::Damaged(error),
-            },
+            Some(bytes) => log::read(bytes).map_or_else(FoundLog::Damaged, FoundLog::Good),
         }
     }
 
-    /// Returns `true` if there is neither a log nor a checkpoint.
-    fn is_new(&self) -> bool {
-        self.newest_checkpoint().is_none()
-            && !self.names.iter().any(|n| n.eq_ignore_ascii_case(LOG))
+    fn has_file(&self, path: &str) -> bool {
+        self.names.iter().any(|name| name.eq_ignore_ascii_case(path))
     }
 
     /// Decides how the forming node recovers the database from the log that was found.
@@ -116,64 +110,52 @@ impl QuorumOpening {
         found: FoundLog,
         own_sequence: u64,
         switches: StartSwitches,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) -> LogRemedy {
-        let profile = &step.config.profile;
-        let tombstone = self.names.iter().any(|n| n.eq_ignore_ascii_case(TOMBSTONE));
+        let profile = &cx.config.profile;
+
         let log = match found {
             FoundLog::Empty if profile.empty_quorum_is_new => return LogRemedy::Own,
             // A tombstone means that the quorum has moved: the log is invalid rather than missing.
-            FoundLog::Missing if tombstone => return LogRemedy::Own,
-            FoundLog::Empty | FoundLog::Missing => return bad_log(true, switches, step),
-            FoundLog::Damaged(_) => return bad_log(false, switches, step),
+            FoundLog::Missing if self.has_file(TOMBSTONE) => return LogRemedy::Own,
+            FoundLog::Empty | FoundLog::Missing => return bad_log(true, switches, cx),
+            FoundLog::Damaged(_) => return bad_log(false, switches, cx),
             FoundLog::Good(log) => log,
         };
         let replay = log::replay(log, profile.planted.keeps_earlier_record);
         if !profile.log_always_wins && own_sequence > replay.tail {
             return LogRemedy::Own;
         }
-        let named = replay.checkpoint.map(|(_, checkpoint)| checkpoint);
+
         // Versions without the checksum take the newest file, whichever one the log names.
-        let number = match named {
+        let number = match replay.checkpoint {
             // The quorum was new, and its first checkpoint was not finished.
             None => return LogRemedy::Own,
             Some(checkpoint) if profile.checkpoint_checksum => Some(checkpoint.number),
             Some(_) => self.newest_checkpoint(),
         };
-        match number {
-            Some(number) => LogRemedy::Load { replay, number, named },
-            None => LogRemedy::Own,
-        }
+        number.map_or(LogRemedy::Own, |number| LogRemedy::Load { replay, number })
     }
 }
 
 /// Decides what to do about a missing or damaged log.
-fn bad_log(is_missing: bool, switches: StartSwitches, step: &mut ClusterContext<'_>) -> LogRemedy {
-    let profile = &step.config.profile;
-    match profile.bad_log {
-        BadLogPolicy::Rebuild => {
-            if !is_missing {
-                step.log(ClusterEvent::LogCorrupt);
-            }
-            LogRemedy::Own
-        }
-        BadLogPolicy::Refuse if switches.reset_quorum_log => {
-            step.log(ClusterEvent::LogCorrupt);
-            LogRemedy::Own
-        }
-        BadLogPolicy::Refuse => {
-            step.log(ClusterEvent::LogCorrupt);
-            step.log(ClusterEvent::LogFatal);
-            LogRemedy::Refuse(errors::TERMINATED)
-        }
+fn bad_log(is_missing: bool, switches: StartSwitches, cx: &mut Context<'_>) -> LogRemedy {
+    let rebuilds = cx.config.profile.bad_log == BadLogPolicy::Rebuild;
+    if !(rebuilds && is_missing) {
+        cx.log(ClusterEvent::LogCorrupt);
     }
+    if rebuilds || switches.reset_quorum_log {
+        return LogRemedy::Own;
+    }
+    cx.log(ClusterEvent::LogFatal);
+    LogRemedy::Refuse(errors::TERMINATED)
 }
 
 /// The result of loading a checkpoint and replaying the log.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum ReplayedLog {
     /// The recovered database.
-    Database(Box<Database>),
+    Database(Database),
     /// The node's local copy must be used.
     Own,
     /// The database is lost. A damaged checkpoint overwrote the node's local copy and cannot be
@@ -188,12 +170,12 @@ pub(super) enum ReplayedLog {
 pub(super) fn load(
     bytes: Option<&[u8]>,
     replay: &Replay,
-    named: Option<LogCheckpoint>,
+
     switches: StartSwitches,
-    step: &mut ClusterContext<'_>,
+    cx: &mut Context<'_>,
 ) -> ReplayedLog {
-    let profile = &step.config.profile;
-    let sum = named.and_then(|checkpoint| checkpoint.checksum);
+    let profile = &cx.config.profile;
+    let sum = replay.checkpoint.and_then(|checkpoint| checkpoint.checksum);
     let is_checked = profile.checkpoint_checksum;
     let sound = |bytes: &&[u8]| !is_checked || sum.is_none_or(|s| s == crc32fast::hash(bytes));
     let checks = if is_checked { Checks::All } else { Checks::None };
@@ -201,7 +183,7 @@ pub(super) fn load(
     let mut database = match loaded {
         Some(Ok(database)) => database,
         None | Some(Err(_)) if is_checked => {
-            step.log(if bytes.is_none() {
+            cx.log(if bytes.is_none() {
                 ClusterEvent::CheckpointRecordMissing
             } else {
                 ClusterEvent::CheckpointNotObtained
@@ -210,7 +192,7 @@ pub(super) fn load(
                 BadLogPolicy::Rebuild => ReplayedLog::Own,
                 BadLogPolicy::Refuse if switches.reset_quorum_log => ReplayedLog::Own,
                 BadLogPolicy::Refuse => {
-                    step.log(ClusterEvent::LogFatal);
+                    cx.log(ClusterEvent::LogFatal);
                     ReplayedLog::Refuse(errors::TERMINATED)
                 }
             };
@@ -220,11 +202,11 @@ pub(super) fn load(
     };
     // In versions without the checksum, the file may be newer than the log's record of it, so the
     // file's own sequence number is used.
-    if let Some((sequence, _)) = replay.checkpoint.filter(|_| is_checked) {
-        database.sequence = sequence;
+    if is_checked {
+        database.sequence = replay.checkpoint_sequence;
     }
-    step.observe(ClusterObservation::ReplayBegan { sequence: database.sequence });
-    for (sequence, body) in &replay.changes {
+    cx.observe(ClusterObservation::ReplayBegan { sequence: database.sequence });
+    for LoggedChange { sequence, body, .. } in &replay.changes {
         if *sequence <= database.sequence {
             continue;
         }
@@ -232,11 +214,11 @@ pub(super) fn load(
         if let Ok(changes) = Vec::decode(body) {
             let _ = database.apply(&changes);
             let digest = Update::Database(changes).digest();
-            step.observe(ClusterObservation::Replayed { sequence: *sequence, digest });
+            cx.observe(ClusterObservation::Replayed { sequence: *sequence, digest });
         }
         database.sequence = *sequence;
     }
-    ReplayedLog::Database(Box::new(database))
+    ReplayedLog::Database(database)
 }
 
 /// The steps of opening the quorum.
@@ -245,7 +227,7 @@ impl Quorum {
         &mut self,
         outcome: FileResult,
         database: &Database,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         let Some(mut opening) = self.opening.take() else { return };
         match (std::mem::replace(&mut opening.phase, OpeningPhase::Mounting), outcome) {
@@ -253,31 +235,31 @@ impl Quorum {
                 opening.names = names;
                 opening.phase = OpeningPhase::ReadingLog;
                 self.opening = Some(opening);
-                self.volume.begin(FilePurpose::Opening, LOG, FileOperation::Read, step);
+                self.volume.begin(FilePurpose::Opening, LOG, FileOperation::Read, cx);
             }
             (OpeningPhase::ReadingLog, FileResult::Content(bytes)) => {
                 let found = opening.classify_log(bytes.as_deref());
                 if opening.forms {
-                    self.recover_from_log(opening, found, database, step);
+                    self.recover_from_log(opening, found, database, cx);
                 } else {
-                    self.take_over(&opening, found, database, step);
+                    self.take_over(&opening, found, database, cx);
                 }
             }
-            (OpeningPhase::ReadingCheckpoint { replay, named }, FileResult::Content(bytes)) => {
+            (OpeningPhase::ReadingCheckpoint { replay }, FileResult::Content(bytes)) => {
                 let bytes = bytes.as_deref();
-                let loaded = load(bytes, &replay, named, self.switches, step);
-                self.loaded(opening, bytes, loaded, database, step);
+                let loaded = load(bytes, &replay, self.switches, cx);
+                self.loaded(opening, bytes, loaded, database, cx);
             }
             (OpeningPhase::NewLog { database: own }, FileResult::Done) => {
-                self.write_first_checkpoint(opening, own, step);
+                self.write_first_checkpoint(opening, own, cx);
             }
-            (OpeningPhase::NewLog { .. }, FileResult::Full) => self.cannot_form_full(step),
+            (OpeningPhase::NewLog { .. }, FileResult::Full) => self.cannot_form_full(cx),
             _ => {
-                step.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
+                cx.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
                 if opening.forms {
-                    step.notice(Notice::CannotForm { error: errors::LOG_NOT_USABLE });
+                    cx.notice(Notice::CannotForm { error: errors::LOG_NOT_USABLE });
                 } else {
-                    step.notice(Notice::Halt(HaltReason::Inconsistent));
+                    cx.notice(Notice::Halt(HaltReason::Inconsistent));
                 }
             }
         }
@@ -288,7 +270,7 @@ impl Quorum {
         mut opening: QuorumOpening,
         found: FoundLog,
         database: &Database,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         let is_empty = found == FoundLog::Empty;
         // The new cluster's epoch must exceed that of every cluster that has written to this
@@ -298,28 +280,25 @@ impl Quorum {
             self.journal.epoch = self.journal.epoch.max(last);
         }
         self.journal.epoch += 1;
-        let profile = &step.config.profile;
-        let verdict = opening.choose_remedy(found, database.sequence, self.switches, step);
-        match verdict {
-            LogRemedy::Refuse(error) => step.notice(Notice::CannotForm { error }),
+        let profile = &cx.config.profile;
+        match opening.choose_remedy(found, database.sequence, self.switches, cx) {
+            LogRemedy::Refuse(error) => cx.notice(Notice::CannotForm { error }),
             LogRemedy::Own if is_empty => {
                 // Write a log that marks the quorum as new first, so that a power cut during the
                 // first checkpoint cannot leave a checkpoint without a log.
                 let mut bytes = log::header();
                 log::put(self.journal.epoch, database.sequence, &log::LogRecord::New, &mut bytes);
-                opening.phase = OpeningPhase::NewLog { database: Box::new(database.clone()) };
+                opening.phase = OpeningPhase::NewLog { database: database.clone() };
                 self.opening = Some(opening);
                 let work = FileOperation::put(bytes, profile.quorum_files_atomic);
-                self.volume.begin(FilePurpose::Opening, LOG, work, step);
+                self.volume.begin(FilePurpose::Opening, LOG, work, cx);
             }
-            LogRemedy::Own => {
-                self.write_first_checkpoint(opening, Box::new(database.clone()), step)
-            }
-            LogRemedy::Load { replay, number, named } => {
-                opening.phase = OpeningPhase::ReadingCheckpoint { replay, named };
+            LogRemedy::Own => self.write_first_checkpoint(opening, database.clone(), cx),
+            LogRemedy::Load { replay, number } => {
+                opening.phase = OpeningPhase::ReadingCheckpoint { replay };
                 self.opening = Some(opening);
                 let path = log::checkpoint_name(number);
-                self.volume.begin(FilePurpose::Opening, &path, FileOperation::Read, step);
+                self.volume.begin(FilePurpose::Opening, &path, FileOperation::Read, cx);
             }
         }
     }
@@ -330,24 +309,22 @@ impl Quorum {
         bytes: Option<&[u8]>,
         loaded: ReplayedLog,
         database: &Database,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         match loaded {
             ReplayedLog::Database(database) => {
-                self.delete_unlisted(&opening, &database, step);
-                self.write_first_checkpoint(opening, database, step);
+                self.delete_unlisted(&opening, &database, cx);
+                self.write_first_checkpoint(opening, database, cx);
             }
-            ReplayedLog::Own => {
-                self.write_first_checkpoint(opening, Box::new(database.clone()), step)
-            }
-            ReplayedLog::Refuse(error) => step.notice(Notice::CannotForm { error }),
+            ReplayedLog::Own => self.write_first_checkpoint(opening, database.clone(), cx),
+            ReplayedLog::Refuse(error) => cx.notice(Notice::CannotForm { error }),
             ReplayedLog::Destroyed => {
                 let ticket = Ticket { part: Part::Quorum, number: 0 };
                 let replace = FileOperation::Replace(bytes.unwrap_or_default().to_vec());
-                step.file(ticket, FileLocation::Own, CLUSDB.into(), replace);
-                step.log(ClusterEvent::DatabaseNotOpened);
-                step.log(ClusterEvent::Fatal { error: errors::DATABASE_DAMAGED });
-                step.notice(Notice::CannotForm { error: errors::DATABASE_DAMAGED });
+                cx.file(ticket, FileLocation::Own, CLUSDB.into(), replace);
+                cx.log(ClusterEvent::DatabaseNotOpened);
+                cx.log(ClusterEvent::Fatal { error: errors::DATABASE_DAMAGED });
+                cx.notice(Notice::CannotForm { error: errors::DATABASE_DAMAGED });
             }
         }
     }
@@ -356,50 +333,45 @@ impl Quorum {
     fn write_first_checkpoint(
         &mut self,
         mut opening: QuorumOpening,
-        database: Box<Database>,
-        step: &mut ClusterContext<'_>,
+        database: Database,
+        cx: &mut Context<'_>,
     ) {
         let number = opening.newest_checkpoint().unwrap_or(0);
-        self.journal.open(number, 0, false, opening.other_checkpoints(number), step);
-        self.journal.checkpoint_first(CheckpointReason::Form);
-        let reported = self.journal.run_jobs(&mut JournalContext {
-            volume: &mut self.volume,
-            database: &database,
-            step,
-        });
+        self.journal.open(number, 0, false, opening.other_checkpoints(number), cx);
+        self.journal.checkpoint_first(Reason::Form);
+        let on = &mut JournalContext { volume: &mut self.volume, database: &database, cx };
+        let event = self.journal.run_jobs(on);
         opening.phase = OpeningPhase::Writing { database };
         self.opening = Some(opening);
-        self.formed(reported, step);
+        self.formed(event, cx);
     }
 
-    pub(super) fn formed(&mut self, reported: Option<JournalEvent>, step: &mut ClusterContext<'_>) {
-        let Some(JournalEvent::Formed(result)) = reported else { return };
+    pub(super) fn formed(&mut self, event: Option<Event>, cx: &mut Context<'_>) {
+        let Some(Event::Formed(result)) = event else { return };
         let Some(opening) = self.opening.take() else { return };
         let OpeningPhase::Writing { database } = opening.phase else { return };
         match result {
-            Ok(()) => {
-                self.ready(&database, step);
-            }
-            Err(errors::DISK_FULL) => self.cannot_form_full(step),
+            Ok(()) => self.ready(&database, cx),
+            Err(errors::DISK_FULL) => self.cannot_form_full(cx),
             Err(error) => {
-                step.log(ClusterEvent::HaltedToStayConsistent { error });
-                step.notice(Notice::CannotForm { error });
+                cx.log(ClusterEvent::HaltedToStayConsistent { error });
+                cx.notice(Notice::CannotForm { error });
             }
         }
     }
 
-    pub(super) fn ready(&self, database: &Database, step: &mut ClusterContext<'_>) {
+    pub(super) fn ready(&self, database: &Database, cx: &mut Context<'_>) {
         let (sequence, hive) = (database.sequence, database.save());
-        step.notice(Notice::DatabaseReady { epoch: self.journal.epoch, sequence, hive });
+        cx.notice(Notice::DatabaseReady { epoch: self.journal.epoch, sequence, hive });
     }
 
     /// Reports that no cluster can be formed because the quorum disk is full.
     ///
     /// An administrator cannot free space in this state, because no node holds the disk (Q251284).
-    fn cannot_form_full(&mut self, step: &mut ClusterContext<'_>) {
-        step.log(ClusterEvent::Fatal { error: errors::DISK_FULL });
-        step.log(ClusterEvent::QuorumFull);
-        step.notice(Notice::CannotForm { error: errors::DISK_FULL });
+    fn cannot_form_full(&mut self, cx: &mut Context<'_>) {
+        cx.log(ClusterEvent::Fatal { error: errors::DISK_FULL });
+        cx.log(ClusterEvent::QuorumFull);
+        cx.notice(Notice::CannotForm { error: errors::DISK_FULL });
     }
 
     /// Takes over the quorum log in a running cluster. The existing log is continued if it is
@@ -412,50 +384,45 @@ impl Quorum {
         opening: &QuorumOpening,
         found: FoundLog,
         database: &Database,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         let newest = opening.newest_checkpoint().unwrap_or(0);
-        let (mut goes_on, mut length, mut number) = (false, 0, newest);
+        let (mut continues, mut length, mut number) = (false, 0, newest);
         if let FoundLog::Good(log) = found {
             length = log.length;
             let is_whole = !log.torn;
-            let replay = log::replay(log, step.config.profile.planted.keeps_earlier_record);
+            let replay = log::replay(log, cx.config.profile.planted.keeps_earlier_record);
             // Halt if others continued without this node, because their confirmed changes must not
             // be lost. The signs are a later epoch than this node's, or more updates than the one
             // that can be in flight.
             if replay.epoch > self.held_in_epoch || replay.tail > database.sequence + 1 {
-                step.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
-                return step.notice(Notice::Halt(HaltReason::Inconsistent));
+                cx.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
+                return cx.notice(Notice::Halt(HaltReason::Inconsistent));
             }
-            if let Some((_, checkpoint)) = replay.checkpoint {
+            if let Some(checkpoint) = replay.checkpoint {
                 number = number.max(checkpoint.number);
-                goes_on = is_whole
+                continues = is_whole
                     && self.journal.is_settled(database)
                     && checkpoint.number == newest
                     && (replay.logging && replay.tail >= database.sequence
                         || !self.journal.logging_wanted);
-                self.journal.open(
-                    number,
-                    length,
-                    replay.logging,
-                    opening.other_checkpoints(number),
-                    step,
-                );
+                let old = opening.other_checkpoints(number);
+                self.journal.open(number, length, replay.logging, old, cx);
                 self.journal.count = replay.applied(database.sequence);
             }
         } else if let FoundLog::Damaged(_) = found {
-            step.log(ClusterEvent::LogCorrupt);
+            cx.log(ClusterEvent::LogCorrupt);
         }
         if !self.journal.is_open() {
-            self.journal.open(number, length, false, opening.other_checkpoints(number), step);
+            self.journal.open(number, length, false, opening.other_checkpoints(number), cx);
         }
-        if goes_on {
+        if continues {
             self.journal.owner_first();
         } else {
-            self.journal.checkpoint_first(CheckpointReason::Opened);
+            self.journal.checkpoint_first(Reason::Opened);
         }
-        self.delete_unlisted(opening, database, step);
-        self.run_journal(database, step);
+        self.delete_unlisted(opening, database, cx);
+        self.run_journal(database, cx);
     }
 
     /// Deletes the registry checkpoint files that the database does not list. Such files are left
@@ -467,19 +434,19 @@ impl Quorum {
         &mut self,
         opening: &QuorumOpening,
         database: &Database,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         let is_file = |name: &&String| name.to_ascii_uppercase().ends_with(CHECKPOINT_FILE);
         let mut files = opening.names.iter().filter(is_file).peekable();
         // Before SP5 there is no way to know whether the database is intact.
-        if files.peek().is_none() || !step.config.profile.checkpoint_checksum {
+        if files.peek().is_none() || !cx.config.profile.checkpoint_checksum {
             return;
         }
         let all = database.all_checkpoints().into_iter();
         let file = |(resource, number, _)| database.checkpoint_file(resource, number);
         let listed: Vec<String> = all.map(file).collect();
         for name in files.filter(|name| !listed.iter().any(|it| it.eq_ignore_ascii_case(name))) {
-            self.volume.begin(FilePurpose::Nothing, name, FileOperation::Delete, step);
+            self.volume.begin(FilePurpose::Nothing, name, FileOperation::Delete, cx);
         }
     }
 }

@@ -12,8 +12,9 @@
 //! Limitation: a replica that missed a deletion keeps the file, which reappears if that replica is
 //! in the majority that is read. Registry checkpoint files are then deleted again.
 
+use super::FilePurpose;
 use super::log::LOG;
-use crate::step::ClusterContext;
+use crate::context::Context;
 use crate::{FileLocation, FileOperation, FileResult, NodeSet, Part, Ticket};
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::LittleEndian;
@@ -27,22 +28,22 @@ pub(super) const TICKETS_MAX: u32 = 0x7FFF_FFFF;
 
 const MAGIC: [u8; 4] = *b"WSQR";
 
-/// The quorum's files and the operations in flight on them, each tagged with a purpose of type `P`.
-#[derive(Debug)]
-pub(super) struct QuorumVolume<P> {
+/// The quorum's files and the operations in flight on them.
+#[derive(Debug, Default)]
+pub(super) struct QuorumVolume {
     places: Vec<FileLocation>,
-    replicas: Option<Replicas<P>>,
+    replicas: Option<Replicas>,
     /// The number of the latest request sent.
     count: u32,
     /// The operation that each request belongs to, by ticket number.
     tickets: BTreeMap<u32, u32>,
-    operations: BTreeMap<u32, VolumeOperation<P>>,
+    operations: BTreeMap<u32, Operation>,
 }
 
 /// The state kept by the node that coordinates the replicated quorum files in a majority node set
 /// cluster.
-#[derive(Debug)]
-struct Replicas<P> {
+#[derive(Debug, Default)]
+struct Replicas {
     /// The epoch number that this node uses as coordinator, or `None` until a majority of the
     /// replicas has stored the number.
     epoch: Option<u64>,
@@ -52,12 +53,12 @@ struct Replicas<P> {
     log: Vec<u8>,
     /// The file operations that are postponed until a majority of the nodes has stored the
     /// coordinator's epoch.
-    waiting: Vec<(P, String, FileOperation)>,
+    waiting: Vec<(FilePurpose, String, FileOperation)>,
 }
 
 #[derive(Debug)]
-struct VolumeOperation<P> {
-    purpose: VolumePurpose<P>,
+struct Operation {
+    purpose: Purpose,
     is_log: bool,
     /// The number of answers still outstanding.
     outstanding: usize,
@@ -72,27 +73,27 @@ struct VolumeOperation<P> {
 #[derive(Debug)]
 enum Consensus {
     Done,
-    /// The newest copy of the file read so far, as `(epoch, version, content)`, or `None` if no
-    /// copy has been found.
-    Content(Option<(u64, u64, Vec<u8>)>),
+    /// The newest copy of the file read so far, or `None` if no copy has been found.
+    Content(Option<Replica>),
     Names(BTreeSet<String>),
 }
 
+/// One copy of a file.
 #[derive(Debug)]
-enum VolumePurpose<P> {
+struct Replica {
+    epoch: u64,
+    version: u64,
+    content: Vec<u8>,
+}
+
+#[derive(Debug)]
+enum Purpose {
     ReadEpoch,
     WriteEpoch(u64),
-    Caller(P),
+    Caller(FilePurpose),
 }
 
-impl<P> Default for QuorumVolume<P> {
-    fn default() -> QuorumVolume<P> {
-        let (tickets, operations) = (BTreeMap::new(), BTreeMap::new());
-        QuorumVolume { places: Vec::new(), replicas: None, count: 0, tickets, operations }
-    }
-}
-
-impl<P> QuorumVolume<P> {
+impl QuorumVolume {
     /// Returns `true` if the files are reachable from this node.
     pub(super) fn is_open(&self) -> bool {
         !self.places.is_empty()
@@ -104,23 +105,22 @@ impl<P> QuorumVolume<P> {
     }
 
     /// Opens the volume as the coordinator of the replicas on `nodes`.
-    pub(crate) fn open_replicas(&mut self, nodes: NodeSet, step: &mut ClusterContext<'_>) {
+    pub(crate) fn open_replicas(&mut self, nodes: NodeSet, cx: &mut Context<'_>) {
         self.places = nodes.iter().map(FileLocation::Replica).collect();
-        let (log, waiting) = (Vec::new(), Vec::new());
-        self.replicas = Some(Replicas { epoch: None, version: 0, log, waiting });
-        self.send(VolumePurpose::ReadEpoch, EPOCH, FileOperation::Read, step);
+        self.replicas = Some(Replicas::default());
+        self.send(Purpose::ReadEpoch, EPOCH, FileOperation::Read, cx);
     }
 
     /// Closes the volume and abandons all unfinished operations, returning their purposes.
-    pub(super) fn close(&mut self) -> Vec<P> {
+    pub(super) fn close(&mut self) -> Vec<FilePurpose> {
         self.places.clear();
         self.tickets.clear();
         let waiting = self.replicas.take().map_or(Vec::new(), |replicas| replicas.waiting);
         let waiting = waiting.into_iter().map(|(purpose, ..)| purpose);
         let operations = std::mem::take(&mut self.operations).into_values();
         let open = operations.filter_map(|operation| match operation.purpose {
-            VolumePurpose::Caller(purpose) => Some(purpose),
-            VolumePurpose::ReadEpoch | VolumePurpose::WriteEpoch(_) => None,
+            Purpose::Caller(purpose) => Some(purpose),
+            Purpose::ReadEpoch | Purpose::WriteEpoch(_) => None,
         });
         open.chain(waiting).collect()
     }
@@ -128,27 +128,21 @@ impl<P> QuorumVolume<P> {
     /// Starts a file operation. Does nothing if the volume is not open.
     pub(super) fn begin(
         &mut self,
-        purpose: P,
+        purpose: FilePurpose,
         path: &str,
         work: FileOperation,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         match &mut self.replicas {
             Some(replicas) if replicas.epoch.is_none() => {
                 replicas.waiting.push((purpose, path.to_owned(), work));
             }
             _ if self.places.is_empty() => {}
-            _ => self.send(VolumePurpose::Caller(purpose), path, work, step),
+            _ => self.send(Purpose::Caller(purpose), path, work, cx),
         }
     }
 
-    fn send(
-        &mut self,
-        purpose: VolumePurpose<P>,
-        path: &str,
-        work: FileOperation,
-        step: &mut ClusterContext<'_>,
-    ) {
+    fn send(&mut self, purpose: Purpose, path: &str, work: FileOperation, cx: &mut Context<'_>) {
         let is_log = path.eq_ignore_ascii_case(LOG);
         let replica = self.replicas.as_mut().and_then(|replicas| replicas.write(is_log, &work));
         let work = replica.map_or(work, FileOperation::Replace);
@@ -157,24 +151,16 @@ impl<P> QuorumVolume<P> {
             FileOperation::List => Consensus::Names(BTreeSet::new()),
             _ => Consensus::Done,
         };
-        let places = self.places.clone();
-        let (left, need) = (places.len(), places.len() / 2 + 1);
+        let (outstanding, needed) = (self.places.len(), self.places.len() / 2 + 1);
         let number = self.count.wrapping_add(1) & TICKETS_MAX;
-        let operation = VolumeOperation {
-            purpose,
-            is_log,
-            outstanding: left,
-            needed: need,
-            succeeded: 0,
-            full: false,
-            answer,
-        };
+        let operation =
+            Operation { purpose, is_log, outstanding, needed, succeeded: 0, full: false, answer };
         self.operations.insert(number, operation);
-        for place in places {
+        for &place in &self.places {
             self.count = self.count.wrapping_add(1) & TICKETS_MAX;
             self.tickets.insert(self.count, number);
             let ticket = Ticket { part: Part::Quorum, number: self.count };
-            step.file(ticket, place, path.to_owned(), work.clone());
+            cx.file(ticket, place, path.to_owned(), work.clone());
         }
     }
 
@@ -186,8 +172,9 @@ impl<P> QuorumVolume<P> {
         &mut self,
         ticket: Ticket,
         result: FileResult,
-        step: &mut ClusterContext<'_>,
-    ) -> Vec<(P, FileResult)> {
+        cx: &mut Context<'_>,
+    ) -> Vec<(FilePurpose, FileResult)> {
+        // An answer can arrive after the volume was closed or a majority had answered.
         let Some(number) = self.tickets.remove(&ticket.number) else { return Vec::new() };
         let is_set = self.replicas.is_some();
         let Some(operation) = self.operations.get_mut(&number) else { return Vec::new() };
@@ -201,7 +188,7 @@ impl<P> QuorumVolume<P> {
         let outcome = if operation.succeeded >= operation.needed {
             match operation.answer {
                 Consensus::Done => FileResult::Done,
-                Consensus::Content(newest) => FileResult::Content(newest.map(|(.., bytes)| bytes)),
+                Consensus::Content(newest) => FileResult::Content(newest.map(|copy| copy.content)),
                 Consensus::Names(names) => FileResult::Names(names.into_iter().collect()),
             }
         } else if operation.full {
@@ -215,8 +202,8 @@ impl<P> QuorumVolume<P> {
             replicas.log.clone_from(bytes);
         }
         match operation.purpose {
-            VolumePurpose::Caller(purpose) => vec![(purpose, outcome)],
-            internal => self.epoch_ended(&internal, outcome, step),
+            Purpose::Caller(purpose) => vec![(purpose, outcome)],
+            internal => self.epoch_ended(&internal, outcome, cx),
         }
     }
 
@@ -228,23 +215,23 @@ impl<P> QuorumVolume<P> {
     /// operations are returned, each with the error.
     fn epoch_ended(
         &mut self,
-        purpose: &VolumePurpose<P>,
+        purpose: &Purpose,
         outcome: FileResult,
-        step: &mut ClusterContext<'_>,
-    ) -> Vec<(P, FileResult)> {
-        let Some(replicas) = &mut self.replicas else { return Vec::new() };
+        cx: &mut Context<'_>,
+    ) -> Vec<(FilePurpose, FileResult)> {
+        let replicas = self.replicas.as_mut().expect("only a majority node set has an epoch");
         match (purpose, outcome) {
-            (VolumePurpose::ReadEpoch, FileResult::Content(bytes)) => {
+            (Purpose::ReadEpoch, FileResult::Content(bytes)) => {
                 let known = bytes.and_then(|bytes| bytes.try_into().ok()).map(u64::from_le_bytes);
                 let epoch = known.unwrap_or(0).saturating_add(1);
                 let work = FileOperation::Replace(epoch.to_le_bytes().to_vec());
-                self.send(VolumePurpose::WriteEpoch(epoch), EPOCH, work, step);
+                self.send(Purpose::WriteEpoch(epoch), EPOCH, work, cx);
                 Vec::new()
             }
-            (VolumePurpose::WriteEpoch(epoch), FileResult::Done) => {
+            (Purpose::WriteEpoch(epoch), FileResult::Done) => {
                 replicas.epoch = Some(*epoch);
                 for (purpose, path, work) in std::mem::take(&mut replicas.waiting) {
-                    self.begin(purpose, &path, work, step);
+                    self.begin(purpose, &path, work, cx);
                 }
                 Vec::new()
             }
@@ -256,7 +243,7 @@ impl<P> QuorumVolume<P> {
     }
 }
 
-impl<P> Replicas<P> {
+impl Replicas {
     /// Encodes the new contents of a file after the operation `work`, in the form that each replica
     /// stores. Returns `None` if `work` is not a write.
     fn write(&mut self, is_log: bool, work: &FileOperation) -> Option<Vec<u8>> {
@@ -282,7 +269,7 @@ impl<P> Replicas<P> {
     }
 }
 
-impl<P> VolumeOperation<P> {
+impl Operation {
     /// Records the answer from one location.
     fn answered(&mut self, result: FileResult, is_replica: bool) {
         self.outstanding -= 1;
@@ -292,12 +279,11 @@ impl<P> VolumeOperation<P> {
             (Consensus::Content(newest), FileResult::Content(Some(bytes))) => {
                 let read = match is_replica {
                     true => read_replica(&bytes),
-                    false => Some((0, 0, bytes)),
+                    false => Some(Replica { epoch: 0, version: 0, content: bytes }),
                 };
                 let is_readable = read.is_some();
-                let is_newer = |(epoch, version, _): &(u64, u64, Vec<u8>)| {
-                    newest.as_ref().is_none_or(|(e, v, _)| (*epoch, *version) > (*e, *v))
-                };
+                let order = |copy: &Replica| (copy.epoch, copy.version);
+                let is_newer = |read: &Replica| Some(order(read)) > newest.as_ref().map(order);
                 if let Some(read) = read.filter(is_newer) {
                     *newest = Some(read);
                 }
@@ -325,11 +311,11 @@ fn checksum(epoch: u64, version: u64, content: &[u8]) -> u32 {
     sum.finalize()
 }
 
-/// Parses a replica into its epoch, version and content. Returns `None` if it is invalid.
-fn read_replica(bytes: &[u8]) -> Option<(u64, u64, Vec<u8>)> {
+/// Parses a stored replica. Returns `None` if it is invalid.
+fn read_replica(bytes: &[u8]) -> Option<Replica> {
     let mut reader = LittleEndian::new(bytes.strip_prefix(&MAGIC)?);
     let (epoch, version) = (reader.u64().ok()?, reader.u64().ok()?);
     let (sum, content) = (reader.u32().ok()?, reader.rest());
     let is_good = sum == checksum(epoch, version, content);
-    is_good.then(|| (epoch, version, content.to_vec()))
+    is_good.then(|| Replica { epoch, version, content: content.to_vec() })
 }

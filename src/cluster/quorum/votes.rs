@@ -13,7 +13,7 @@
 //! the majority.
 
 use super::volume::TICKETS_MAX;
-use crate::step::{ClusterContext, Notice};
+use crate::context::{Context, Notice};
 use crate::{FileLocation, FileOperation, FileResult, HaltReason, NodeId, NodeSet, Part, Ticket};
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
@@ -39,11 +39,11 @@ pub(super) struct Votes {
     granted: NodeSet,
     /// The hosts that answered, even if only to report that another node holds the lock.
     reached: NodeSet,
-    phase: VotePhase,
+    phase: Phase,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-enum VotePhase {
+enum Phase {
     #[default]
     Idle,
     /// The node is collecting votes in order to form a cluster. It wins no sooner than `earliest`,
@@ -56,53 +56,48 @@ enum VotePhase {
 impl Votes {
     /// Starts collecting votes so that this node can form a cluster. The outcome is reported in an
     /// `Arbitrated` notice.
-    pub(super) fn begin(&mut self, voters: NodeSet, step: &mut ClusterContext<'_>) {
-        let (now, profile) = (step.now.time, &step.config.profile);
-        self.phase = VotePhase::Voting {
+    pub(super) fn begin(&mut self, voters: NodeSet, cx: &mut Context<'_>) {
+        let (now, profile) = (cx.now.time, &cx.config.profile);
+        self.phase = Phase::Voting {
             earliest: now + profile.arbitration_min,
             latest: now + profile.arbitration_max,
         };
         self.voters = voters;
-        self.ask(step);
+        self.ask(cx);
     }
 
     /// Acquires or renews the locks as the coordinator of a running cluster.
-    pub(super) fn hold(&mut self, voters: NodeSet, step: &mut ClusterContext<'_>) {
+    pub(super) fn hold(&mut self, voters: NodeSet, cx: &mut Context<'_>) {
         self.voters = voters;
-        self.phase = VotePhase::Holding { next: step.now.time + ROUND };
-        self.ask(step);
+        self.phase = Phase::Holding { next: cx.now.time + ROUND };
+        self.ask(cx);
     }
 
     /// Releases the locks so that another node can coordinate.
-    pub(super) fn release(&mut self, step: &mut ClusterContext<'_>) {
-        if self.phase != VotePhase::Idle {
-            self.phase = VotePhase::Idle;
+    pub(super) fn release(&mut self, cx: &mut Context<'_>) {
+        if self.phase != Phase::Idle {
+            self.phase = Phase::Idle;
             for node in self.granted.iter() {
-                self.request(node, FileOperation::Unlock, step);
+                self.request(node, FileOperation::Unlock, cx);
             }
             (self.granted, self.asked) = (NodeSet::EMPTY, BTreeMap::new());
         }
     }
 
-    fn ask(&mut self, step: &mut ClusterContext<'_>) {
+    fn ask(&mut self, cx: &mut Context<'_>) {
         (self.granted, self.reached) = (NodeSet::EMPTY, NodeSet::EMPTY);
         self.asked.clear();
         for node in self.voters.iter() {
-            let number = self.request(node, FileOperation::Lock, step);
+            let number = self.request(node, FileOperation::Lock, cx);
             self.asked.insert(number, node);
         }
     }
 
-    fn request(
-        &mut self,
-        node: NodeId,
-        operation: FileOperation,
-        step: &mut ClusterContext<'_>,
-    ) -> u32 {
+    fn request(&mut self, node: NodeId, operation: FileOperation, cx: &mut Context<'_>) -> u32 {
         self.count = (self.count + 1) & TICKETS_MAX;
         let number = self.count | !TICKETS_MAX;
         let ticket = Ticket { part: Part::Quorum, number };
-        step.file(ticket, FileLocation::Replica(node), FILE.into(), operation);
+        cx.file(ticket, FileLocation::Replica(node), FILE.into(), operation);
         number
     }
 
@@ -112,9 +107,9 @@ impl Votes {
 
     /// Schedules an early renewal of the locks on the shared folders. Called when a folder was
     /// unreachable, because the lock on that folder may have been lost.
-    pub(crate) fn renew_soon(&mut self, step: &ClusterContext<'_>) {
-        if let VotePhase::Holding { next } = &mut self.phase {
-            *next = (*next).min(step.now.time + SHORT_ROUND);
+    pub(crate) fn renew_soon(&mut self, cx: &Context<'_>) {
+        if let Phase::Holding { next } = &mut self.phase {
+            *next = (*next).min(cx.now.time + SHORT_ROUND);
         }
     }
 
@@ -123,10 +118,10 @@ impl Votes {
     /// If this node holds the quorum and the current members are not a majority of the voters, the
     /// node halts. It does not check its locks first, because another node could win the quorum in
     /// the meantime.
-    pub(super) fn failed(&self, members: NodeSet, step: &mut ClusterContext<'_>) {
-        let is_holding = matches!(self.phase, VotePhase::Holding { .. });
+    pub(super) fn failed(&self, members: NodeSet, cx: &mut Context<'_>) {
+        let is_holding = matches!(self.phase, Phase::Holding { .. });
         if is_holding && members.intersection(self.voters).len() < self.majority() {
-            step.notice(Notice::Halt(HaltReason::LostQuorum));
+            cx.notice(Notice::Halt(HaltReason::LostQuorum));
         }
     }
 
@@ -136,7 +131,7 @@ impl Votes {
         ticket: Ticket,
         result: FileResult,
         members: NodeSet,
-        step: &mut ClusterContext<'_>,
+        cx: &mut Context<'_>,
     ) {
         let Some(node) = self.asked.remove(&ticket.number) else { return };
         if matches!(result, FileResult::Done | FileResult::Locked) {
@@ -148,45 +143,45 @@ impl Votes {
         let has_majority = self.granted.len() >= self.majority();
         let is_lost = self.granted.len() + self.asked.len() < self.majority();
         let majority = self.majority();
-        let may_be_two =
+        let may_be_split =
             self.reached.len() < majority && members.intersection(self.voters).len() < majority;
         match &mut self.phase {
-            VotePhase::Voting { earliest, .. } if has_majority && step.now.time >= *earliest => {
-                self.decide(true, step);
+            Phase::Voting { earliest, .. } if has_majority && cx.now.time >= *earliest => {
+                self.decide(true, cx);
             }
-            VotePhase::Voting { .. } if is_lost => self.decide(false, step),
-            VotePhase::Holding { .. } if self.asked.is_empty() && may_be_two => {
-                step.notice(Notice::Halt(HaltReason::LostQuorum));
+            Phase::Voting { .. } if is_lost => self.decide(false, cx),
+            Phase::Holding { .. } if self.asked.is_empty() && may_be_split => {
+                cx.notice(Notice::Halt(HaltReason::LostQuorum));
             }
-            VotePhase::Holding { next } if self.asked.is_empty() && !has_majority => {
-                *next = step.now.time + SHORT_ROUND;
+            Phase::Holding { next } if self.asked.is_empty() && !has_majority => {
+                *next = cx.now.time + SHORT_ROUND;
             }
-            VotePhase::Voting { .. } | VotePhase::Holding { .. } | VotePhase::Idle => {}
+            Phase::Voting { .. } | Phase::Holding { .. } | Phase::Idle => {}
         }
     }
 
-    fn decide(&mut self, won: bool, step: &mut ClusterContext<'_>) {
+    fn decide(&mut self, won: bool, cx: &mut Context<'_>) {
         if won {
-            self.phase = VotePhase::Holding { next: step.now.time + ROUND };
+            self.phase = Phase::Holding { next: cx.now.time + ROUND };
         } else {
-            self.release(step);
+            self.release(cx);
         }
-        step.notice(Notice::Arbitrated { won });
+        cx.notice(Notice::Arbitrated { won });
     }
 
     /// Handles an expired timer. A node that is collecting votes decides whether it has won. A node
     /// that holds the quorum renews its locks.
-    pub(super) fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
-        let now = step.now.time;
+    pub(super) fn on_deadline(&mut self, cx: &mut Context<'_>) {
+        let now = cx.now.time;
         match self.phase {
-            VotePhase::Voting { earliest, .. }
+            Phase::Voting { earliest, .. }
                 if earliest <= now && self.granted.len() >= self.majority() =>
             {
-                self.decide(true, step);
+                self.decide(true, cx);
             }
-            VotePhase::Voting { latest, .. } if latest <= now => self.decide(false, step),
-            VotePhase::Holding { next } if next <= now => self.hold(self.voters, step),
-            VotePhase::Voting { .. } | VotePhase::Holding { .. } | VotePhase::Idle => {}
+            Phase::Voting { latest, .. } if latest <= now => self.decide(false, cx),
+            Phase::Holding { next } if next <= now => self.hold(self.voters, cx),
+            Phase::Voting { .. } | Phase::Holding { .. } | Phase::Idle => {}
         }
     }
 
@@ -194,12 +189,12 @@ impl Votes {
     /// `None` if this node is neither collecting votes nor holding the quorum.
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
         match self.phase {
-            VotePhase::Idle => None,
-            VotePhase::Voting { earliest, .. } if self.granted.len() >= self.majority() => {
+            Phase::Idle => None,
+            Phase::Voting { earliest, .. } if self.granted.len() >= self.majority() => {
                 Some(earliest)
             }
-            VotePhase::Voting { latest, .. } => Some(latest),
-            VotePhase::Holding { next } => Some(next),
+            Phase::Voting { latest, .. } => Some(latest),
+            Phase::Holding { next } => Some(next),
         }
     }
 }

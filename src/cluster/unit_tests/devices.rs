@@ -131,36 +131,27 @@ impl Storage {
 
     fn file(&mut self, prefix: &str, path: &str, operation: &FileOperation) -> FileResult {
         let path = format!("{prefix}{}", path.to_ascii_lowercase());
-        let (old, new) = match operation {
-            FileOperation::Read => return FileResult::Content(self.files.get(&path).cloned()),
+        let old = self.files.get(&path).cloned();
+        let new = match operation {
+            FileOperation::Read => return FileResult::Content(old),
             FileOperation::List => {
                 let names = self.files.keys().filter(|name| name.starts_with(&path));
-                return FileResult::Names(
-                    names.map(|name| name[prefix.len()..].to_owned()).collect(),
-                );
+                let names = names.map(|name| name[prefix.len()..].to_owned());
+                return FileResult::Names(names.collect());
             }
             FileOperation::Lock | FileOperation::Unlock => return FileResult::Done,
-            FileOperation::Delete => (self.files.get(&path).cloned(), None),
+            FileOperation::Delete => None,
             FileOperation::DeleteTree => {
                 self.files.retain(|name, _| !name.starts_with(&path));
                 return FileResult::Done;
             }
-            FileOperation::Replace(bytes) | FileOperation::Overwrite(bytes) => {
-                (self.files.get(&path).cloned(), Some(bytes.to_vec()))
-            }
+            FileOperation::Replace(bytes) | FileOperation::Overwrite(bytes) => Some(bytes.clone()),
             FileOperation::Append(bytes) => {
-                let old = self.files.get(&path).cloned();
-                let mut new = old.clone().unwrap_or_default();
-                new.extend_from_slice(bytes);
-                (old, Some(new))
+                Some([old.as_deref().unwrap_or_default(), bytes].concat())
             }
         };
-        let used: usize = self
-            .files
-            .iter()
-            .filter(|(name, _)| **name != path)
-            .map(|(_, bytes)| bytes.len())
-            .sum();
+        let others = self.files.iter().filter(|(name, _)| **name != path);
+        let used: usize = others.map(|(_, bytes)| bytes.len()).sum();
         if new.as_ref().is_some_and(|new| self.capacity.is_some_and(|most| used + new.len() > most))
         {
             return FileResult::Full;
@@ -222,11 +213,8 @@ impl NodeKeys {
             }
             RegistryAction::Restore { key, bytes, checked } => {
                 let checks = if *checked { Checks::All } else { Checks::None };
-                let done = self.registry.restore(
-                    key,
-                    bytes,
-                    &RestoreOptions { checks, ..RestoreOptions::new(ME) },
-                );
+                let options = RestoreOptions { checks, ..RestoreOptions::new(ME) };
+                let done = self.registry.restore(key, bytes, &options);
                 return Some(RegistryReply::Restored(done.map(drop)));
             }
             RegistryAction::Watch(key) => {

@@ -5,7 +5,7 @@
 //! [`Harness`] to stub the other components, since each needs them to be slow, wrong or dead in its
 //! own way.
 
-use crate::step::{ClusterContext, Notice};
+use crate::context::{Context, Notice};
 use crate::*;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
@@ -43,9 +43,9 @@ pub(crate) struct Lab<A: Harness> {
 }
 
 impl<A: Harness> Lab<A> {
-    pub(crate) fn with_harness(around: A, config: ClusterConfig, seed: u64) -> Lab<A> {
+    pub(crate) fn with_harness(harness: A, config: ClusterConfig, seed: u64) -> Lab<A> {
         Lab {
-            harness: around,
+            harness,
             config: Arc::new(config),
             now: SimTime::ZERO,
             chance: RngFactory::new(seed).stream("lab"),
@@ -65,13 +65,13 @@ impl<A: Harness> Lab<A> {
     pub(crate) fn turn(
         &mut self,
         me: NodeId,
-        act: impl FnOnce(&mut A, &mut ClusterContext<'_>),
+        act: impl FnOnce(&mut A, &mut Context<'_>),
     ) -> (Outbox<ClusterOutput>, VecDeque<Notice>) {
         let (mut out, mut notices) = (Outbox::default(), VecDeque::new());
         let now = Now { time: self.now, wall: WallTime(self.now.0) };
-        let mut step =
-            ClusterContext { now, config: &self.config, me, out: &mut out, notices: &mut notices };
-        act(&mut self.harness, &mut step);
+        let mut cx =
+            Context { now, config: &self.config, me, out: &mut out, notices: &mut notices };
+        act(&mut self.harness, &mut cx);
         if self.verbose {
             println!("{} {me:?}    -> {:?} {notices:?}", self.now, out.items);
         }

@@ -5,9 +5,9 @@ pub(crate) mod lab;
 mod whole;
 
 use crate::{ClusterProfile, Control, GroupId, NetworkId, NodeId, NodeSet};
-use lab::secs;
+use lab::{millis, secs};
 use whole::{WholeLab, config, key_of};
-use winstorm_base::{SimDuration, seeds};
+use winstorm_base::seeds;
 
 fn running(nodes: usize, groups: usize, profile: ClusterProfile, seed: u64) -> WholeLab {
     let mut lab = WholeLab::new(config(nodes, groups, profile), seed);
@@ -96,7 +96,7 @@ fn the_owner_of_the_quorum_does_not_wait_for_a_node_that_announced_its_shutdown(
         lab.run(secs(30));
         // The node loses power during its shutdown, before it can send its leave message.
         lab.stop_service(1 - owner, true);
-        lab.run(SimDuration::from_millis(20));
+        lab.run(millis(20));
         lab.crash(1 - owner);
         let alone = |lab: &WholeLab| lab.hosts[owner].node.members() == NodeSet::only(quorum_owner);
         (0..60).find(|_| {
@@ -117,7 +117,7 @@ fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String>
     (0..nodes).for_each(|node| lab.boot(node));
     for _ in 0..12 {
         let wait = lab.chance.between(1, 60_000);
-        lab.run(SimDuration::from_millis(wait));
+        lab.run(millis(wait));
         let node = lab.chance.below(nodes as u64) as usize;
         match lab.chance.below(9) {
             0 | 1 => lab.crash(node),
@@ -125,7 +125,7 @@ fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String>
             3 => {
                 lab.pause(node);
                 let wait = lab.chance.between(1, 30_000);
-                lab.run(SimDuration::from_millis(wait));
+                lab.run(millis(wait));
                 lab.resume(node);
             }
             4 => {
@@ -145,7 +145,7 @@ fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String>
                 if lab.hosts[node].up && !lab.hosts[node].paused {
                     lab.stop_service(node, false);
                     let wait = lab.chance.between(1, 30_000);
-                    lab.run(SimDuration::from_millis(wait));
+                    lab.run(millis(wait));
                     lab.start_service(node);
                 }
             }

@@ -3,42 +3,23 @@
 //! every event.
 
 use super::devices::{NodeKeys, Storage};
-use super::lab::{Harness, Lab, address, cluster, disk, resource};
+use super::lab::{Harness, Lab, address, cluster, disk, resource, secs};
 use crate::*;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Machine, Outbox, SimDuration};
 
-/// A scheduled event.
+/// A scheduled event. In `Write`, a running program writes into its key.
 #[derive(Clone, Debug)]
-pub(crate) enum WholeLabEvent {
+pub(crate) enum Event {
     Deadline,
     Start,
-    Datagram {
-        network: NetworkId,
-        from: Ipv4Addr,
-        bytes: Vec<u8>,
-    },
-    Scsi {
-        ticket: Ticket,
-        disk: DiskId,
-        command: ScsiCommand,
-    },
-    File {
-        ticket: Ticket,
-        place: FileLocation,
-        path: String,
-        operation: FileOperation,
-    },
-    Resource {
-        resource: ResourceId,
-        event: ResourceEvent,
-    },
-    /// A running program writes into its key.
-    Write {
-        resource: ResourceId,
-    },
+    Datagram { network: NetworkId, from: Ipv4Addr, bytes: Vec<u8> },
+    Scsi { ticket: Ticket, disk: DiskId, command: ScsiCommand },
+    File { ticket: Ticket, place: FileLocation, path: String, operation: FileOperation },
+    Resource { resource: ResourceId, event: ResourceEvent },
+    Write { resource: ResourceId },
 }
 
 /// A node and its host.
@@ -51,7 +32,7 @@ pub(crate) struct Host {
     keys: NodeKeys,
     pub online: BTreeSet<ResourceId>,
     running: BTreeSet<ResourceId>,
-    waiting: Vec<(u32, WholeLabEvent)>,
+    waiting: Vec<(u32, Event)>,
 }
 
 pub(super) type WholeLab = Lab<WholeHarness>;
@@ -71,12 +52,12 @@ pub(crate) struct WholeHarness {
 }
 
 impl Harness for WholeHarness {
-    type Event = (usize, u32, WholeLabEvent);
+    type Event = (usize, u32, Event);
 
     fn handle_event(lab: &mut WholeLab, (host, life, what): Self::Event) {
         if lab.hosts[host].generation == life && lab.hosts[host].up {
             match (lab.hosts[host].paused, what) {
-                (true, WholeLabEvent::Deadline) => {}
+                (true, Event::Deadline) => {}
                 (true, what) => lab.hosts[host].waiting.push((life, what)),
                 (false, what) => lab.happen(host, what),
             }
@@ -85,8 +66,8 @@ impl Harness for WholeHarness {
     }
 }
 
-/// A cluster with two networks, a quorum disk in the Cluster Group, and some groups with a data disk, an
-/// address, a name, and a service with a checkpointed key.
+/// Returns a cluster with two networks and a quorum disk in the Cluster Group. Each further group
+/// has a data disk, an address, and a service with a checkpointed key.
 pub(super) fn config(nodes: usize, groups: usize, profile: ClusterProfile) -> ClusterConfig {
     let mut config = cluster(nodes as u8, 2, groups as u8 + 1, profile);
     config.networks[1].role = NetworkRole::Internal;
@@ -126,11 +107,8 @@ impl WholeLab {
             waiting: Vec::new(),
         };
         let hosts = (0..config.nodes.len()).map(host).collect();
-        let mut lab = Lab::with_harness(
-            WholeHarness { hosts, writes: true, ..WholeHarness::default() },
-            config,
-            seed,
-        );
+        let harness = WholeHarness { hosts, writes: true, ..WholeHarness::default() };
+        let mut lab = Lab::with_harness(harness, config, seed);
         // The service is installed on every node.
         for resource in lab.config.clone().resources.iter() {
             for key in &resource.checkpoints {
@@ -140,7 +118,7 @@ impl WholeLab {
         lab
     }
 
-    fn later(&mut self, after: SimDuration, host: usize, what: WholeLabEvent) {
+    fn later(&mut self, after: SimDuration, host: usize, what: Event) {
         self.after(after, (host, self.hosts[host].generation, what));
     }
 
@@ -155,7 +133,7 @@ impl WholeLab {
         self.hosts[host].up = true;
         self.hosts[host].generation += 1;
         let takes = self.millis(100, 3000);
-        self.later(takes, host, WholeLabEvent::Start);
+        self.later(takes, host, Event::Start);
     }
 
     /// Stops the host immediately. Its pending disk requests are not carried out.
@@ -192,7 +170,7 @@ impl WholeLab {
                     self.later(SimDuration::ZERO, host, what);
                 }
             }
-            self.later(SimDuration::ZERO, host, WholeLabEvent::Deadline);
+            self.later(SimDuration::ZERO, host, Event::Deadline);
         }
     }
 
@@ -212,49 +190,45 @@ impl WholeLab {
     }
 
     pub(crate) fn start_service(&mut self, host: usize) {
-        self.later(SimDuration::ZERO, host, WholeLabEvent::Start);
+        self.later(SimDuration::ZERO, host, Event::Start);
     }
 
-    fn happen(&mut self, host: usize, what: WholeLabEvent) {
+    fn happen(&mut self, host: usize, what: Event) {
         match what {
-            WholeLabEvent::Deadline => {
+            Event::Deadline => {
                 let due = self.hosts[host].node.next_deadline();
                 if due.is_some_and(|due| due <= self.now) {
-                    let (out, _) = self.turn(NodeId(host as u8 + 1), |around, step| {
-                        around.hosts[host].node.on_deadline(step.now, step.out);
+                    let (out, _) = self.turn(NodeId(host as u8 + 1), |harness, cx| {
+                        harness.hosts[host].node.on_deadline(cx.now, cx.out);
                     });
                     self.outputs(host, out);
                 }
             }
-            WholeLabEvent::Start => {
+            Event::Start => {
                 let read =
                     self.storage.operate(host, FileLocation::Own, CLUSDB, &FileOperation::Read);
                 let FileResult::Content(hive) = read else { panic!("{read:?}") };
                 let switches = StartSwitches::default();
                 self.input(host, ClusterInput::Start { hive: hive.as_deref(), switches });
             }
-            WholeLabEvent::Datagram { network, from, bytes } => {
+            Event::Datagram { network, from, bytes } => {
                 self.input(host, ClusterInput::Datagram { network, from, bytes: &bytes });
             }
-            WholeLabEvent::Scsi { ticket, disk, command } => {
+            Event::Scsi { ticket, disk, command } => {
                 let result = self.storage.command(host, disk, command);
                 self.input(host, ClusterInput::Scsi { ticket, result });
             }
-            WholeLabEvent::File { ticket, place, path, operation } => {
+            Event::File { ticket, place, path, operation } => {
                 let result = self.storage.operate(host, place, &path, &operation);
                 self.input(host, ClusterInput::File { ticket, result });
             }
-            WholeLabEvent::Resource { resource, event } => {
+            Event::Resource { resource, event } => {
                 let h = &mut self.harness.hosts[host];
                 match event {
                     ResourceEvent::Online if !h.running.contains(&resource) => return,
                     ResourceEvent::Online => {
                         h.online.insert(resource);
-                        self.later(
-                            SimDuration::from_secs(1),
-                            host,
-                            WholeLabEvent::Write { resource },
-                        );
+                        self.later(secs(1), host, Event::Write { resource });
                     }
                     ResourceEvent::Offline => {
                         h.online.remove(&resource);
@@ -264,7 +238,7 @@ impl WholeLab {
                 }
                 self.input(host, ClusterInput::Resource { resource, event });
             }
-            WholeLabEvent::Write { resource } => self.write(host, resource),
+            Event::Write { resource } => self.write(host, resource),
         }
     }
 
@@ -277,7 +251,7 @@ impl WholeLab {
         self.values += 1;
         keys.iter().for_each(|key| self.set(host, key, self.values));
         let after = self.millis(50, 20_000);
-        self.later(after, host, WholeLabEvent::Write { resource });
+        self.later(after, host, Event::Write { resource });
     }
 
     pub(crate) fn set(&mut self, host: usize, key: &str, value: u32) {
@@ -292,8 +266,8 @@ impl WholeLab {
     }
 
     fn input(&mut self, host: usize, input: ClusterInput<'_>) {
-        let (out, _) = self.turn(NodeId(host as u8 + 1), |around, step| {
-            around.hosts[host].node.handle(input, step.now, step.out);
+        let (out, _) = self.turn(NodeId(host as u8 + 1), |harness, cx| {
+            harness.hosts[host].node.handle(input, cx.now, cx.out);
         });
         self.outputs(host, out);
     }
@@ -304,7 +278,7 @@ impl WholeLab {
         }
         if let Some(at) = self.hosts[host].node.next_deadline() {
             let after = SimDuration(at.0.saturating_sub(self.now.0));
-            self.later(after, host, WholeLabEvent::Deadline);
+            self.later(after, host, Event::Deadline);
         }
     }
 
@@ -319,7 +293,7 @@ impl WholeLab {
                 }
                 let from = address(NodeId(host as u8 + 1), network.0);
                 let after = SimDuration::from_micros(self.chance.between(100, 2000));
-                self.later(after, target, WholeLabEvent::Datagram { network, from, bytes });
+                self.later(after, target, Event::Datagram { network, from, bytes });
             }
             ClusterOutput::Scsi { ticket, disk, command } => {
                 let after = match command {
@@ -327,14 +301,14 @@ impl WholeLab {
                     ScsiCommand::Reset => self.millis(100, 800),
                     _ => self.millis(1, 10),
                 };
-                let what = WholeLabEvent::Scsi { ticket: *ticket, disk: *disk, command: *command };
+                let what = Event::Scsi { ticket: *ticket, disk: *disk, command: *command };
                 self.later(after, host, what);
             }
             ClusterOutput::File { ticket, place, path, operation } => {
                 // A constant delay keeps the operations in request order.
                 let after = SimDuration::from_millis(15);
                 let (path, operation) = (path.clone(), operation.clone());
-                let what = WholeLabEvent::File { ticket: *ticket, place: *place, path, operation };
+                let what = Event::File { ticket: *ticket, place: *place, path, operation };
                 self.later(after, host, what);
             }
             ClusterOutput::Registry { ticket, action } => {
@@ -346,7 +320,7 @@ impl WholeLab {
             ClusterOutput::Halted(_) => {
                 self.clear_host(host);
                 // The service control manager restarts the service after a delay.
-                self.later(SimDuration::from_secs(60), host, WholeLabEvent::Start);
+                self.later(secs(60), host, Event::Start);
             }
             ClusterOutput::Stopped => self.clear_host(host),
             ClusterOutput::Log(_) | ClusterOutput::Answer { .. } | ClusterOutput::Observe(_) => {}
@@ -358,16 +332,13 @@ impl WholeLab {
             ResourceCall::Online => {
                 self.hosts[host].running.insert(resource);
                 let after = self.millis(50, 1500);
-                self.later(
-                    after,
-                    host,
-                    WholeLabEvent::Resource { resource, event: ResourceEvent::Online },
-                );
+                let event = ResourceEvent::Online;
+                self.later(after, host, Event::Resource { resource, event });
             }
             ResourceCall::Offline => {
                 let after = self.millis(50, 800);
                 let event = ResourceEvent::Offline;
-                self.later(after, host, WholeLabEvent::Resource { resource, event });
+                self.later(after, host, Event::Resource { resource, event });
             }
             ResourceCall::Terminate => {
                 self.hosts[host].online.remove(&resource);
@@ -410,12 +381,9 @@ impl WholeLab {
     pub(crate) fn check_converged(&self) -> Result<(), String> {
         for (r, resource) in self.config.resources.iter().enumerate() {
             let disk = matches!(resource.kind, ResourceKind::PhysicalDisk { .. });
-            if !disk && self.online_at(r as u16).len() != 1 {
-                return Err(format!(
-                    "{} is online on {:?}",
-                    resource.name,
-                    self.online_at(r as u16)
-                ));
+            let online = self.online_at(r as u16);
+            if !disk && online.len() != 1 {
+                return Err(format!("{} is online on {online:?}", resource.name));
             }
         }
         let members: Vec<&Host> =

@@ -6,7 +6,7 @@ use winstorm_base::SimTime;
 
 /// A message to another node's failover manager.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[expect(missing_docs, reason = "each kind says what its fields are")]
+#[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum FailoverMessage {
     /// Forwards a request to the node that owns the group. `request` is the number that the sender
     /// gave the request, and `what` is the action to perform.
@@ -38,7 +38,7 @@ layout!(struct OwnerRequest { task, id, to, key as Rest });
 
 /// A cluster API call that is forwarded to the group's owner.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[expect(missing_docs, reason = "they are those of the service's `Control`")]
+#[expect(missing_docs, reason = "the variants mirror those of `Control`")]
 pub enum OwnerTask {
     OnlineResource,
     OfflineResource,

@@ -4,7 +4,7 @@ use super::layout::*;
 
 /// A message between a node and the quorum owner. The requester assigns the request numbers.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[expect(missing_docs, reason = "each kind says what its fields are")]
+#[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum FileMessage {
     /// Requests an operation on the file at `path`, relative to the quorum's root.
     Request { number: u32, path: String, operation: QuorumFileOperation },

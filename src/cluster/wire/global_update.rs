@@ -6,7 +6,7 @@ use super::{ClusterError, NodeId, Update};
 
 /// A global update message between the sender of an update, the locker and the other members.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[expect(missing_docs, reason = "each kind says what its fields are")]
+#[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum UpdateMessage {
     /// Asks the quorum owner to distribute a database change to the members. `origin` identifies
     /// the request.

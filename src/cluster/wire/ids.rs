@@ -63,9 +63,7 @@ impl NodeSet {
 
     /// Creates a set that contains only `node`.
     pub fn only(node: NodeId) -> NodeSet {
-        let mut set = NodeSet::EMPTY;
-        set.insert(node);
-        set
+        NodeSet(mask(node))
     }
 
     /// Adds `node`. Numbers outside 1 to 64 are ignored.
@@ -109,6 +107,11 @@ impl NodeSet {
         NodeSet(self.0 & !other.0)
     }
 
+    /// Returns the set without `node`.
+    pub fn except(self, node: NodeId) -> NodeSet {
+        NodeSet(self.0 & !mask(node))
+    }
+
     /// Returns `true` if every node of `other` is in `self`.
     pub const fn is_superset(self, other: NodeSet) -> bool {
         other.0 & !self.0 == 0
@@ -129,9 +132,7 @@ impl NodeSet {
 
 impl FromIterator<NodeId> for NodeSet {
     fn from_iter<I: IntoIterator<Item = NodeId>>(nodes: I) -> NodeSet {
-        let mut set = NodeSet::EMPTY;
-        nodes.into_iter().for_each(|node| set.insert(node));
-        set
+        NodeSet(nodes.into_iter().fold(0, |bits, node| bits | mask(node)))
     }
 }
 

@@ -41,10 +41,10 @@ impl Segment<'_> {
 
 impl<'a> Wire<'a> for Segment<'a> {
     fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
-        let (sequence, ack, also) = (reader.u64()?, reader.u64()?, reader.u64()?);
+        let (sequence, ack, selective_ack) = (reader.u64()?, reader.u64()?, reader.u64()?);
         let (kind, flags, len) = (reader.u8()?, reader.u8()?, reader.u16()?);
         let bytes = reader.take(usize::from(len))?;
-        Ok(Segment { sequence, ack, selective_ack: also, kind, flags, bytes })
+        Ok(Segment { sequence, ack, selective_ack, kind, flags, bytes })
     }
 
     fn encode(&self, out: &mut Vec<u8>) {

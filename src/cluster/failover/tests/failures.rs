@@ -1,22 +1,11 @@
 //! Tests of polls, timeouts, restarts, thresholds, monitors and limits.
 
-use super::harness::FailoverLab;
-use super::setup::{A, B, G, MIDDLE, TOP, config, resource};
-use crate::unit_tests::lab::secs;
-use crate::{
-    ClusterConfig, ClusterProfile, Control, DiskId, FailureCause, GroupConfig, NodeId,
-    ResourceCall, ResourceConfig, ResourceEvent, ResourceId, ResourceKind, ResourceState,
-    RestartAction,
-};
+use super::setup::*;
 use std::collections::BTreeMap;
-use winstorm_base::{RngFactory, SimDuration, SimTime};
+use winstorm_base::{RngFactory, SimTime};
 
 fn profile() -> ClusterProfile {
     ClusterProfile::w2k(2)
-}
-
-fn two() -> FailoverLab {
-    FailoverLab::new(config(2, profile()))
 }
 
 fn health(looks_alive: bool, is_alive: bool) -> ResourceEvent {
@@ -25,7 +14,7 @@ fn health(looks_alive: bool, is_alive: bool) -> ResourceEvent {
 
 /// Returns the time of the most recent such call to the resource.
 fn called(lab: &FailoverLab, id: ResourceId, call: ResourceCall) -> Option<SimTime> {
-    lab.calls.iter().rev().find(|c| c.2 == id && c.3 == call).map(|c| c.0)
+    lab.times(id, call).pop()
 }
 
 #[test]
@@ -49,7 +38,7 @@ fn polls_come_at_whole_intervals_since_the_resource_went_online() {
     for (found, every) in [((false, false), 5), ((true, false), 60)] {
         // Test two consecutive polls, which no other interval has in common.
         for poll in [100, 101] {
-            let mut lab = two();
+            let mut lab = cluster(2);
             let due = lab.nodes[&A].failover.resources[&TOP].online_at + secs(every * poll);
             let until_just_after_the_last = due.since(lab.now + secs(every - 1));
             lab.run(until_just_after_the_last);
@@ -62,11 +51,11 @@ fn polls_come_at_whole_intervals_since_the_resource_went_online() {
     }
     // A failed LooksAlive alone is no failure, because IsAlive decides. A resource that recovers
     // before the next poll never fails.
-    let mut lab = two();
+    let mut lab = cluster(2);
     lab.event(A, TOP, health(false, true));
     lab.run(secs(200));
     lab.event(A, TOP, health(false, false));
-    lab.run(SimDuration::from_millis(1));
+    lab.run(millis(1));
     lab.event(A, TOP, health(true, true));
     lab.run(secs(200));
     assert_eq!(called(&lab, TOP, ResourceCall::Terminate), None);
@@ -76,7 +65,7 @@ fn polls_come_at_whole_intervals_since_the_resource_went_online() {
 // cluster rule: resource/pending
 #[test]
 fn the_pending_time_out_is_the_longest_silence() {
-    let mut lab = two();
+    let mut lab = cluster(2);
     lab.silent.push(TOP);
     lab.event(A, TOP, ResourceEvent::Failed);
     lab.run(secs(1));
@@ -87,16 +76,15 @@ fn the_pending_time_out_is_the_longest_silence() {
         lab.event(A, TOP, ResourceEvent::StillPending);
     }
     assert_eq!(lab.state(TOP), ResourceState::OnlinePending);
-    lab.run(SimDuration::from_millis(180_000));
+    lab.run(millis(180_000));
     let end = called(&lab, TOP, ResourceCall::Terminate).unwrap();
     assert_eq!(end, lab.now);
     assert!(end.since(began) > secs(1000));
     // The timeout also applies when going offline: the resource is terminated and counts as
     // offline.
-    let mut lab = two();
+    let mut lab = cluster(2);
     lab.silent.push(TOP);
-    let to = Some(B);
-    lab.control(A, Control::MoveGroup { group: G, to });
+    lab.control(A, move_to(B));
     lab.run(secs(179));
     assert_eq!((lab.owner(G), lab.state(TOP)), (Some(A), ResourceState::OfflinePending));
     lab.run(secs(2));
@@ -122,18 +110,11 @@ fn no_restart_stays_failed_and_restart_only_is_retried() {
     lab.event(A, TOP, ResourceEvent::Failed);
     lab.run(SimDuration::from_mins(30));
     assert_eq!((lab.state(TOP), lab.owner(G)), (ResourceState::Failed, Some(A)));
-    let tries = |lab: &FailoverLab| {
-        let online = |c: &&(SimTime, NodeId, ResourceId, ResourceCall)| {
-            c.2 == TOP && c.3 == ResourceCall::Online
-        };
-        lab.calls.iter().filter(online).count()
-    };
-    assert_eq!(tries(&lab), 1 + 3, "three restarts");
+    assert_eq!(lab.times(TOP, ResourceCall::Online).len(), 1 + 3, "three restarts");
     let given_up = called(&lab, TOP, ResourceCall::Terminate).unwrap();
     lab.calls.clear();
     lab.run(SimDuration::from_mins(31));
-    let again = lab.calls.iter().find(|c| c.2 == TOP && c.3 == ResourceCall::Online).unwrap();
-    assert_eq!(again.0.since(given_up).secs(), 3600);
+    assert_eq!(lab.times(TOP, ResourceCall::Online)[0].since(given_up).secs(), 3600);
     assert_eq!(lab.state(TOP), ResourceState::Online, "an hour later it is tried again");
 }
 
@@ -181,8 +162,7 @@ fn the_count_of_failovers_comes_along_to_a_node_that_joins() {
     lab.start(third);
     lab.run(secs(1));
     assert_eq!(lab.nodes[&third].failover.groups[&G].failovers.len(), 2);
-    assert_eq!(lab.ask(A, Control::MoveGroup { group: G, to: Some(third) }), Ok(()));
-    lab.run(secs(1));
+    lab.perform(A, move_to(third));
     lab.event(third, TOP, ResourceEvent::Failed);
     lab.run(secs(5));
     assert_eq!((lab.owner(G), lab.state(TOP)), (Some(third), ResourceState::Failed));
@@ -203,19 +183,15 @@ fn a_dead_monitor_takes_its_resources_along_silently_before_sp6() {
         lab.event(A, ResourceId(1), ResourceEvent::MonitorDied);
         lab.run(secs(2));
         assert!(lab.all_online());
-        let ended: Vec<_> =
-            lab.calls.iter().filter(|c| c.3 == ResourceCall::Terminate).map(|c| c.2).collect();
-        assert_eq!(
-            ended,
-            [ResourceId(1), MIDDLE],
-            "the one with its own monitor is not among them"
-        );
+        let ended = lab.calls.iter().filter(|c| c.call == ResourceCall::Terminate);
+        let ended: Vec<_> = ended.map(|c| c.resource).collect();
+        assert_eq!(ended, [ResourceId(1), MIDDLE], "the top resource has its own monitor");
         assert_eq!((lab.events(1146), lab.events(1069)), (events, 0));
         lab.calls.clear();
         lab.event(A, TOP, ResourceEvent::MonitorDied);
         lab.run(secs(2));
         assert!(lab.all_online());
-        assert!(lab.calls.iter().all(|c| c.2 == TOP));
+        assert!(lab.calls.iter().all(|c| c.resource == TOP));
     }
 }
 
@@ -248,7 +224,7 @@ fn failures_are_logged_with_their_causes() {
         (FailureCause::ShareNotMade, 1068),
     ];
     for (cause, id) in causes {
-        let mut lab = two();
+        let mut lab = cluster(2);
         lab.event(A, TOP, ResourceEvent::FailedFor(cause));
         assert_eq!((lab.events(id), lab.events(1069)), (1, 1), "{cause:?}");
     }
@@ -261,13 +237,7 @@ fn cycles_and_missing_disks_do_not_start_and_do_no_harm() {
     config.resources.push(resource("y", 0, &[5]));
     config.resources.push(resource("on nothing", 0, &[99]));
     config.groups.push(GroupConfig::new("lost"));
-    let disk = DiskId(77);
-    let kind = ResourceKind::PhysicalDisk { disk, skip_chkdsk: false, conditional_mount: false };
-    config.resources.push(ResourceConfig {
-        kind,
-        restart_action: RestartAction::Restart,
-        ..resource("disk", 2, &[])
-    });
+    config.resources.push(ResourceConfig { restart_action: RestartAction::Restart, ..disk(77, 2) });
     let lab = FailoverLab::new(config);
     for id in [5, 6, 7] {
         assert_eq!(lab.state(ResourceId(id)), ResourceState::Offline);
@@ -338,7 +308,7 @@ fn thresholds_and_periods_are_those_of_the_model() {
             model.fail(lab.now, &lab.config);
             let owner = lab.owner(G).unwrap();
             lab.event(owner, TOP, ResourceEvent::Failed);
-            lab.run(SimDuration::from_millis(900));
+            lab.run(millis(900));
             assert_eq!(lab.owner(G), Some(NodeId(model.owner)), "seed {seed} at {}", lab.now);
             assert_eq!(lab.state(TOP) == ResourceState::Failed, model.failed, "seed {seed}");
         }

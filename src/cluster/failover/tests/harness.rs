@@ -3,13 +3,10 @@
 //! The other parts of the service are simulated ideally, with the delays and failures that a test
 //! requests. Invariants are checked after every step.
 
+use crate::context::{Context, Notice, Proposer};
 use crate::failover::Failover;
-use crate::step::{ClusterContext, Notice, Proposer};
-use crate::unit_tests::lab::{Harness, Lab};
-use crate::{
-    ClusterConfig, ClusterError, ClusterObservation, ClusterOutput, Control, Database, DiskId,
-    GroupId, NodeId, NodeSet, ResourceCall, ResourceEvent, ResourceId, ResourceState, Update,
-};
+use crate::unit_tests::lab::{Harness, Lab, millis, secs};
+use crate::*;
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::{SimDuration, SimTime};
 
@@ -21,10 +18,18 @@ pub(crate) enum ActualState {
     Stopping,
 }
 
+/// A call of a resource DLL.
+pub(crate) struct Call {
+    pub at: SimTime,
+    pub node: NodeId,
+    pub resource: ResourceId,
+    pub call: ResourceCall,
+}
+
 #[derive(Debug)]
-pub(crate) enum HarnessEvent {
+pub(crate) enum Event {
     Deadline,
-    Commit { node: NodeId, life: u32, asker: Proposer, update: Update },
+    Commit { asker: Proposer, update: Update },
     Deliver { at: usize },
     Proposed { asker: Proposer, result: Result<(), ClusterError> },
     MembersChanged { left: NodeSet },
@@ -54,10 +59,10 @@ pub(crate) struct Node {
     pub stopped: bool,
 }
 
-pub(super) type FailoverLab = Lab<FailoverEnvironment>;
+pub(super) type FailoverLab = Lab<Environment>;
 
 #[derive(Default)]
-pub(crate) struct FailoverEnvironment {
+pub(crate) struct Environment {
     pub nodes: BTreeMap<NodeId, Node>,
     pub members: NodeSet,
     order: Vec<(NodeId, u32, Proposer, Update)>,
@@ -74,7 +79,7 @@ pub(crate) struct FailoverEnvironment {
     /// The number of upcoming proposals that fail.
     pub refuse: u32,
     pub answers: BTreeMap<u32, Result<(), ClusterError>>,
-    pub calls: Vec<(SimTime, NodeId, ResourceId, ResourceCall)>,
+    pub calls: Vec<Call>,
     /// Notices about keys and disks, in order, as short texts.
     pub notes: Vec<(NodeId, String)>,
     /// The node that holds each disk.
@@ -85,8 +90,8 @@ pub(crate) struct FailoverEnvironment {
     pub quorum_owner: Option<NodeId>,
 }
 
-impl Harness for FailoverEnvironment {
-    type Event = (NodeId, u32, HarnessEvent);
+impl Harness for Environment {
+    type Event = (NodeId, u32, Event);
 
     fn handle_event(lab: &mut FailoverLab, (id, life, what): Self::Event) {
         lab.happen(id, life, what);
@@ -96,7 +101,7 @@ impl Harness for FailoverEnvironment {
         let up = self.nodes.iter().filter(|(_, node)| node.up);
         let (at, id) =
             up.filter_map(|(&id, node)| Some((node.failover.next_deadline()?, id))).min()?;
-        Some((at, (id, self.nodes[&id].incarnation, HarnessEvent::Deadline)))
+        Some((at, (id, self.nodes[&id].incarnation, Event::Deadline)))
     }
 }
 
@@ -111,23 +116,23 @@ impl FailoverLab {
         let database = Database::initial(&config);
         let node = |id| (id, Node { database: database.clone(), ..Node::default() });
         let nodes = config.node_ids().map(node).collect();
-        let mut lab = Lab::with_harness(
-            FailoverEnvironment { nodes, delay_ms, ..FailoverEnvironment::default() },
-            config,
-            seed,
-        );
-        lab.run(SimDuration::from_secs(1));
-        let ids: Vec<NodeId> = lab.nodes.keys().copied().collect();
-        for id in ids {
+        let harness = Environment { nodes, delay_ms, ..Environment::default() };
+        let mut lab = Lab::with_harness(harness, config, seed);
+        lab.run(secs(1));
+        for id in lab.config.node_ids() {
             lab.start(id);
-            lab.run(SimDuration::from_secs(20));
+            lab.run(secs(20));
         }
         lab
     }
 
+    fn node(&mut self, id: NodeId) -> &mut Node {
+        self.nodes.get_mut(&id).unwrap()
+    }
+
     /// Starts a node's service, which joins the existing cluster or forms a new one.
     pub(crate) fn start(&mut self, id: NodeId) {
-        let node = self.harness.nodes.get_mut(&id).unwrap();
+        let node = self.node(id);
         assert!(!node.up, "{id:?} is up");
         node.up = true;
         node.stopped = false;
@@ -139,7 +144,7 @@ impl FailoverLab {
         {
             self.form(id);
         } else {
-            self.later(id, HarnessEvent::Join);
+            self.later(id, Event::Join);
         }
     }
 
@@ -147,15 +152,15 @@ impl FailoverLab {
         // The quorum holds the newest database.
         let newest = self.nodes.values().max_by_key(|node| node.applied).unwrap();
         let (database, applied) = (newest.database.clone(), self.order.len());
-        let node = self.harness.nodes.get_mut(&id).unwrap();
+        let node = self.node(id);
         node.database = database;
         node.applied = applied;
         node.joined = node.incarnation;
         self.members = NodeSet::only(id);
         self.disks.insert(DiskId(0), id);
-        self.act(id, |failover, database, step| {
-            failover.load(database, step);
-            failover.formed(step);
+        self.act(id, |failover, database, cx| {
+            failover.load(database, cx);
+            failover.formed(cx);
         });
     }
 
@@ -169,28 +174,28 @@ impl FailoverLab {
         }
         let sponsor = self.members.iter().find(|&m| m != id && self.is_member(m));
         let Some(sponsor) = sponsor.filter(|_| !self.members.contains(id) && !unsettled) else {
-            return self.later_by(id, SimDuration::from_secs(1), HarnessEvent::Join);
+            return self.later_by(id, secs(1), Event::Join);
         };
         while self.nodes[&sponsor].applied < self.order.len() {
             self.deliver(sponsor, self.nodes[&sponsor].applied);
         }
         if !self.is_member(sponsor) {
             // This was the last event that the node waited for before it stopped.
-            return self.later_by(id, SimDuration::from_secs(1), HarnessEvent::Join);
+            return self.later_by(id, secs(1), Event::Join);
         }
         let snapshot = self.nodes[&sponsor].failover.snapshot();
         let database = self.nodes[&sponsor].database.clone();
         let applied = self.order.len();
-        let node = self.harness.nodes.get_mut(&id).unwrap();
+        let node = self.node(id);
         node.database = database;
         node.applied = applied + 1;
         node.joined = node.incarnation;
         self.members.insert(id);
         let update = Update::NodeUp { node: id, after: applied as u64 };
-        self.commit(sponsor, self.nodes[&sponsor].incarnation, Proposer::Node(0), update);
-        self.act(id, |failover, database, step| {
-            failover.load(database, step);
-            failover.joined(&snapshot, step);
+        self.commit(sponsor, Proposer::SponsorOf(id), update);
+        self.act(id, |failover, database, cx| {
+            failover.load(database, cx);
+            failover.joined(&snapshot, cx);
         });
     }
 
@@ -202,8 +207,13 @@ impl FailoverLab {
 
     /// Cuts the node's power.
     pub(crate) fn crash(&mut self, id: NodeId) {
-        let node = self.harness.nodes.get_mut(&id).unwrap();
-        assert!(node.up);
+        assert!(self.nodes[&id].up);
+        self.take_down(id, secs(5));
+    }
+
+    /// Ends the node's service. The other members notice after `detection`.
+    fn take_down(&mut self, id: NodeId, detection: SimDuration) {
+        let node = self.node(id);
         node.up = false;
         node.incarnation += 1;
         node.real.clear();
@@ -211,20 +221,21 @@ impl FailoverLab {
         node.failover = Failover::default();
         let life = node.incarnation;
         self.disks.retain(|_, holder| *holder != id);
-        self.later_by(id, SimDuration::from_secs(5), HarnessEvent::Detected { dead: id, life });
+        self.later_by(id, detection, Event::Detected { dead: id, life });
     }
 
     /// Asks the node's service to stop gracefully.
     pub(crate) fn stop(&mut self, id: NodeId, shutting_down: bool) {
-        self.act(id, |failover, _, step| failover.stop(shutting_down, step));
+        self.act(id, |it, _, cx| it.stop(shutting_down, cx));
     }
 
     /// Halts the node's service immediately. The disk driver gives up the disks.
     pub(crate) fn halt(&mut self, id: NodeId) {
-        let resources = &self.config.resources;
-        let node = self.harness.nodes.get_mut(&id).unwrap();
-        node.real.retain(|r, _| resources.get(usize::from(r.0)).is_some_and(|r| r.name != "disk"));
-        self.act(id, |failover, _, step| failover.halt(step));
+        let config = self.config.clone();
+        self.node(id).real.retain(|r, _| {
+            config.resources.get(usize::from(r.0)).is_some_and(|r| r.name != "disk")
+        });
+        self.act(id, |it, _, cx| it.halt(cx));
         assert!(self.nodes[&id].real.is_empty());
     }
 
@@ -238,35 +249,45 @@ impl FailoverLab {
             self.quorum_owner = self.members.lowest();
         }
         self.notify_proposers();
-        for id in self.members.iter().collect::<Vec<_>>() {
-            if !self.is_member(id) {
-                continue;
+        for id in self.members.iter() {
+            if self.is_member(id) {
+                self.later(id, Event::MembersChanged { left: NodeSet::only(dead) });
             }
-            self.later(id, HarnessEvent::MembersChanged { left: NodeSet::only(dead) });
         }
     }
 
     pub(crate) fn control(&mut self, at: NodeId, control: Control) -> u32 {
         self.requests += 1;
         let request = self.requests;
-        self.act(at, |failover, _, step| failover.control(request, &control, step));
+        self.act(at, |it, _, cx| it.control(request, &control, cx));
         request
     }
 
     /// Submits a request and waits for the answer.
     pub(crate) fn ask(&mut self, at: NodeId, control: Control) -> Result<(), u32> {
         let request = self.control(at, control);
-        self.run(SimDuration::from_millis(20 + 10 * self.delay_ms));
+        self.run(millis(20 + 10 * self.delay_ms));
         self.answers[&request].map_err(|error| error.0)
     }
 
+    /// Submits a request that must succeed, and gives it a second to take effect.
+    #[track_caller]
+    pub(crate) fn perform(&mut self, at: NodeId, control: Control) {
+        assert_eq!(self.ask(at, control), Ok(()));
+        self.run(secs(1));
+    }
+
+    /// Returns the times of the calls of one kind to a resource, oldest first.
+    pub(crate) fn times(&self, id: ResourceId, call: ResourceCall) -> Vec<SimTime> {
+        self.calls.iter().filter(|c| c.resource == id && c.call == call).map(|c| c.at).collect()
+    }
+
     pub(crate) fn event(&mut self, at: NodeId, id: ResourceId, event: ResourceEvent) {
-        self.act(at, |failover, _, step| failover.resource(id, event, step));
+        self.act(at, |it, _, cx| it.resource(id, event, cx));
     }
 
     pub(crate) fn propose(&mut self, at: NodeId, update: Update) {
-        let life = self.nodes[&at].incarnation;
-        self.commit(at, life, Proposer::Node(0), update);
+        self.commit(at, Proposer::Control(0), update);
     }
 
     pub(crate) fn owner(&self, group: GroupId) -> Option<NodeId> {
@@ -291,68 +312,60 @@ impl FailoverLab {
         self.log.iter().filter(|(.., event)| event.id() == id).count()
     }
 
-    fn later(&mut self, id: NodeId, what: HarnessEvent) {
-        let millis = if self.delay_ms == 0 { 1 } else { self.chance.between(1, self.delay_ms) };
-        self.later_by(id, SimDuration::from_millis(millis), what);
+    fn later(&mut self, id: NodeId, what: Event) {
+        let delay = if self.delay_ms == 0 { 1 } else { self.chance.between(1, self.delay_ms) };
+        self.later_by(id, millis(delay), what);
     }
 
-    fn later_by(&mut self, id: NodeId, wait: SimDuration, what: HarnessEvent) {
+    fn later_by(&mut self, id: NodeId, wait: SimDuration, what: Event) {
         self.after(wait, (id, self.nodes[&id].incarnation, what));
     }
 
-    fn happen(&mut self, id: NodeId, life: u32, what: HarnessEvent) {
-        if let HarnessEvent::Detected { dead, life } = what {
+    fn happen(&mut self, id: NodeId, life: u32, what: Event) {
+        if let Event::Detected { dead, life } = what {
             return self.detected(dead, life);
         }
         if self.nodes[&id].incarnation != life || !self.nodes[&id].up {
             return;
         }
         match what {
-            HarnessEvent::Deadline => self.act(id, |failover, _, step| failover.on_deadline(step)),
-            HarnessEvent::Commit { node, life, asker, update } => {
-                self.commit(node, life, asker, update)
-            }
-            HarnessEvent::Deliver { at } => self.deliver(id, at),
-            HarnessEvent::Proposed { asker, result } => {
+            Event::Deadline => self.act(id, |it, _, cx| it.on_deadline(cx)),
+            Event::Commit { asker, update } => self.commit(id, asker, update),
+            Event::Deliver { at } => self.deliver(id, at),
+            Event::Proposed { asker, result } => {
                 if let Proposer::Failover(number) = asker {
-                    self.act(id, |failover, _, step| failover.proposed(number, result, step));
+                    self.act(id, |it, _, cx| it.proposed(number, result, cx));
                 }
             }
-            HarnessEvent::MembersChanged { left } => {
+            Event::MembersChanged { left } => {
                 let quorum = self.quorum_owner;
                 // Nodes that have joined in the meantime are added by their own update.
                 let members = self.nodes[&id].failover.members.intersection(self.members);
-                self.act(id, |failover, _, step| {
-                    failover.members_changed(members, left, quorum, step)
-                });
+                self.act(id, |it, _, cx| it.members_changed(members, left, quorum, cx));
             }
-            HarnessEvent::Join => self.join(id),
-            HarnessEvent::Rpc { from, body } => {
+            Event::Join => self.join(id),
+            Event::Rpc { from, body } => {
                 if self.is_member(from) && self.is_member(id) {
-                    self.act(id, |failover, _, step| failover.rpc(from, &body, step));
+                    self.act(id, |it, _, cx| it.rpc(from, &body, cx));
                 }
             }
-            HarnessEvent::Resource { id: resource, event } => self.resource(id, resource, event),
-            HarnessEvent::Restored(resource) => {
-                self.act(id, |failover, _, step| failover.restored(resource, step));
-            }
-            HarnessEvent::Saved(resource) => {
-                self.act(id, |failover, _, step| failover.saved(resource, step));
-            }
-            HarnessEvent::DiskOnline(disk) => self.disk_online(id, disk),
-            HarnessEvent::DiskOffline(disk) => {
+            Event::Resource { id: resource, event } => self.resource(id, resource, event),
+            Event::Restored(resource) => self.act(id, |it, _, cx| it.restored(resource, cx)),
+            Event::Saved(resource) => self.act(id, |it, _, cx| it.saved(resource, cx)),
+            Event::DiskOnline(disk) => self.disk_online(id, disk),
+            Event::DiskOffline(disk) => {
                 if self.disks.get(&disk) == Some(&id) {
                     self.disks.remove(&disk);
                 }
                 self.set_disk(id, disk, None);
-                self.act(id, |failover, _, step| failover.disk_offline(disk, step));
+                self.act(id, |it, _, cx| it.disk_offline(disk, cx));
             }
-            HarnessEvent::Detected { .. } => {}
+            Event::Detected { .. } => {}
         }
     }
 
     fn resource(&mut self, id: NodeId, resource: ResourceId, event: ResourceEvent) {
-        let real = self.harness.nodes.get_mut(&id).unwrap();
+        let real = self.node(id);
         match (event, real.real.get(&resource)) {
             (ResourceEvent::Online, Some(ActualState::Starting)) => {
                 real.real.insert(resource, ActualState::Running)
@@ -362,7 +375,7 @@ impl FailoverLab {
             // The resource was terminated in the meantime.
             _ => return,
         };
-        self.act(id, |failover, _, step| failover.resource(resource, event, step));
+        self.act(id, |it, _, cx| it.resource(resource, event, cx));
     }
 
     fn disk_online(&mut self, id: NodeId, disk: DiskId) {
@@ -371,11 +384,9 @@ impl FailoverLab {
         let ok = free && !fails;
         if ok {
             self.disks.insert(disk, id);
-            self.set_disk(id, disk, Some(ActualState::Running));
-        } else {
-            self.set_disk(id, disk, None);
         }
-        self.act(id, |failover, _, step| failover.disk_online(disk, ok, step));
+        self.set_disk(id, disk, ok.then_some(ActualState::Running));
+        self.act(id, |it, _, cx| it.disk_online(disk, ok, cx));
     }
 
     fn disk_resource(&self, id: NodeId, disk: DiskId) -> Option<ResourceId> {
@@ -385,7 +396,7 @@ impl FailoverLab {
 
     fn set_disk(&mut self, id: NodeId, disk: DiskId, real: Option<ActualState>) {
         let Some(resource) = self.disk_resource(id, disk) else { return };
-        let node = self.harness.nodes.get_mut(&id).unwrap();
+        let node = self.node(id);
         match real {
             Some(real) => node.real.insert(resource, real),
             None => node.real.remove(&resource),
@@ -400,21 +411,22 @@ impl FailoverLab {
         true
     }
 
-    fn commit(&mut self, node: NodeId, life: u32, asker: Proposer, update: Update) {
-        if self.nodes[&node].incarnation != life || !self.is_member(node) {
+    fn commit(&mut self, node: NodeId, asker: Proposer, update: Update) {
+        if !self.is_member(node) {
             return;
         }
-        if self.refuse > 0 && asker != Proposer::Node(0) {
+        if self.refuse > 0 && matches!(asker, Proposer::Failover(_)) {
             self.refuse -= 1;
             let result = Err(ClusterError(5900));
-            return self.later(node, HarnessEvent::Proposed { asker, result });
+            return self.later(node, Event::Proposed { asker, result });
         }
         let at = self.order.len();
         self.updates += 1;
+        let life = self.nodes[&node].incarnation;
         self.order.push((node, life, asker, update));
-        for id in self.members.iter().collect::<Vec<_>>() {
+        for id in self.members.iter() {
             if self.is_member(id) {
-                self.later(id, HarnessEvent::Deliver { at });
+                self.later(id, Event::Deliver { at });
             }
         }
     }
@@ -423,22 +435,22 @@ impl FailoverLab {
         while self.nodes[&id].applied <= at {
             let next = self.nodes[&id].applied;
             let update = self.order[next].3.clone();
-            self.harness.nodes.get_mut(&id).unwrap().applied += 1;
+            self.node(id).applied += 1;
             match &update {
                 Update::Database(changes) => {
-                    let result = self.harness.nodes.get_mut(&id).unwrap().database.apply(changes);
+                    let result = self.node(id).database.apply(changes);
                     assert_eq!(result, Ok(()), "{changes:?}");
-                    self.act(id, |failover, database, step| failover.load(database, step));
+                    self.act(id, |failover, database, cx| failover.load(database, cx));
                 }
                 // The joining node applied this update when it joined. A node that has left again
                 // is not a member.
                 Update::NodeUp { node, .. } if *node != id && self.is_member(*node) => {
                     let node = *node;
-                    self.act(id, |failover, _, step| failover.node_up(node, step));
+                    self.act(id, |it, _, cx| it.node_up(node, cx));
                 }
                 _ => {}
             }
-            self.act(id, |failover, _, step| failover.apply(&update, step));
+            self.act(id, |it, _, cx| it.apply(&update, cx));
             self.notify_proposers();
         }
     }
@@ -454,7 +466,7 @@ impl FailoverLab {
             self.answered.insert(at);
             let (node, life, asker, _) = self.order[at];
             if self.nodes[&node].incarnation == life && self.nodes[&node].up {
-                self.later(node, HarnessEvent::Proposed { asker, result: Ok(()) });
+                self.later(node, Event::Proposed { asker, result: Ok(()) });
             }
         }
     }
@@ -463,11 +475,11 @@ impl FailoverLab {
     pub(crate) fn act(
         &mut self,
         id: NodeId,
-        act: impl FnOnce(&mut Failover, &Database, &mut ClusterContext<'_>),
+        act: impl FnOnce(&mut Failover, &Database, &mut Context<'_>),
     ) {
-        let (out, notices) = self.turn(id, |around, step| {
-            let node = around.nodes.get_mut(&id).unwrap();
-            act(&mut node.failover, &node.database, step);
+        let (out, notices) = self.turn(id, |harness, cx| {
+            let node = harness.nodes.get_mut(&id).unwrap();
+            act(&mut node.failover, &node.database, cx);
         });
         for item in out.items {
             self.output(id, item);
@@ -485,12 +497,12 @@ impl FailoverLab {
                 assert!(self.answers.insert(request, result).is_none(), "answered twice");
             }
             ClusterOutput::Observe(ClusterObservation::GroupTaken(group)) => {
-                let owns = &mut self.harness.nodes.get_mut(&id).unwrap().owns;
+                let owns = &mut self.node(id).owns;
                 assert!(!owns.contains(&group), "{group:?} taken twice by {id:?}");
                 owns.push(group);
             }
             ClusterOutput::Observe(ClusterObservation::GroupGiven(group)) => {
-                let owns = &mut self.harness.nodes.get_mut(&id).unwrap().owns;
+                let owns = &mut self.node(id).owns;
                 assert!(owns.contains(&group), "{group:?} given by {id:?} that has it not");
                 owns.retain(|&owned| owned != group);
             }
@@ -499,78 +511,59 @@ impl FailoverLab {
     }
 
     fn call(&mut self, id: NodeId, resource: ResourceId, call: ResourceCall) {
-        self.harness.calls.push((self.now, id, resource, call));
+        self.harness.calls.push(Call { at: self.now, node: id, resource, call });
         let real = self.nodes[&id].real.get(&resource).copied();
         match call {
             ResourceCall::Online => {
                 self.check_start(id, resource);
                 assert_eq!(real, None, "{resource:?} is started twice on {id:?}");
-                self.harness
-                    .nodes
-                    .get_mut(&id)
-                    .unwrap()
-                    .real
-                    .insert(resource, ActualState::Starting);
+                self.node(id).real.insert(resource, ActualState::Starting);
                 if !self.silent.contains(&resource) {
                     let fails = self.take_failure(resource);
                     let event = if fails { ResourceEvent::Failed } else { ResourceEvent::Online };
-                    self.later(id, HarnessEvent::Resource { id: resource, event });
+                    self.later(id, Event::Resource { id: resource, event });
                 }
             }
             ResourceCall::Offline => {
                 self.check_stop(id, resource);
-                assert_eq!(
-                    real,
-                    Some(ActualState::Running),
-                    "{resource:?} is stopped and does not run"
-                );
-                self.harness
-                    .nodes
-                    .get_mut(&id)
-                    .unwrap()
-                    .real
-                    .insert(resource, ActualState::Stopping);
-                let event = ResourceEvent::Offline;
+                assert_eq!(real, Some(ActualState::Running), "{resource:?} does not run");
+                self.node(id).real.insert(resource, ActualState::Stopping);
+                let event = Event::Resource { id: resource, event: ResourceEvent::Offline };
                 match self.offline_takes.get(&resource).copied() {
                     _ if self.silent.contains(&resource) => {}
-                    Some(time) => {
-                        self.later_by(id, time, HarnessEvent::Resource { id: resource, event })
-                    }
-                    None => self.later(id, HarnessEvent::Resource { id: resource, event }),
+                    Some(time) => self.later_by(id, time, event),
+                    None => self.later(id, event),
                 }
             }
             ResourceCall::Terminate => {
-                self.harness.nodes.get_mut(&id).unwrap().real.remove(&resource);
+                self.node(id).real.remove(&resource);
             }
         }
     }
 
     fn notice(&mut self, id: NodeId, notice: Notice) {
-        let life = self.nodes[&id].incarnation;
         match notice {
             Notice::Rpc { to, body, .. } => {
                 if self.nodes[&to].up {
-                    self.later(to, HarnessEvent::Rpc { from: id, body });
+                    self.later(to, Event::Rpc { from: id, body });
                 }
             }
-            Notice::Propose { asker, update } => {
-                self.later(id, HarnessEvent::Commit { node: id, life, asker, update });
-            }
+            Notice::Propose { asker, update } => self.later(id, Event::Commit { asker, update }),
             Notice::RestoreKeys { resource } => {
                 self.note(id, format!("restore {}", resource.0));
-                self.later(id, HarnessEvent::Restored(resource));
+                self.later(id, Event::Restored(resource));
             }
             Notice::WatchKeys { resource } => self.note(id, format!("watch {}", resource.0)),
             Notice::SaveKeys { resource, save } => {
                 self.note(id, format!("{} {}", if save { "save" } else { "drop" }, resource.0));
-                self.later(id, HarnessEvent::Saved(resource));
+                self.later(id, Event::Saved(resource));
             }
             Notice::TakeDisk { disk, .. } => {
                 if let Some(resource) = self.disk_resource(id, disk) {
                     self.check_start(id, resource);
                 }
                 self.set_disk(id, disk, Some(ActualState::Starting));
-                self.later(id, HarnessEvent::DiskOnline(disk));
+                self.later(id, Event::DiskOnline(disk));
             }
             Notice::GiveDisk { disk, orderly } => {
                 self.note(id, format!("give {} {orderly}", disk.0));
@@ -580,12 +573,11 @@ impl FailoverLab {
                 if !orderly {
                     self.set_disk(id, disk, None);
                 }
-                self.later(id, HarnessEvent::DiskOffline(disk));
+                self.later(id, Event::DiskOffline(disk));
             }
             Notice::AllOffline => self.all_offline(id),
             Notice::GroupMoved { group, to } => {
-                let node = &self.nodes[&id].failover;
-                if node.groups[&group].holds_quorum {
+                if self.nodes[&id].failover.groups[&group].holds_quorum {
                     self.quorum_owner = Some(to);
                 }
             }
@@ -594,18 +586,17 @@ impl FailoverLab {
     }
 
     fn all_offline(&mut self, id: NodeId) {
-        let node = self.harness.nodes.get_mut(&id).unwrap();
+        let node = self.node(id);
         assert!(node.owns.is_empty() && !node.stopped);
         node.stopped = true;
-        assert!(node.real.keys().all(|r| self.config.resources[usize::from(r.0)].name == "disk"));
+        assert!(
+            self.nodes[&id]
+                .real
+                .keys()
+                .all(|r| self.config.resources[usize::from(r.0)].name == "disk")
+        );
         self.halt(id);
-        let node = self.harness.nodes.get_mut(&id).unwrap();
-        node.up = false;
-        node.incarnation += 1;
-        node.real.clear();
-        let life = node.incarnation;
-        self.disks.retain(|_, holder| *holder != id);
-        self.later_by(id, SimDuration::from_millis(1), HarnessEvent::Detected { dead: id, life });
+        self.take_down(id, millis(1));
     }
 
     fn note(&mut self, id: NodeId, text: String) {
@@ -614,11 +605,8 @@ impl FailoverLab {
 
     fn check_start(&self, id: NodeId, resource: ResourceId) {
         for on in &self.nodes[&id].failover.resources[&resource].config.depends_on {
-            assert_eq!(
-                self.nodes[&id].real.get(on),
-                Some(&ActualState::Running),
-                "{resource:?} without {on:?}"
-            );
+            let state = self.nodes[&id].real.get(on);
+            assert_eq!(state, Some(&ActualState::Running), "{resource:?} without {on:?}");
         }
     }
 
@@ -642,10 +630,7 @@ impl FailoverLab {
                     self.config.resources.get(usize::from(r.0)).is_some_and(|r| r.group.0 == group)
                 });
                 let owned = owners.first() == Some(&id);
-                assert!(
-                    runs.is_none() || owned,
-                    "{runs:?} of group {group} runs on {id:?}, not its owner"
-                );
+                assert!(runs.is_none() || owned, "{id:?} runs {runs:?} but does not own {group}");
             }
         }
     }

@@ -1,16 +1,6 @@
 //! Tests of group ownership under concurrent events.
 
-use super::harness::FailoverLab;
-use super::setup::{A, B, C, DISK, G, TOP, config};
-use crate::unit_tests::lab::secs;
-use crate::{
-    ClusterProfile, Control, GroupId, NodeId, NodeSet, OwnerChange, ResourceState, Update,
-};
-use winstorm_base::SimDuration;
-
-fn cluster(nodes: u8) -> FailoverLab {
-    FailoverLab::new(config(nodes, ClusterProfile::w2k(2)))
-}
+use super::setup::*;
 
 fn owner_update(lab: &FailoverLab, node: u8, back: u32) -> Update {
     let generation = lab.nodes[&B].failover.groups[&G].generation - back;
@@ -22,7 +12,7 @@ fn owner_update(lab: &FailoverLab, node: u8, back: u32) -> Update {
 fn of_two_claims_the_first_counts() {
     let mut lab = cluster(3);
     lab.crash(A);
-    lab.run(SimDuration::from_millis(5001));
+    lab.run(millis(5001));
     // B's claim is still in flight when C's is applied.
     let claim = owner_update(&lab, 3, 0);
     lab.propose(C, claim);
@@ -41,10 +31,10 @@ fn an_owner_that_comes_back_before_anyone_claimed_owns_nothing() {
     let mut lab = cluster(3);
     lab.refuse = 6;
     lab.crash(A);
-    lab.run(SimDuration::from_millis(5100));
+    lab.run(millis(5100));
     assert_eq!(lab.owner(G), None);
     lab.start(A);
-    lab.run(SimDuration::from_millis(5));
+    lab.run(millis(5));
     assert!(lab.nodes[&A].failover.groups[&G].vacant);
     assert_eq!(lab.owner(G), None, "the table still names it, but it takes nothing by itself");
     lab.run(secs(10));
@@ -59,7 +49,7 @@ fn a_target_that_dies_in_the_middle_of_a_move_is_replaced() {
     // If the target dies before all resources are offline, the group stays.
     let mut lab = cluster(3);
     lab.offline_takes.insert(TOP, secs(20));
-    assert_eq!(lab.ask(A, Control::MoveGroup { group: G, to: Some(B) }), Ok(()));
+    assert_eq!(lab.ask(A, move_to(B)), Ok(()));
     lab.crash(B);
     lab.run(secs(30));
     assert_eq!(lab.owner(G), Some(A));
@@ -67,9 +57,9 @@ fn a_target_that_dies_in_the_middle_of_a_move_is_replaced() {
     // If the target dies while the update is in flight, the update is applied and the group becomes
     // vacant.
     let mut lab = cluster(3);
-    lab.control(A, Control::MoveGroup { group: G, to: Some(B) });
+    lab.control(A, move_to(B));
     while lab.owner(G).is_some() {
-        lab.run(SimDuration::from_millis(1));
+        lab.run(millis(1));
     }
     lab.crash(B);
     lab.run(secs(15));
@@ -80,11 +70,11 @@ fn a_target_that_dies_in_the_middle_of_a_move_is_replaced() {
 #[test]
 fn an_owner_that_dies_after_its_last_update_has_given_the_group_away() {
     let mut lab = cluster(3);
-    lab.control(A, Control::MoveGroup { group: G, to: Some(C) });
+    lab.control(A, move_to(C));
     while lab.owner(G).is_some() {
-        lab.run(SimDuration::from_millis(1));
+        lab.run(millis(1));
     }
-    lab.run(SimDuration::from_millis(1));
+    lab.run(millis(1));
     lab.crash(A);
     lab.run(secs(15));
     assert_eq!(lab.owner(G), Some(C));
@@ -95,8 +85,7 @@ fn an_owner_that_dies_after_its_last_update_has_given_the_group_away() {
 fn a_move_that_is_refused_brings_the_group_back_online_where_it_was() {
     let mut lab = cluster(2);
     lab.refuse = 1;
-    assert_eq!(lab.ask(A, Control::MoveGroup { group: G, to: Some(B) }), Ok(()));
-    lab.run(secs(1));
+    lab.perform(A, move_to(B));
     assert_eq!(lab.owner(G), Some(A));
     assert!(lab.all_online());
     // A stopping node retries the handover.
@@ -113,10 +102,10 @@ fn when_the_first_candidate_cannot_claim_the_second_does() {
     lab.crash(A);
     // B is not notified, so it claims nothing.
     let members: NodeSet = [B, C].into_iter().collect();
-    lab.act(C, |failover, _, step| {
-        failover.members_changed(members, NodeSet::only(A), Some(C), step);
+    lab.act(C, |it, _, cx| {
+        it.members_changed(members, NodeSet::only(A), Some(C), cx);
     });
-    lab.run(SimDuration::from_millis(4900));
+    lab.run(millis(4900));
     assert_eq!(lab.owner(G), None);
     lab.run(secs(10));
     assert!(lab.owner(G).is_some());
@@ -168,10 +157,10 @@ fn a_damaged_snapshot_or_message_is_no_panic() {
     let snapshot = lab.nodes[&A].failover.snapshot();
     for cut in 0..snapshot.len() {
         let mut other = cluster(1);
-        other.act(A, |failover, _, step| failover.joined(&snapshot[..cut], step));
+        other.act(A, |it, _, cx| it.joined(&snapshot[..cut], cx));
     }
     for body in [&[][..], &[9], &[1, 1], &[1, 1, 0, 0, 0, 77, 0, 0, 0], &[2, 0, 0], &[3, 3]] {
-        lab.act(A, |failover, _, step| failover.rpc(B, body, step));
+        lab.act(A, |it, _, cx| it.rpc(B, body, cx));
     }
     assert!(lab.all_online() && lab.state(DISK) == ResourceState::Online);
 }

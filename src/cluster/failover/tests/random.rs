@@ -4,14 +4,10 @@
 //! The harness checks the invariants at every instant. Once the faults have ended, every resource
 //! that can be online must be online.
 
-use super::harness::{ActualState, FailoverLab, Node};
-use super::setup::{disk, resource};
-use crate::{
-    ClusterConfig, ClusterProfile, Control, Failback, GroupConfig, GroupId, NodeId, ResourceEvent,
-    ResourceId, ResourceState, RestartAction,
-};
+use super::harness::{ActualState, Node};
+use super::setup::*;
 use std::collections::BTreeMap;
-use winstorm_base::{RngFactory, RngStream, SimDuration, seeds};
+use winstorm_base::{RngFactory, RngStream, seeds};
 
 const STEPS: usize = 60;
 
@@ -23,7 +19,7 @@ fn random_config(rng: &mut RngStream) -> ClusterConfig {
         1 => ClusterProfile::w2k(rng.between(0, 4) as u8),
         _ => ClusterProfile::w2k3(rng.below(2) as u8),
     };
-    let mut config = super::setup::config(nodes, profile);
+    let mut config = config(nodes, profile);
     config.name = format!("c{}", rng.below(10));
     config.groups.truncate(1);
     config.resources.truncate(2);
@@ -89,19 +85,21 @@ impl RandomRun {
     /// Picks a running resource, with its node.
     fn running(&mut self) -> Option<(NodeId, ResourceId)> {
         let all = self.lab.nodes.iter().flat_map(|(&id, node)| {
-            node.real
-                .iter()
-                .filter(|(_, real)| **real == ActualState::Running)
-                .map(move |(&r, _)| (id, r))
+            let running = node.real.iter().filter(|(_, real)| **real == ActualState::Running);
+            running.map(move |(&r, _)| (id, r))
         });
         let all: Vec<_> = all.filter(|(_, r)| r.0 > 1).collect();
         let at = self.chance.below(all.len() as u64) as usize;
         all.get(at).copied()
     }
 
+    fn resource(&mut self) -> ResourceId {
+        ResourceId(self.chance.below(self.lab.config.resources.len() as u64) as u16)
+    }
+
     fn control(&mut self) -> Control {
         let group = GroupId(self.chance.below(self.lab.config.groups.len() as u64) as u16);
-        let id = ResourceId(self.chance.below(self.lab.config.resources.len() as u64) as u16);
+        let id = self.resource();
         let node = NodeId(self.chance.between(1, self.lab.nodes.len() as u64) as u8);
         match self.chance.below(12) {
             0 => Control::OnlineResource(id),
@@ -123,7 +121,7 @@ impl RandomRun {
             2 => self.chance.below(8_000),
             _ => self.chance.below(60_000),
         };
-        self.lab.run(SimDuration::from_millis(wait));
+        self.lab.run(millis(wait));
         let what = match self.chance.below(24) {
             0 | 1 => self.node(true).map(|node| self.lab.crash(node)).map(|()| "crash"),
             2..=5 => self.node(false).map(|node| self.lab.start(node)).map(|()| "start"),
@@ -134,8 +132,7 @@ impl RandomRun {
             }
             7..=9 => self.running().map(|(node, id)| self.fail(node, id)),
             10 => {
-                let id =
-                    ResourceId(self.chance.below(self.lab.config.resources.len() as u64) as u16);
+                let id = self.resource();
                 let times = self.chance.between(1, 6) as u32;
                 self.lab.fail_online.insert(id, times);
                 Some("fail online")
@@ -145,9 +142,8 @@ impl RandomRun {
                 Some("refuse")
             }
             12 => {
-                let id =
-                    ResourceId(self.chance.below(self.lab.config.resources.len() as u64) as u16);
-                let takes = SimDuration::from_millis(self.chance.below(30_000));
+                let id = self.resource();
+                let takes = millis(self.chance.below(30_000));
                 self.lab.offline_takes.insert(id, takes);
                 Some("slow")
             }
@@ -166,24 +162,16 @@ impl RandomRun {
 
     fn fail(&mut self, node: NodeId, id: ResourceId) -> &'static str {
         if let Some(disk) = self.lab.nodes[&node].failover.resources[&id].disk() {
-            self.lab.act(node, |failover, _, step| failover.disk_lost(disk, step));
+            self.lab.act(node, |it, _, cx| it.disk_lost(disk, cx));
             return "disk lost";
         }
-        match self.chance.below(3) {
-            0 => {
-                let bad = ResourceEvent::Health { looks_alive: false, is_alive: false };
-                self.lab.event(node, id, bad);
-                "ill"
-            }
-            1 => {
-                self.lab.event(node, id, ResourceEvent::MonitorDied);
-                "monitor"
-            }
-            _ => {
-                self.lab.event(node, id, ResourceEvent::Failed);
-                "failed"
-            }
-        }
+        let (event, name) = match self.chance.below(3) {
+            0 => (ResourceEvent::Health { looks_alive: false, is_alive: false }, "ill"),
+            1 => (ResourceEvent::MonitorDied, "monitor"),
+            _ => (ResourceEvent::Failed, "failed"),
+        };
+        self.lab.event(node, id, event);
+        name
     }
 
     /// Ends the faults: starts and resumes all nodes, and requests that everything go online.
@@ -194,7 +182,7 @@ impl RandomRun {
         self.lab.run(SimDuration::from_mins(3));
         while let Some(node) = self.node(false) {
             self.lab.start(node);
-            self.lab.run(SimDuration::from_secs(30));
+            self.lab.run(secs(30));
         }
         let first = NodeId(1);
         for node in 1..=self.lab.nodes.len() as u8 {
@@ -231,31 +219,27 @@ impl RandomRun {
     }
 }
 
-fn run_seed(seed: u64, told: &mut BTreeMap<&'static str, usize>) {
-    let mut story = RandomRun::new(seed);
-    for _ in 0..STEPS {
-        story.step();
-    }
-    story.heal();
-    story.check();
-    for (what, count) in story.step_counts {
-        *told.entry(what).or_insert(0) += count;
-    }
+/// Runs one seed, and returns how often each kind of step occurred.
+fn run_seed(seed: u64) -> BTreeMap<&'static str, usize> {
+    let mut run = RandomRun::new(seed);
+    (0..STEPS).for_each(|_| run.step());
+    run.heal();
+    run.check();
+    run.step_counts
 }
 
 fn run_seeds(seeds: std::ops::Range<u64>) {
-    let (mut told, stories) = (BTreeMap::new(), seeds.end as usize);
+    let (mut totals, runs) = (BTreeMap::new(), seeds.end as usize);
     for seed in seeds {
-        let counted = std::panic::catch_unwind(|| {
-            let mut told = BTreeMap::new();
-            run_seed(seed, &mut told);
-            told
-        });
+        let counted = std::panic::catch_unwind(|| run_seed(seed));
         let Ok(counted) = counted else { panic!("seed {seed}") };
-        counted.into_iter().for_each(|(what, count)| *told.entry(what).or_insert(0) += count);
+        counted.into_iter().for_each(|(what, count)| *totals.entry(what).or_insert(0) += count);
     }
-    let rarest = told.iter().min_by_key(|(_, count)| **count);
-    assert!(told.len() == 11 && rarest.is_some_and(|(_, count)| *count > stories / 20), "{told:?}");
+    let rarest = totals.iter().min_by_key(|(_, count)| **count);
+    assert!(
+        totals.len() == 11 && rarest.is_some_and(|(_, count)| *count > runs / 20),
+        "{totals:?}"
+    );
 }
 
 #[test]

@@ -1,8 +1,20 @@
-//! Cluster configurations for the tests.
+//! Cluster configurations for the tests, and the names that all of them use.
 
-use crate::unit_tests::lab::cluster;
-pub(super) use crate::unit_tests::lab::{disk, resource};
-use crate::*;
+pub(super) use super::harness::FailoverLab;
+use crate::unit_tests::lab;
+pub(super) use crate::unit_tests::lab::{disk, millis, resource, secs};
+pub(super) use crate::*;
+pub(super) use winstorm_base::SimDuration;
+
+/// Returns a running Windows 2000 cluster with the configuration of `config`.
+pub(super) fn cluster(nodes: u8) -> FailoverLab {
+    FailoverLab::new(config(nodes, ClusterProfile::w2k(2)))
+}
+
+/// Returns the request to move the group `G` to `node`.
+pub(super) fn move_to(node: NodeId) -> Control {
+    Control::MoveGroup { group: G, to: Some(node) }
+}
 
 /// Returns a cluster with two groups: the Cluster Group, with the quorum disk and one service, and
 /// a group with a disk (2), a service that depends on it (3) and a service that depends on that
@@ -17,7 +29,7 @@ pub(super) fn config(nodes: u8, profile: ClusterProfile) -> ClusterConfig {
             resource("middle", 1, &[2]),
             resource("top", 1, &[3]),
         ],
-        ..cluster(nodes, 1, 4, profile)
+        ..lab::cluster(nodes, 1, 4, profile)
     }
 }
 

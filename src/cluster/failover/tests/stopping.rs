@@ -1,14 +1,6 @@
 //! Tests of graceful stops, shutdowns that exceed their time limit, and halts.
 
-use super::harness::FailoverLab;
-use super::setup::{A, B, C, G, MIDDLE, TOP, config};
-use crate::unit_tests::lab::secs;
-use crate::{ClusterProfile, Control, GroupId, NodeId, ResourceCall, ResourceState};
-use winstorm_base::SimDuration;
-
-fn cluster(nodes: u8) -> FailoverLab {
-    FailoverLab::new(config(nodes, ClusterProfile::w2k(2)))
-}
+use super::setup::*;
 
 #[test]
 fn groups_of_a_node_that_stops_move_first_and_the_quorum_last() {
@@ -79,9 +71,9 @@ fn past_its_time_a_shutdown_cuts_everything_off() {
         lab.offline_takes.insert(TOP, secs(60));
         lab.notes.clear();
         lab.stop(A, true);
-        lab.run(secs(budget) - SimDuration::from_millis(10));
+        lab.run(secs(budget) - millis(10));
         assert!(!lab.nodes[&A].stopped);
-        lab.run(SimDuration::from_millis(20));
+        lab.run(millis(20));
         assert!(lab.nodes[&A].stopped);
         // Writes may have been in progress (event 26).
         assert!(lab.notes.iter().any(|n| n.1 == "give 1 false"));
@@ -100,7 +92,7 @@ fn fixed_builds_kill_a_service_after_three_seconds() {
         lab.calls.clear();
         lab.stop(A, true);
         lab.run(secs(4));
-        let when = |call| lab.calls.iter().find(|c| c.2 == TOP && c.3 == call).map(|c| c.0);
+        let when = |call| lab.times(TOP, call).first().copied();
         let asked = when(ResourceCall::Offline).expect("it is asked to stop");
         assert_eq!(when(ResourceCall::Terminate), ends.then_some(asked + secs(3)));
         assert_eq!(lab.nodes[&A].stopped, ends);
@@ -118,8 +110,7 @@ fn fixed_builds_kill_a_service_after_three_seconds() {
 #[test]
 fn a_node_that_stops_refuses_requests_and_gets_no_groups() {
     let mut lab = cluster(3);
-    assert_eq!(lab.ask(A, Control::MoveGroup { group: G, to: Some(B) }), Ok(()));
-    lab.run(secs(1));
+    lab.perform(A, move_to(B));
     lab.offline_takes.insert(MIDDLE, secs(30));
     lab.stop(B, false);
     lab.run(secs(1));
@@ -136,7 +127,7 @@ fn a_halted_node_terminates_everything_and_remembers_nothing() {
     let mut lab = cluster(2);
     lab.calls.clear();
     lab.halt(A);
-    let ended: Vec<_> = lab.calls.iter().map(|c| c.3).collect();
+    let ended: Vec<_> = lab.calls.iter().map(|c| c.call).collect();
     assert_eq!(ended, [ResourceCall::Terminate; 3]);
     assert_eq!(lab.owner(G), None);
     let failover = &lab.nodes[&A].failover;

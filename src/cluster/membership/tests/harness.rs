@@ -4,8 +4,8 @@
 //! The other components are minimal stubs: an update is applied when its message arrives, and a
 //! snapshot loads instantly.
 
+use crate::context::{Context, Notice};
 use crate::membership::Membership;
-use crate::step::{ClusterContext, Notice};
 use crate::unit_tests::lab::{Harness, Lab, address, cluster};
 pub(super) use crate::unit_tests::lab::{millis, secs};
 use crate::wire::RpcKind;
@@ -16,11 +16,20 @@ use winstorm_base::{Outbox, SimDuration, SimTime};
 
 /// An event in the harness's queue.
 #[derive(Debug)]
-pub(crate) enum MembershipLabEvent {
+pub(crate) enum Event {
     Deadlines(SimTime),
     Datagram { network: NetworkId, from: NodeId, to: NodeId, bytes: Vec<u8> },
-    Arbitrated { node: NodeId, life: u32 },
+    Arbitrated { node: NodeId, generation: u32 },
     Start(NodeId),
+}
+
+/// A membership change that was reported to a node.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Change {
+    at: SimTime,
+    pub epoch: u64,
+    pub members: NodeSet,
+    pub owner: Option<NodeId>,
 }
 
 /// A node of the test cluster.
@@ -33,8 +42,8 @@ pub(crate) struct LabNode {
     pub paused: bool,
     pub halted: Option<HaltReason>,
     pub refused: Option<u32>,
-    /// The membership changes reported to the node: time, epoch, members and quorum owner.
-    pub noticed: Vec<(SimTime, u64, NodeSet, Option<NodeId>)>,
+    /// The membership changes reported to the node.
+    pub noticed: Vec<Change>,
     /// The test messages received: sender, the generation in which the message arrived, and body.
     pub received: Vec<(NodeId, u32, Vec<u8>)>,
     pub lost_disk: bool,
@@ -43,7 +52,8 @@ pub(crate) struct LabNode {
     /// The service account token that the node uses at its next start.
     pub account: u32,
     waiting: VecDeque<(NetworkId, NodeId, Vec<u8>)>,
-    generation: u32,
+    /// A number that changes whenever the service starts or ends.
+    pub generation: u32,
 }
 
 pub(super) type MembershipLab = Lab<MembershipHarness>;
@@ -73,15 +83,15 @@ pub(crate) struct MembershipHarness {
 }
 
 impl Harness for MembershipHarness {
-    type Event = MembershipLabEvent;
+    type Event = Event;
 
-    fn handle_event(lab: &mut MembershipLab, thing: MembershipLabEvent) {
-        lab.happen(thing);
+    fn handle_event(lab: &mut MembershipLab, event: Event) {
+        lab.happen(event);
     }
 
-    fn deadline(&self) -> Option<(SimTime, MembershipLabEvent)> {
+    fn deadline(&self) -> Option<(SimTime, Event)> {
         let next = self.nodes.iter().filter_map(LabNode::deadline).min()?;
-        Some((next, MembershipLabEvent::Deadlines(next)))
+        Some((next, Event::Deadlines(next)))
     }
 }
 
@@ -93,11 +103,6 @@ impl LabNode {
     fn deadline(&self) -> Option<SimTime> {
         self.membership.next_deadline().filter(|_| self.up && !self.paused)
     }
-
-    /// Returns a number that changes whenever the service starts or ends.
-    pub(crate) fn generation(&self) -> u32 {
-        self.generation
-    }
 }
 
 impl MembershipLab {
@@ -108,14 +113,14 @@ impl MembershipLab {
         profile: ClusterProfile,
         seed: u64,
     ) -> MembershipLab {
-        let around = MembershipHarness {
+        let harness = MembershipHarness {
             nodes: (0..nodes).map(|_| LabNode::default()).collect(),
             delay: (SimDuration::from_micros(200), SimDuration::from_micros(400)),
             arbitration: secs(7),
             snapshot: 200_000,
             ..MembershipHarness::default()
         };
-        Lab::with_harness(around, cluster(nodes, networks, 0, profile), seed)
+        Lab::with_harness(harness, cluster(nodes, networks, 0, profile), seed)
     }
 
     pub(crate) fn node(&mut self, n: u8) -> &mut LabNode {
@@ -126,19 +131,24 @@ impl MembershipLab {
         self.nodes[n as usize - 1].membership.members()
     }
 
-    /// Starts node 1, then the others, and waits until all are members.
+    /// Starts all nodes as `start_first` does.
     pub(crate) fn assembled(mut self) -> MembershipLab {
-        let nodes = self.nodes.len() as u8;
-        for n in 1..=nodes {
-            self.start(n);
-            let joined = |lab: &MembershipLab| lab.members(n) == (1..=n).map(NodeId).collect();
-            assert!(
-                self.run_until(secs(60), joined),
-                "node {n} is no member: {:?}",
-                self.members(n)
-            );
-        }
+        self.start_first(self.nodes.len() as u8);
         self
+    }
+
+    /// Starts the first `count` nodes one after the other, and waits until each is a member.
+    pub(crate) fn start_first(&mut self, count: u8) {
+        for n in 1..=count {
+            self.start(n);
+            let all: Vec<u8> = (1..=n).collect();
+            assert!(self.sees_within(60, n, &all), "node {n} is no member: {:?}", self.members(n));
+        }
+    }
+
+    /// Runs until node `n` sees exactly `members`. Returns `false` if that takes over `seconds`.
+    pub(crate) fn sees_within(&mut self, seconds: u64, n: u8, members: &[u8]) -> bool {
+        self.run_until(secs(seconds), |lab| lab.members(n) == set(members))
     }
 
     pub(crate) fn start(&mut self, n: u8) {
@@ -151,7 +161,7 @@ impl MembershipLab {
         node.halted = None;
         node.refused = None;
         node.generation += 1;
-        self.act(NodeId(n), |membership, step| membership.join(step));
+        self.act(NodeId(n), |membership, cx| membership.join(cx));
     }
 
     /// Crashes the host of node `n`.
@@ -174,7 +184,7 @@ impl MembershipLab {
             self.end_service(n, HaltReason::LostQuorum);
         }
         // Run the overdue timers first, then deliver the queued input.
-        self.act(NodeId(n), |membership, step| membership.on_deadline(step));
+        self.act(NodeId(n), |membership, cx| membership.on_deadline(cx));
         while let Some((network, from, bytes)) = self.node(n).waiting.pop_front() {
             self.deliver(network, from, NodeId(n), &bytes);
         }
@@ -216,21 +226,19 @@ impl MembershipLab {
     }
 
     pub(crate) fn send(&mut self, from: u8, to: u8, body: Vec<u8>) {
-        self.act(NodeId(from), |membership, step| {
-            membership.send(NodeId(to), RpcKind::Failover, body, step);
-        });
+        self.act(NodeId(from), |it, cx| it.send(NodeId(to), RpcKind::Failover, body, cx));
     }
 
-    fn happen(&mut self, thing: MembershipLabEvent) {
-        match thing {
-            MembershipLabEvent::Deadlines(next) => {
+    fn happen(&mut self, event: Event) {
+        match event {
+            Event::Deadlines(next) => {
                 for n in 1..=self.nodes.len() as u8 {
                     if self.node(n).deadline().is_some_and(|due| due <= next) {
-                        self.act(NodeId(n), |membership, step| membership.on_deadline(step));
+                        self.act(NodeId(n), |membership, cx| membership.on_deadline(cx));
                     }
                 }
             }
-            MembershipLabEvent::Datagram { network, from, to, bytes } => {
+            Event::Datagram { network, from, to, bytes } => {
                 let node = self.node(to.0);
                 if node.up && node.paused {
                     node.waiting.push_back((network, from, bytes));
@@ -238,13 +246,13 @@ impl MembershipLab {
                     self.deliver(network, from, to, &bytes);
                 }
             }
-            MembershipLabEvent::Arbitrated { node, life } => {
+            Event::Arbitrated { node, generation } => {
                 let there = self.node(node.0);
-                if there.generation != life || !there.up {
+                if there.generation != generation || !there.up {
                     return;
                 }
                 if there.paused {
-                    return self.after(millis(100), MembershipLabEvent::Arbitrated { node, life });
+                    return self.after(millis(100), Event::Arbitrated { node, generation });
                 }
                 let won = self.holder.is_none_or(|holder| holder == node || !self.defends(holder));
                 if won
@@ -255,14 +263,14 @@ impl MembershipLab {
                 }
                 if self.nodes[node.0 as usize - 1].membership.members().is_empty() {
                     match won {
-                        true => self.act(node, |membership, step| membership.formed(0, step)),
-                        false => self.after(secs(2), MembershipLabEvent::Start(node)),
+                        true => self.act(node, |membership, cx| membership.formed(0, cx)),
+                        false => self.after(secs(2), Event::Start(node)),
                     }
                 } else {
-                    self.act(node, |membership, step| membership.arbitrated(won, step));
+                    self.act(node, |membership, cx| membership.arbitrated(won, cx));
                 }
             }
-            MembershipLabEvent::Start(node) => {
+            Event::Start(node) => {
                 if self.node(node.0).up && self.members(node.0).is_empty() {
                     self.start(node.0);
                 }
@@ -290,7 +298,7 @@ impl MembershipLab {
     fn check_notice(&self, me: NodeId, members: NodeSet, owner: Option<NodeId>) {
         let mine = self.nodes[me.0 as usize - 1].membership.epoch;
         for (other, node) in (1u8..).map(NodeId).zip(&self.nodes) {
-            for &(at, epoch, set, _) in &node.noticed {
+            for &Change { at, epoch, members: set, .. } in &node.noticed {
                 let same = epoch == mine && self.now.since(at) < secs(30);
                 if same && set.contains(me) && members.contains(other) {
                     assert_eq!(set, members, "epoch {epoch} of nodes {other:?} and {me:?}");
@@ -307,19 +315,15 @@ impl MembershipLab {
 
     fn deliver(&mut self, network: NetworkId, from: NodeId, to: NodeId, bytes: &[u8]) {
         let from = address(from, network.0);
-        self.act(to, |membership, step| membership.datagram(network, from, bytes, step));
+        self.act(to, |membership, cx| membership.datagram(network, from, bytes, cx));
     }
 
     /// Runs `act` on a node and carries out the resulting outputs.
-    pub(crate) fn act(
-        &mut self,
-        me: NodeId,
-        act: impl FnOnce(&mut Membership, &mut ClusterContext<'_>),
-    ) {
+    pub(crate) fn act(&mut self, me: NodeId, act: impl FnOnce(&mut Membership, &mut Context<'_>)) {
         let its = Arc::clone(self.config_overrides.get(&me).unwrap_or(&self.config));
         let common = std::mem::replace(&mut self.config, its);
-        let (out, notices) = self
-            .turn(me, |around, step| act(&mut around.nodes[me.0 as usize - 1].membership, step));
+        let (out, notices) =
+            self.turn(me, |harness, cx| act(&mut harness.nodes[me.0 as usize - 1].membership, cx));
         self.config = common;
         self.apply_outputs(me, &out);
         for notice in notices {
@@ -350,7 +354,7 @@ impl MembershipLab {
             if self.chance.below(1000) >= self.loss {
                 let delay = self.chance.duration(self.delay.0, self.delay.1);
                 let bytes = bytes.to_vec();
-                self.after(delay, MembershipLabEvent::Datagram { network, from, to, bytes });
+                self.after(delay, Event::Datagram { network, from, to, bytes });
             }
         }
     }
@@ -359,14 +363,14 @@ impl MembershipLab {
         match notice {
             Notice::Arbitrate | Notice::NoSponsor => {
                 self.node(me.0).no_sponsor_count += u32::from(notice == Notice::NoSponsor);
-                let life = self.node(me.0).generation;
-                self.after(self.arbitration, MembershipLabEvent::Arbitrated { node: me, life });
+                let generation = self.node(me.0).generation;
+                self.after(self.arbitration, Event::Arbitrated { node: me, generation });
             }
             Notice::MembersChanged { members, quorum_owner, .. } => {
                 self.check_notice(me, members, quorum_owner);
                 let (now, node) = (self.now, self.node(me.0));
                 let epoch = node.membership.epoch;
-                node.noticed.push((now, epoch, members, quorum_owner));
+                node.noticed.push(Change { at: now, epoch, members, owner: quorum_owner });
             }
             Notice::JoinRefused { error } => {
                 self.node(me.0).refused = Some(error.0);
@@ -374,31 +378,25 @@ impl MembershipLab {
             }
             Notice::SnapshotWanted { joiner } => {
                 let bytes = vec![7; self.snapshot];
-                self.act(me, |membership, step| membership.send_snapshot(joiner, 3, bytes, step));
+                self.act(me, |membership, cx| membership.send_snapshot(joiner, 3, &bytes, cx));
             }
             Notice::SnapshotArrived { sequence, bytes, .. } => {
                 assert_eq!(bytes.len(), self.snapshot);
-                self.act(me, |membership, step| membership.on_snapshot_loaded(sequence, step));
+                self.act(me, |membership, cx| membership.on_snapshot_loaded(sequence, cx));
             }
             Notice::Propose { update: Update::NodeUp { node, .. }, .. } => {
                 if let Some((times, error)) = self.failing.filter(|(times, _)| *times > 0) {
                     self.failing = Some((times - 1, error));
-                    return self.act(me, |membership, step| {
-                        membership.join_failed(node, ClusterError(error), step)
-                    });
+                    return self.act(me, |it, cx| it.join_failed(node, ClusterError(error), cx));
                 }
-                let told = self.members(me.0).without(NodeSet::only(me));
-                self.act(me, |membership, step| membership.admit(node, step));
-                let body = vec![node.0];
+                let told = self.members(me.0).except(me);
+                self.act(me, |membership, cx| membership.admit(node, cx));
                 for to in told.iter().chain([node]) {
-                    let body = body.clone();
-                    self.act(me, |membership, step| {
-                        membership.send(to, RpcKind::GlobalUpdate, body, step);
-                    });
+                    self.act(me, |it, cx| it.send(to, RpcKind::GlobalUpdate, vec![node.0], cx));
                 }
             }
             Notice::RpcArrived { kind: RpcKind::GlobalUpdate, body, .. } => {
-                self.act(me, |membership, step| membership.admit(NodeId(body[0]), step));
+                self.act(me, |membership, cx| membership.admit(NodeId(body[0]), cx));
             }
             Notice::RpcArrived { from, body, .. } => {
                 let node = self.node(me.0);
@@ -426,7 +424,7 @@ impl MembershipLab {
     pub(crate) fn on_service_ended(&mut self, me: NodeId) {
         self.node(me.0).generation += 1;
         if let Some(after) = self.restart {
-            self.after(after, MembershipLabEvent::Start(me));
+            self.after(after, Event::Start(me));
         }
     }
 }

@@ -32,15 +32,12 @@ fn a_dead_node_is_found_in_time_and_the_survivor_arbitrates() {
         let found = lab.now.since(died);
         // Six missed heartbeats of 1.2 s each, counted from the last one received.
         assert!(found >= millis(6000) && found <= millis(8401), "{found}");
-        assert!(lab.run_until(secs(30), |lab| lab.members(2) == set(&[2])));
+        assert!(lab.sees_within(30, 2, &[2]));
         lab.run(secs(1));
-        let events = lab.logged(2);
-        let removed = events.iter().filter(|(_, event)| event.id() == 1135).count();
-        let unreachable = events.iter().filter(|(_, event)| event.id() == 1126).count();
-        let lost = events.iter().filter(|(_, event)| event.id() == 1123).count();
-        assert_eq!((lost, unreachable, removed), (2, 2, 1));
+        let count = |id| lab.logged(2).iter().filter(|(_, event)| event.id() == id).count();
+        assert_eq!([1123, 1126, 1135].map(count), [2, 2, 1], "lost, unreachable, removed");
         assert_eq!(lab.holder, Some(NodeId(2)));
-        assert_eq!(lab.node(2).noticed.last().map(|n| n.2), Some(set(&[2])));
+        assert_eq!(lab.node(2).noticed.last().map(|n| n.members), Some(set(&[2])));
     }
 }
 
@@ -67,10 +64,8 @@ fn one_network_lost_is_no_node_lost() {
     lab.run(millis(1210));
     let event = lab.logged(2).last().map(|(_, event)| event.clone());
     assert_eq!(event.as_ref().map(ClusterEvent::id), Some(1122), "with the next heartbeat");
-    assert_eq!(
-        event,
-        Some(ClusterEvent::InterfaceResponded { node: NodeId(1), network: NetworkId(0) })
-    );
+    let responded = ClusterEvent::InterfaceResponded { node: NodeId(1), network: NetworkId(0) };
+    assert_eq!(event, Some(responded));
 }
 
 // cluster rule: member/leave
@@ -78,8 +73,8 @@ fn one_network_lost_is_no_node_lost() {
 fn a_leave_is_not_treated_as_a_failure() {
     let mut lab = two();
     lab.run(secs(10));
-    lab.act(NodeId(2), |membership, step| membership.leave(step));
-    assert!(lab.run_until(secs(2), |lab| lab.members(1) == set(&[1])), "{:?}", lab.members(1));
+    lab.act(NodeId(2), |membership, cx| membership.leave(cx));
+    assert!(lab.sees_within(2, 1, &[1]), "{:?}", lab.members(1));
     assert_eq!(lab.logged(1).iter().filter(|(_, e)| e.id() == 1126).count(), 0);
     lab.run(secs(60));
     assert_eq!(lab.members(1), set(&[1]));
@@ -97,16 +92,13 @@ fn quorum_holder_survives_a_two_node_partition() {
     assert_eq!(lab.node(2).halted, Some(HaltReason::LostArbitration));
     lab.cuts.clear();
     lab.start(2);
-    assert!(lab.run_until(secs(20), |lab| lab.members(2) == set(&[1, 2])));
+    assert!(lab.sees_within(20, 2, &[1, 2]));
 }
 
 /// Creates a cluster of `nodes` nodes and starts only the first `started`.
 fn partly_started(nodes: u8, started: u8, seed: u64, profile: ClusterProfile) -> MembershipLab {
     let mut lab = MembershipLab::new(nodes, 2, profile, seed);
-    for n in 1..=started {
-        lab.start(n);
-        assert!(lab.run_until(secs(60), |lab| lab.members(n).len() == n as usize));
-    }
+    lab.start_first(started);
     lab.run(secs(3));
     lab
 }
@@ -136,9 +128,7 @@ fn a_joiner_whose_sponsor_dies_finds_another() {
         lab.delay = (millis(5), millis(20));
         lab.start(4);
         lab.run(millis(delay * 10));
-        let Some(sponsor) =
-            [1u8, 2, 3].into_iter().find(|&n| lab.node(n).membership.sponsoring.is_some())
-        else {
+        let Some(sponsor) = (1..=3).find(|&n| lab.node(n).membership.sponsoring.is_some()) else {
             continue;
         };
         moments += 1;
@@ -171,8 +161,8 @@ fn a_node_that_is_back_before_it_is_missed_is_let_in_again() {
     lab.start(3);
     // The node's own probe reveals the restart: one regroup with arbitration runs without waiting
     // for missed heartbeats, and then the node joins.
-    assert!(lab.run_until(secs(14), |lab| lab.members(1) == set(&[1, 2])));
-    assert!(lab.run_until(secs(20), |lab| lab.members(3) == set(&[1, 2, 3])));
+    assert!(lab.sees_within(14, 1, &[1, 2]));
+    assert!(lab.sees_within(20, 3, &[1, 2, 3]));
     assert_eq!((lab.node(3).no_sponsor_count, lab.node(3).refused), (0, None));
 }
 
@@ -185,7 +175,7 @@ fn a_paused_or_unreachable_cluster_does_not_hold_up_a_node_for_ever() {
     // Nor does a cluster that always answers but never admits the node.
     let mut lab = partly_started(2, 1, 1, ClusterProfile::w2k(3));
     let now = lab.now;
-    lab.act(NodeId(1), |membership, step| membership.start_regroup(5, step));
+    lab.act(NodeId(1), |membership, cx| membership.start_regroup(5, cx));
     lab.node(1).membership.regroup.as_mut().expect("it runs").next_tick = now + secs(10_000);
     lab.start(2);
     assert!(lab.run_until(secs(400), |lab| lab.nodes[1].refused == Some(5041)));
@@ -235,12 +225,12 @@ fn a_changed_password_shuts_nodes_out_until_the_sponsor_restarts() {
     lab.start(1);
     lab.run(secs(20));
     lab.start(2);
-    assert!(lab.run_until(secs(20), |lab| lab.members(2) == set(&[1, 2])));
+    assert!(lab.sees_within(20, 2, &[1, 2]));
     // Under Windows Server 2003 the token is not compared.
     let mut lab = partly_started(2, 1, 1, ClusterProfile::w2k3(0));
     lab.node(2).account = 1;
     lab.start(2);
-    assert!(lab.run_until(secs(20), |lab| lab.members(2) == set(&[1, 2])));
+    assert!(lab.sees_within(20, 2, &[1, 2]));
 }
 
 #[test]
@@ -248,7 +238,7 @@ fn a_join_that_fails_is_tried_some_times() {
     let mut lab = partly_started(3, 2, 1, ClusterProfile::w2k(3));
     lab.failing = Some((2, 5083));
     lab.start(3);
-    assert!(lab.run_until(secs(60), |lab| lab.members(3) == set(&[1, 2, 3])));
+    assert!(lab.sees_within(60, 3, &[1, 2, 3]));
     lab.run(secs(10));
     assert_eq!(lab.members(1), set(&[1, 2, 3]));
     let mut lab = partly_started(3, 2, 1, ClusterProfile::w2k(3));

@@ -10,7 +10,7 @@ use winstorm_base::{RngFactory, SimTime, seeds};
 
 /// Builds a message that encodes its sender, its receiver, their generations and a sequence number.
 fn message(lab: &MembershipLab, from: u8, to: u8, number: u32, len: usize) -> Vec<u8> {
-    let life = |n: u8| lab.nodes[n as usize - 1].generation() as u8;
+    let life = |n: u8| lab.nodes[n as usize - 1].generation as u8;
     let mut body = vec![from, life(from), to, life(to)];
     body.extend(number.to_le_bytes());
     body.resize(body.len() + len, number as u8);
@@ -93,10 +93,7 @@ fn a_member_that_takes_nothing_more_is_removed() {
     let mut lab = MembershipLab::new(3, 1, ClusterProfile::w2k(3), 1).assembled();
     lab.run(secs(5));
     for _ in 0..80 {
-        lab.act(NodeId(2), |membership, step| {
-            let kind = crate::wire::RpcKind::Failover;
-            membership.send(NodeId(3), kind, vec![0; 1 << 20], step);
-        });
+        lab.send(2, 3, vec![0; 1 << 20]);
     }
     lab.run(secs(60));
     assert_eq!(lab.alive(), set(&[1, 2]));
@@ -123,8 +120,8 @@ fn channels_alone_keep_their_promise() {
                 assert!(ends[from].push(9, body));
                 sent[from] += 1;
             }
-            while let Some((&key, _)) = wire.iter().next().filter(|(key, _)| key.0 <= now) {
-                let (to, bytes, segment) = wire.remove(&key).expect("just seen");
+            while let Some(due) = wire.first_entry().filter(|first| first.key().0 <= now) {
+                let (to, bytes, segment) = due.remove();
                 let mut complete = Vec::new();
                 let segment = Segment { bytes: &bytes, ..segment };
                 ends[to].receive(&segment, time, &profile, &mut complete);
@@ -142,10 +139,8 @@ fn channels_alone_keep_their_promise() {
                         if rng.below(1000) >= loss {
                             let at = now + rng.below(40) * 1_000_000;
                             let bytes = segment.bytes.to_vec();
-                            wire.insert(
-                                (at, order),
-                                (1 - from, bytes, Segment { bytes: &[], ..segment }),
-                            );
+                            let header = Segment { bytes: &[], ..segment };
+                            wire.insert((at, order), (1 - from, bytes, header));
                         }
                     }
                 });

@@ -1,7 +1,7 @@
 //! Tests of specific regroup cases: pruning, a second failure, pauses, leaves, majorities and
 //! detection times.
 
-use super::super::regroup::{SurvivalVerdict, majority_of_previous};
+use super::super::regroup::{Verdict, majority_of_previous};
 use super::harness::*;
 use crate::{ClusterProfile, HaltReason, NetworkRole, NodeId, QuorumKind, SurvivalRule};
 
@@ -50,7 +50,7 @@ fn a_second_failure_makes_the_regroup_begin_again() {
         lab.crash(3);
         lab.run(secs(90));
         assert_eq!((lab.members(1), lab.members(4)), (set(&[1, 4]), set(&[1, 4])), "{gap}");
-        let last = |n: u8| lab.nodes[n as usize - 1].noticed.last().map(|n| (n.1, n.2));
+        let last = |n: u8| lab.nodes[n as usize - 1].noticed.last().map(|n| (n.epoch, n.members));
         assert_eq!(last(1), last(4));
         assert_eq!(last(1).map(|n| n.1), Some(set(&[1, 4])));
     }
@@ -95,7 +95,7 @@ fn node_that_stops_its_heartbeats_is_removed_and_not_disturbed() {
     lab.run(secs(60));
     assert_eq!(lab.members(1), set(&[1, 2, 3]));
     assert_eq!(lab.node(4).halted, None);
-    lab.act(NodeId(4), |membership, step| membership.leave(step));
+    lab.act(NodeId(4), |membership, cx| membership.leave(cx));
     lab.run(secs(20));
     assert_eq!(lab.members(2), set(&[1, 2, 3]));
 }
@@ -104,7 +104,7 @@ fn node_that_stops_its_heartbeats_is_removed_and_not_disturbed() {
 fn lost_leave_message_is_treated_as_a_failure() {
     let mut lab = four(1);
     lab.loss = 1000;
-    lab.act(NodeId(2), |membership, step| membership.leave(step));
+    lab.act(NodeId(2), |membership, cx| membership.leave(cx));
     lab.loss = 0;
     lab.run(secs(60));
     assert_eq!(lab.members(1), set(&[1, 3, 4]));
@@ -113,7 +113,7 @@ fn lost_leave_message_is_treated_as_a_failure() {
 #[test]
 fn the_quorum_goes_to_another_when_its_owner_leaves() {
     let mut lab = four(1);
-    lab.act(NodeId(1), |membership, step| membership.leave(step));
+    lab.act(NodeId(1), |membership, cx| membership.leave(cx));
     lab.holder = None;
     for n in 2..=4 {
         lab.act(NodeId(n), |membership, _| membership.set_quorum_owner(Some(NodeId(1))));
@@ -121,7 +121,7 @@ fn the_quorum_goes_to_another_when_its_owner_leaves() {
     lab.run(secs(30));
     assert_eq!(lab.holder, Some(NodeId(2)));
     for n in 2..=4 {
-        let told = lab.node(n).noticed.last().map(|n| (n.2, n.3));
+        let told = lab.node(n).noticed.last().map(|n| (n.members, n.owner));
         assert_eq!(told, Some((set(&[2, 3, 4]), Some(NodeId(2)))), "node {n}");
     }
 }
@@ -129,24 +129,24 @@ fn the_quorum_goes_to_another_when_its_owner_leaves() {
 // cluster rule: quorum/majority
 #[test]
 fn a_majority_node_set_lives_with_more_than_half() {
-    let mnes = |n| {
+    let node_set = |n| {
         let lab = MembershipLab::new(n, 1, ClusterProfile::w2k3(1), 1);
         let mut lab = lab.setup(|config| config.quorum = QuorumKind::MajorityNodeSet).assembled();
         lab.run(secs(5));
         lab
     };
-    let mut lab = mnes(5);
+    let mut lab = node_set(5);
     lab.split(&[1, 2], &[3, 4, 5]);
     lab.run(secs(60));
     assert_eq!(lab.alive(), set(&[3, 4, 5]));
     assert_eq!(lab.node(1).halted, Some(HaltReason::LostRegroup));
     // Two nodes out of four are too few, on either side.
-    let mut lab = mnes(4);
+    let mut lab = node_set(4);
     lab.split(&[1, 2], &[3, 4]);
     lab.run(secs(60));
     assert!(lab.alive().is_empty());
     // With `forcequorum`, only the listed nodes count.
-    let mut lab = mnes(4);
+    let mut lab = node_set(4);
     for n in 1..=4 {
         lab.act(NodeId(n), |membership, _| membership.set_voters(Some(set(&[1, 2, 3]))));
     }
@@ -159,12 +159,12 @@ fn a_majority_node_set_lives_with_more_than_half() {
 #[test]
 fn the_rules_of_the_research_system() {
     let rule = |previous: &[u8], now: &[u8]| majority_of_previous(set(previous), set(now));
-    assert_eq!(rule(&[1, 2], &[1, 2]), SurvivalVerdict::Survives);
-    assert_eq!(rule(&[1, 2], &[1]), SurvivalVerdict::Arbitrates);
-    assert_eq!(rule(&[1, 2, 3], &[2, 3]), SurvivalVerdict::Survives);
-    assert_eq!(rule(&[1, 2, 3], &[2]), SurvivalVerdict::Halts);
-    assert_eq!(rule(&[1, 2, 3, 4], &[1, 4]), SurvivalVerdict::Survives);
-    assert_eq!(rule(&[1, 2, 3, 4], &[2, 4]), SurvivalVerdict::Halts);
+    assert_eq!(rule(&[1, 2], &[1, 2]), Verdict::Survives);
+    assert_eq!(rule(&[1, 2], &[1]), Verdict::Arbitrates);
+    assert_eq!(rule(&[1, 2, 3], &[2, 3]), Verdict::Survives);
+    assert_eq!(rule(&[1, 2, 3], &[2]), Verdict::Halts);
+    assert_eq!(rule(&[1, 2, 3, 4], &[1, 4]), Verdict::Survives);
+    assert_eq!(rule(&[1, 2, 3, 4], &[2, 4]), Verdict::Halts);
     let mut lab = MembershipLab::new(4, 1, ClusterProfile::w2k(3), 1)
         .setup(|config| config.profile.survival = SurvivalRule::PreviousMajority)
         .assembled();
@@ -215,12 +215,12 @@ fn heartbeats_are_as_many_as_pairs_and_spread_over_the_period() {
 fn a_regroup_of_all_changes_nothing_and_is_over_in_a_few_ticks() {
     let mut lab = four(3);
     let sent = lab.node(1).membership.epoch;
-    lab.act(NodeId(2), |membership, step| membership.start_regroup(sent + 1, step));
+    lab.act(NodeId(2), |membership, cx| membership.start_regroup(sent + 1, cx));
     assert!(lab.run_until(secs(4), |lab| lab.nodes.iter().all(|n| n.noticed.len() == 1)));
     lab.run(secs(10));
     for n in 1..=4 {
         assert_eq!(lab.node(n).noticed.len(), 1);
-        let (_, epoch, members, owner) = lab.node(n).noticed[0];
+        let Change { epoch, members, owner, .. } = lab.node(n).noticed[0];
         assert_eq!((epoch, members, owner), (sent + 1, set(&[1, 2, 3, 4]), Some(NodeId(1))));
     }
 }
@@ -242,7 +242,7 @@ fn bytes_from_non_members_are_ignored() {
         bytes.extend(theirs.to_le_bytes());
         bytes.extend(mine.to_le_bytes());
         bytes.extend((0..rng.below(120)).map(|_| (rng.next_u64() & rng.next_u64()) as u8));
-        lab.act(NodeId(1), |membership, step| membership.datagram(network, from, &bytes, step));
+        lab.act(NodeId(1), |membership, cx| membership.datagram(network, from, &bytes, cx));
         if lab.node(1).halted.is_some() {
             // A well-formed packet from a member, such as a poison packet, is trusted.
             lab = four(seed);

@@ -30,6 +30,13 @@ fn pair(lab: &mut MembershipLab) -> (u8, u8) {
     (a, if b >= a { b + 1 } else { b })
 }
 
+/// Partitions the nodes into two random sides.
+fn split_at_random(lab: &mut MembershipLab) {
+    let (side, other): (Vec<u8>, Vec<u8>) =
+        (1..=lab.nodes.len() as u8).partition(|_| lab.chance.below(2) == 0);
+    lab.split(&side, &other);
+}
+
 /// Injects one random fault.
 fn fault(lab: &mut MembershipLab) {
     let (a, b) = pair(lab);
@@ -49,15 +56,10 @@ fn fault(lab: &mut MembershipLab) {
             lab.cut(network, a, b);
             lab.cut(network, b, a);
         }
-        5 => {
-            let nodes = lab.nodes.len() as u8;
-            let side: Vec<u8> = (1..=nodes).filter(|_| lab.chance.below(2) == 0).collect();
-            let other: Vec<u8> = (1..=nodes).filter(|n| !side.contains(n)).collect();
-            lab.split(&side, &other);
-        }
+        5 => split_at_random(lab),
         6 => lab.cuts.clear(),
         7 if up && !lab.node(a).paused => {
-            lab.act(NodeId(a), |membership, step| membership.leave(step));
+            lab.act(NodeId(a), |membership, cx| membership.leave(cx));
             lab.on_service_ended(NodeId(a));
         }
         _ => {}
@@ -121,10 +123,7 @@ fn survivors_of_permanent_faults_are_one_clique() {
                     }
                 }
             } else {
-                let nodes = lab.nodes.len() as u8;
-                let side: Vec<u8> = (1..=nodes).filter(|_| lab.chance.below(2) == 0).collect();
-                let other: Vec<u8> = (1..=nodes).filter(|n| !side.contains(n)).collect();
-                lab.split(&side, &other);
+                split_at_random(&mut lab);
             }
             let span = lab.chance.duration(millis(1), secs(9));
             lab.run(span);

@@ -5,16 +5,35 @@
 //! failover and global updates.
 
 use super::super::Quorum;
+use crate::context::{Context, Notice};
 use crate::disks::DiskDriver;
-use crate::step::{ClusterContext, Notice};
 use crate::unit_tests::devices::Storage;
 pub(super) use crate::unit_tests::devices::Tear;
-use crate::unit_tests::lab::{Harness, Lab, cluster, disk, millis};
+use crate::unit_tests::lab::{Harness, Lab, cluster, disk};
+pub(super) use crate::unit_tests::lab::{millis, secs};
 use crate::*;
-use winstorm_base::{RngStream, SimDuration, SimTime};
+use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime};
 
 pub(super) const QUORUM_DISK: DiskId = DiskId(0);
 pub(crate) const DATA_DISK: DiskId = DiskId(1);
+
+/// The switches of a normal start.
+pub(super) const SWITCHES: StartSwitches = StartSwitches {
+    fix_quorum: false,
+    no_quorum_logging: false,
+    reset_quorum_log: false,
+    force_quorum: None,
+    account: 0,
+};
+
+pub(super) fn stream(seed: u64, name: &str) -> RngStream {
+    RngFactory::new(seed).stream(name)
+}
+
+/// Returns the ID of the node with the index `node`.
+pub(super) fn id(node: usize) -> NodeId {
+    NodeId(node as u8 + 1)
+}
 
 /// Returns the configuration of a cluster with a quorum disk and a data disk.
 pub(super) fn config(nodes: u8, profile: ClusterProfile) -> ClusterConfig {
@@ -30,7 +49,7 @@ pub(super) fn change(number: u32, size: usize) -> Vec<DbChange> {
 }
 
 #[derive(Debug)]
-pub(crate) enum QuorumLabEvent {
+pub(crate) enum Event {
     /// A command reaches the bus.
     Command {
         ticket: Ticket,
@@ -39,7 +58,7 @@ pub(crate) enum QuorumLabEvent {
     },
     /// A command's result reaches the node.
     Scsi {
-        generation: u32,
+        life: u32,
         ticket: Ticket,
         result: ScsiResult,
     },
@@ -81,45 +100,37 @@ pub(crate) struct QuorumHarness {
 }
 
 impl Harness for QuorumHarness {
-    type Event = (usize, QuorumLabEvent);
+    type Event = (usize, Event);
 
     fn handle_event(lab: &mut QuorumLab, (node, what): Self::Event) {
         let current = lab.nodes[node].generation;
         let paused = lab.nodes[node].paused_until.filter(|until| *until > lab.now);
         match (what, paused) {
-            (QuorumLabEvent::Command { ticket, disk, command }, _) => {
+            (Event::Command { ticket, disk, command }, _) => {
                 let result = lab.storage.command(node, disk, command);
                 let takes = match (command, result) {
                     (ScsiCommand::Reset, ScsiResult::Done) => 250,
                     (ScsiCommand::Mount { .. }, ScsiResult::Done) => 300,
                     _ => 1,
                 };
-                lab.after(
-                    millis(takes),
-                    (node, QuorumLabEvent::Scsi { generation: current, ticket, result }),
-                );
+                lab.after(millis(takes), (node, Event::Scsi { life: current, ticket, result }));
             }
             (what, Some(until)) => lab.at(until, (node, what)),
-            (
-                QuorumLabEvent::Scsi { generation: life, .. } | QuorumLabEvent::File { life, .. },
-                _,
-            ) if life != current => {}
-            (QuorumLabEvent::Scsi { ticket, result, .. }, _) => {
-                lab.act(node, |it, step| match ticket.part {
-                    Part::Disks => it.disks.scsi(ticket, result, step),
-                    _ => it.quorum.scsi(ticket, result, &mut it.disks, step),
-                })
+            (Event::Scsi { life, .. } | Event::File { life, .. }, _) if life != current => {}
+            (Event::Scsi { ticket, result, .. }, _) => lab.act(node, |it, cx| match ticket.part {
+                Part::Disks => it.disks.scsi(ticket, result, cx),
+                _ => it.quorum.scsi(ticket, result, &mut it.disks, cx),
+            }),
+            (Event::File { ticket, result, .. }, _) => {
+                lab.act(node, |it, cx| it.quorum.file(ticket, result, &it.database, cx));
             }
-            (QuorumLabEvent::File { ticket, result, .. }, _) => {
-                lab.act(node, |it, step| it.quorum.file(ticket, result, &it.database, step));
+            (Event::Rpc { from, body }, _) => {
+                lab.act(node, |it, cx| it.quorum.rpc(from, &body, cx));
             }
-            (QuorumLabEvent::Rpc { from, body }, _) => {
-                lab.act(node, |it, step| it.quorum.rpc(from, &body, step));
-            }
-            (QuorumLabEvent::Deadline, _) => lab.act(node, |it, step| {
+            (Event::Deadline, _) => lab.act(node, |it, cx| {
                 it.armed = None;
-                it.disks.on_deadline(step);
-                it.quorum.on_deadline(&it.database, &mut it.disks, step);
+                it.disks.on_deadline(cx);
+                it.quorum.on_deadline(&it.database, &mut it.disks, cx);
             }),
         }
     }
@@ -176,7 +187,7 @@ impl QuorumLab {
     pub(crate) fn pause(&mut self, node: usize, span: SimDuration) {
         self.nodes[node].paused_until = Some(self.now + span);
         self.nodes[node].armed = None;
-        self.at(self.now + span, (node, QuorumLabEvent::Deadline));
+        self.at(self.now + span, (node, Event::Deadline));
     }
 
     pub(crate) fn is_paused(&self, node: usize) -> bool {
@@ -184,31 +195,27 @@ impl QuorumLab {
     }
 
     /// Runs `act` on a node if it is up.
-    pub(crate) fn act(
-        &mut self,
-        node: usize,
-        act: impl FnOnce(&mut Node, &mut ClusterContext<'_>),
-    ) {
+    pub(crate) fn act(&mut self, node: usize, act: impl FnOnce(&mut Node, &mut Context<'_>)) {
         if !self.nodes[node].up {
             return;
         }
-        let (me, mut sent) = (NodeId(node as u8 + 1), Vec::new());
-        let (out, _) = self.turn(me, |around, step| {
-            let it = &mut around.nodes[node];
-            act(it, step);
-            while let Some(notice) = step.notices.pop_front() {
+        let (me, mut sent) = (id(node), Vec::new());
+        let (out, _) = self.turn(me, |harness, cx| {
+            let it = &mut harness.nodes[node];
+            act(it, cx);
+            while let Some(notice) = cx.notices.pop_front() {
                 if let Notice::Rpc { to, body, .. } = notice {
-                    sent.push((usize::from(to.0) - 1, QuorumLabEvent::Rpc { from: me, body }));
+                    sent.push((usize::from(to.0) - 1, Event::Rpc { from: me, body }));
                     continue;
                 }
-                it.notices.push((step.now.time, notice.clone()));
+                it.notices.push((cx.now.time, notice.clone()));
                 it.up &= !matches!(notice, Notice::Halt(_));
-                it.on_notice(notice, step);
+                it.on_notice(notice, cx);
             }
             if !it.up {
-                it.disks.halt(step);
+                it.disks.halt(cx);
                 it.generation += 1;
-                around.storage.mounted.retain(|_, owner| *owner != node);
+                harness.storage.mounted.retain(|_, owner| *owner != node);
             }
         });
         sent.into_iter().for_each(|message| self.after(millis(1), message));
@@ -216,7 +223,7 @@ impl QuorumLab {
             match item {
                 ClusterOutput::Scsi { ticket, disk, command } => {
                     let delay = SimDuration::from_micros(self.chance.between(200, 3000));
-                    self.after(delay, (node, QuorumLabEvent::Command { ticket, disk, command }));
+                    self.after(delay, (node, Event::Command { ticket, disk, command }));
                 }
                 ClusterOutput::File { ticket, place, path, operation } => {
                     let writes = self.storage.writes;
@@ -228,7 +235,7 @@ impl QuorumLab {
                         break;
                     }
                     let life = self.nodes[node].generation;
-                    self.after(millis(2), (node, QuorumLabEvent::File { life, ticket, result }));
+                    self.after(millis(2), (node, Event::File { life, ticket, result }));
                 }
                 _ => {}
             }
@@ -244,11 +251,36 @@ impl QuorumLab {
             && it.armed.is_none_or(|armed| armed > at || armed < self.now)
         {
             it.armed = Some(at);
-            self.at(at.max(self.now), (node, QuorumLabEvent::Deadline));
+            self.at(at.max(self.now), (node, Event::Deadline));
         }
     }
 
-    /// Runs until a node raises a matching notice, and returns `true` if it did so within `span`.
+    /// Makes a node arbitrate as if it were alone in its partition.
+    pub(crate) fn arbitrate(&mut self, node: usize) {
+        let alone = NodeSet::only(id(node));
+        self.act(node, |it, cx| it.quorum.arbitrate(alone, 0, &mut it.disks, cx));
+    }
+
+    /// Returns `true` if the node wins its arbitration within 40 seconds.
+    pub(crate) fn wins(&mut self, node: usize) -> bool {
+        let decided = self.wait(node, secs(40), |n| matches!(n, Notice::Arbitrated { .. }));
+        decided == Some(Notice::Arbitrated { won: true })
+    }
+
+    pub(crate) fn take(&mut self, node: usize, disk: DiskId) {
+        self.act(node, |it, cx| it.disks.take(disk, false, true, cx));
+    }
+
+    pub(crate) fn give(&mut self, node: usize, disk: DiskId) {
+        self.act(node, |_, cx| cx.notice(Notice::GiveDisk { disk, orderly: true }));
+    }
+
+    pub(crate) fn log_change(&mut self, node: usize, sequence: u64, changes: &[DbChange]) {
+        self.act(node, |it, cx| it.quorum.log(sequence, changes, &it.database, cx));
+    }
+
+    /// Runs until a node raises a matching notice, and removes and returns that notice. Returns
+    /// `None` if none is raised within `span`.
     pub(crate) fn wait(
         &mut self,
         node: usize,
@@ -270,26 +302,18 @@ impl QuorumLab {
     /// Boots a node, arbitrates and forms a cluster. Returns the error code if forming fails.
     pub(crate) fn form(&mut self, node: usize, switches: StartSwitches) -> Result<(), u32> {
         self.boot(node, switches);
-        let members = NodeSet::only(NodeId(node as u8 + 1));
-        self.act(node, |it, step| it.quorum.arbitrate((members, 0), &mut it.disks, step));
-        let span = SimDuration::from_secs(40);
-        match self.wait(node, span, |n| matches!(n, Notice::Arbitrated { .. })) {
-            Some(Notice::Arbitrated { won: true }) => {}
-            _ => return Err(0),
+        self.arbitrate(node);
+        if !self.wins(node) {
+            return Err(0);
         }
-        self.act(node, |it, step| it.quorum.form(&it.database, &mut it.disks, step));
+        self.act(node, |it, cx| it.quorum.form(&it.database, &mut it.disks, cx));
         let ended =
             |n: &Notice| matches!(n, Notice::DatabaseReady { .. } | Notice::CannotForm { .. });
-        match self.wait(node, span, ended) {
+        match self.wait(node, secs(40), ended) {
             Some(Notice::DatabaseReady { .. }) => Ok(()),
             Some(Notice::CannotForm { error }) => Err(error.0),
             _ => Err(1),
         }
-    }
-
-    /// Returns the number of bus resets so far.
-    pub(crate) fn resets(&self) -> usize {
-        self.storage.reset_log.len()
     }
 
     /// Returns the IDs of the events that a node has logged since it started.
@@ -299,21 +323,18 @@ impl QuorumLab {
 }
 
 impl Node {
-    fn on_notice(&mut self, notice: Notice, step: &mut ClusterContext<'_>) {
+    fn on_notice(&mut self, notice: Notice, cx: &mut Context<'_>) {
         match notice {
-            Notice::TakeDisk { disk, skip_chkdsk, conditional_mount } => {
-                self.disks.take(disk, skip_chkdsk, conditional_mount, step);
-            }
             Notice::GiveDisk { disk, orderly }
-                if self.quorum.prepare_release(disk, orderly, &self.database, step) =>
+                if self.quorum.prepare_release(disk, orderly, &self.database, cx) =>
             {
-                self.disks.give(disk, orderly, step);
+                self.disks.give(disk, orderly, cx);
             }
-            Notice::GiveDisk { .. } => {}
+
             Notice::DiskOnline { disk, ok: true } => {
-                self.quorum.disk_online(disk, &self.database, step);
+                self.quorum.disk_online(disk, &self.database, cx);
             }
-            Notice::DiskOnline { disk, ok: false } => self.quorum.disk_failed(disk, step),
+            Notice::DiskOnline { disk, ok: false } => self.quorum.disk_failed(disk, cx),
             Notice::DatabaseReady { epoch, sequence, hive } if !self.formed => {
                 self.database = Database::load(&hive).expect("a saved database");
                 self.database.sequence = sequence;

@@ -1,20 +1,17 @@
 //! Tests of a majority node set: voting, and recovery from any majority of the replicas.
 
 use super::harness::*;
-use super::power::{Cluster, SWITCHES};
-use crate::step::Notice;
+use super::power::Cluster;
+use crate::context::Notice;
 use crate::{ClusterProfile, HaltReason, NodeId, NodeSet, QuorumKind, StartSwitches};
-use std::sync::Arc;
-use winstorm_base::{RngFactory, SimDuration, seeds};
+
+use winstorm_base::{SimDuration, seeds};
 
 fn cluster(nodes: u8, seed: u64) -> Cluster {
     let mut profile = ClusterProfile::w2k3(1);
     profile.quorum_log_max = 800;
-    let mut cluster =
-        Cluster::new(nodes, profile.clone(), RngFactory::new(seed).stream("majority"));
-    let mut setup = config(nodes, profile);
-    setup.quorum = QuorumKind::MajorityNodeSet;
-    cluster.lab.config = Arc::new(setup);
+    let mut cluster = Cluster::new(nodes, profile, stream(seed, "majority"));
+    cluster.lab.configure().quorum = QuorumKind::MajorityNodeSet;
     cluster
 }
 
@@ -46,24 +43,24 @@ fn node_formed_with_folders_alone_stops_when_it_reaches_too_few() {
     let mut three = cluster(3, 1);
     three.lab.storage.unreachable = vec![1];
     assert_eq!(three.form(0, SWITCHES), Ok(()));
-    three.lab.run(SimDuration::from_secs(90));
+    three.lab.run(secs(90));
     let halted = |three: &Cluster| {
         let lost = Notice::Halt(HaltReason::LostQuorum);
         three.lab.nodes[0].notices.iter().any(|(_, notice)| *notice == lost)
     };
     assert!(!halted(&three), "two of three are enough");
     three.lab.storage.unreachable = vec![1, 2];
-    three.lab.run(SimDuration::from_secs(90));
+    three.lab.run(secs(90));
     assert!(halted(&three));
 
     // A failed write reveals the loss immediately, before another node can have won.
     let mut three = cluster(3, 2);
     three.lab.storage.unreachable = vec![1];
     assert_eq!(three.form(0, SWITCHES), Ok(()));
-    three.lab.run(SimDuration::from_secs(31));
+    three.lab.run(secs(31));
     three.lab.storage.unreachable = vec![1, 2];
     assert!(three.commit(20).is_err());
-    three.lab.run(SimDuration::from_secs(2));
+    three.lab.run(secs(2));
     assert!(halted(&three), "not only after the next round");
 }
 
@@ -72,15 +69,14 @@ fn of_two_that_form_at_once_one_wins_at_most() {
     let mut won = 0;
     for seed in seeds(200) {
         let mut five = cluster(5, seed);
-        let mut rng = RngFactory::new(seed).stream("two");
+        let mut rng = stream(seed, "two");
         five.lab.storage.unreachable = (0..5).filter(|_| rng.below(5) == 0).collect();
         for node in 0..3 {
             five.lab.boot(node, SWITCHES);
-            let members = NodeSet::only(NodeId(node as u8 + 1));
-            five.lab.act(node, |it, step| it.quorum.arbitrate((members, 0), &mut it.disks, step));
-            five.lab.run(rng.duration(SimDuration::ZERO, SimDuration::from_millis(4)));
+            five.lab.arbitrate(node);
+            five.lab.run(rng.duration(SimDuration::ZERO, millis(4)));
         }
-        five.lab.run(SimDuration::from_secs(60));
+        five.lab.run(secs(60));
         let winners = five.lab.nodes.iter().filter(|node| {
             node.notices.iter().any(|(_, n)| *n == Notice::Arbitrated { won: true })
         });
@@ -98,13 +94,9 @@ fn of_two_that_form_at_once_one_wins_at_most() {
 fn any_majority_of_replicas_holds_everything_that_was_logged() {
     let story = |cluster: &mut Cluster| {
         cluster.form(0, SWITCHES).ok()?;
-        for _ in 0..3 {
-            cluster.commit(20).ok()?;
-        }
+        cluster.commit_many(3, 20).ok()?;
         cluster.join(1).then_some(())?;
-        for _ in 0..8 {
-            cluster.commit(100).ok()?;
-        }
+        cluster.commit_many(8, 100).ok()?;
         cluster.lose(1).then_some(())?;
         cluster.commit(20).ok()
     };
@@ -141,12 +133,12 @@ fn another_coordinator_goes_on() {
     three.lab.crash(0);
     let left: NodeSet = [NodeId(2), NodeId(3)].into_iter().collect();
     for node in 1..3 {
-        three.lab.act(node, |it, step| {
-            it.quorum.set_owner(Some(NodeId(2)), step);
-            it.quorum.members_changed((left, 1), &it.database, step);
+        three.lab.act(node, |it, cx| {
+            it.quorum.set_owner(Some(NodeId(2)), cx);
+            it.quorum.members_changed(left, 1, &it.database, cx);
         });
     }
-    three.lab.run(SimDuration::from_secs(1));
+    three.lab.run(secs(1));
     three.lab.blackout();
     assert_eq!(three.form(0, SWITCHES), Ok(()));
     assert_eq!(three.state(0), Some(1), "the checkpoint of the new coordinator");
@@ -164,9 +156,7 @@ fn hosts_come_and_go_and_the_newest_replica_is_read() {
         assert_eq!(three.form(former, SWITCHES), Ok(()), "round {round}");
         assert_eq!(three.state(former), Some(three.must_survive), "round {round}");
         // The first coordinator writes far more than those after it.
-        for _ in 0..if round == 0 { 30 } else { 2 } {
-            three.commit(20).expect("two of three are there");
-        }
+        three.commit_many(if round == 0 { 30 } else { 2 }, 20).expect("two of three are there");
         three.lab.blackout();
     }
 }

@@ -1,15 +1,15 @@
 //! Model-based tests that compare the log, checkpoints and replay with a plain list of changes
 //! under random histories, and fuzz tests with arbitrary bytes.
 
-use super::power::{Cluster, SWITCHES};
-use crate::quorum::log;
-use crate::quorum::log::{LogCheckpoint, LogRecord, SequencedRecord};
-use crate::quorum::tests::harness::Tear;
-use crate::step::Notice;
+use super::harness::{SWITCHES, Tear, secs, stream};
+use super::power::Cluster;
+use crate::quorum::log::{self, LogCheckpoint, LogRecord, SequencedRecord};
+
+use crate::context::Notice;
 use crate::wire::{QuorumFileOperation, QuorumFileResult};
 use crate::{ClusterProfile, NodeId, NodeSet, Part, Ticket};
 use proptest::prelude::*;
-use winstorm_base::{RngFactory, SimDuration, seeds};
+use winstorm_base::{SimDuration, seeds};
 
 /// Subjects a three-node cluster to random events and power cuts. Returns the number of times that
 /// the cluster was formed.
@@ -17,8 +17,8 @@ use winstorm_base::{RngFactory, SimDuration, seeds};
 /// After each power cut, a random node forms the cluster again. The database that the node recovers
 /// must match an earlier state, and must contain every change that was required to survive.
 fn history(seed: u64, profile: &ClusterProfile) -> Result<u32, String> {
-    let mut rng = RngFactory::new(seed).stream("history");
-    let mut cluster = Cluster::new(3, profile.clone(), RngFactory::new(seed).stream("lab"));
+    let mut rng = stream(seed, "history");
+    let mut cluster = Cluster::new(3, profile.clone(), stream(seed, "lab"));
     let mut forms = 0;
     for _ in 0..12 {
         let tears = [Tear::Nothing, Tear::Half, Tear::Whole];
@@ -50,7 +50,7 @@ fn history(seed: u64, profile: &ClusterProfile) -> Result<u32, String> {
 /// Applies a random event to the cluster. Returns `None` if the cluster has ended.
 fn random_event(cluster: &mut Cluster, rng: &mut winstorm_base::RngStream) -> Option<()> {
     let up: Vec<usize> = cluster.up();
-    let other = up.iter().copied().find(|node| *node != cluster.owner());
+    let other = up.iter().copied().find(|node| *node != cluster.owner);
     let down = (0..3).find(|node| !up.contains(node));
     match (rng.below(16), other, down) {
         (0, Some(other), _) => cluster.lose(other).then_some(()),
@@ -172,7 +172,7 @@ proptest! {
         message in proptest::collection::vec(any::<u8>(), 0..60),
     ) {
         let profile = ClusterProfile::nt40(service_pack);
-        let mut cluster = Cluster::new(2, profile, RngFactory::new(1).stream("bytes"));
+        let mut cluster = Cluster::new(2, profile, stream(1, "bytes"));
         let mut written = log::header();
         let named = LogCheckpoint { number: 7, logging: true, checksum: None };
         log::put(1, 3, &LogRecord::Checkpoint(named), &mut written);
@@ -182,28 +182,26 @@ proptest! {
         cluster.lab.storage.files.insert(r"mscs\quolog.log".into(), written);
         cluster.lab.storage.files.insert(r"mscs\chk007.tmp".into(), checkpoint);
         let _ = cluster.form(0, SWITCHES);
-        cluster.lab.act(0, |it, step| it.quorum.rpc(NodeId(2), &message, step));
+        cluster.lab.act(0, |it, cx| it.quorum.rpc(NodeId(2), &message, cx));
     }
 }
 
 /// The owner serves quorum files, and requests are resent to the next owner when the quorum moves.
 #[test]
 fn files_are_reached_from_every_node_wherever_the_quorum_is() {
-    let mut cluster = Cluster::new(3, ClusterProfile::w2k(4), RngFactory::new(1).stream("files"));
+    let mut cluster = Cluster::new(3, ClusterProfile::w2k(4), stream(1, "files"));
     assert_eq!(cluster.form(0, SWITCHES), Ok(()));
     assert!(cluster.join(1) && cluster.join(2));
     let path = r"MSCS\{resource}\state.dat";
     let ask = |cluster: &mut Cluster, node: usize, number, operation| {
         let ticket = Ticket { part: Part::Checkpoints, number };
-        cluster.lab.act(node, |it, step| {
-            it.quorum.file_request(ticket, path.into(), operation, step);
-        });
+        cluster.lab.act(node, |it, cx| it.quorum.file_request(ticket, path.into(), operation, cx));
         ticket
     };
     let done = |cluster: &mut Cluster, node: usize, ticket: Ticket| {
         let is_it =
             |n: &Notice| matches!(n, Notice::QuorumFileDone { ticket: t, .. } if *t == ticket);
-        match cluster.lab.wait(node, SimDuration::from_secs(30), is_it) {
+        match cluster.lab.wait(node, secs(30), is_it) {
             Some(Notice::QuorumFileDone { result, .. }) => Some(result),
             _ => None,
         }
@@ -219,7 +217,7 @@ fn files_are_reached_from_every_node_wherever_the_quorum_is() {
     // The owner dies with the request in flight, and the next owner answers.
     let ticket = ask(&mut cluster, 2, 3, QuorumFileOperation::Read);
     assert!(cluster.lose_owner(false));
-    assert_eq!(cluster.owner(), 1);
+    assert_eq!(cluster.owner, 1);
     assert_eq!(done(&mut cluster, 2, ticket), content);
     // The request is made while no node owns the quorum.
     let ticket = ask(&mut cluster, 1, 4, QuorumFileOperation::DeleteTree);
@@ -229,8 +227,8 @@ fn files_are_reached_from_every_node_wherever_the_quorum_is() {
     assert_eq!(done(&mut cluster, 1, ticket), Some(QuorumFileResult::Missing));
     // The quorum stays without an owner until the request times out.
     let all: NodeSet = [NodeId(2), NodeId(3)].into_iter().collect();
-    cluster.lab.act(1, |it, step| it.quorum.members_changed((all, 1), &it.database, step));
-    cluster.lab.act(1, |it, step| it.quorum.set_owner(None, step));
+    cluster.lab.act(1, |it, cx| it.quorum.members_changed(all, 1, &it.database, cx));
+    cluster.lab.act(1, |it, cx| it.quorum.set_owner(None, cx));
     let ticket = ask(&mut cluster, 1, 6, QuorumFileOperation::Read);
     cluster.lab.run(SimDuration::from_mins(11));
     assert_eq!(done(&mut cluster, 1, ticket), Some(QuorumFileResult::Failed));

@@ -1,30 +1,23 @@
 //! Tests of recovery by the forming node after power cuts at every write and damage of every kind.
 
 use super::harness::*;
+use crate::context::Notice;
 use crate::quorum::{journal, log};
-use crate::step::Notice;
 use crate::wire::errors;
 use crate::{
     BadLogPolicy, ClusterProfile, Database, DbChange, NodeId, NodeSet, ResourceId, StartSwitches,
 };
 use std::cell::Cell;
-use winstorm_base::{RngFactory, RngStream, SimDuration};
+use winstorm_base::{RngStream, SimDuration};
 use winstorm_registry::KeyPath;
-
-pub(crate) const SWITCHES: StartSwitches = StartSwitches {
-    fix_quorum: false,
-    no_quorum_logging: false,
-    reset_quorum_log: false,
-    force_quorum: None,
-    account: 0,
-};
 
 /// A test cluster whose nodes have identical databases. The struct also tracks the expected
 /// database states, so that tests can check what a node recovers.
 pub(super) struct Cluster {
     pub lab: QuorumLab,
     members: NodeSet,
-    owner: usize,
+    /// The node that owns the quorum.
+    pub owner: usize,
     /// The digest of the database, indexed by the number of changes applied.
     states: Vec<u64>,
     changes: u32,
@@ -39,17 +32,12 @@ pub(super) struct Cluster {
     epoch: u64,
 }
 
-fn members(cluster: &Cluster) -> Vec<usize> {
-    cluster.members.iter().map(|node| usize::from(node.0) - 1).collect()
-}
-
 impl Cluster {
     /// Returns a cluster that node 0 has formed alone.
-    fn formed(nodes: u8, profile: ClusterProfile, seed: u64) -> Option<Cluster> {
-        let rng = RngFactory::new(seed).stream("power");
-        let mut cluster = Cluster::new(nodes, profile, rng);
-        cluster.form(0, SWITCHES).ok()?;
-        Some(cluster)
+    fn formed(nodes: u8, profile: ClusterProfile, seed: u64) -> Cluster {
+        let mut cluster = Cluster::new(nodes, profile, stream(seed, "power"));
+        assert_eq!(cluster.form(0, SWITCHES), Ok(()));
+        cluster
     }
 
     pub(super) fn new(nodes: u8, profile: ClusterProfile, rng: RngStream) -> Cluster {
@@ -71,7 +59,7 @@ impl Cluster {
     /// Makes a node form the cluster. The database it recovers must be one of the allowed states.
     pub(super) fn form(&mut self, node: usize, switches: StartSwitches) -> Result<(), u32> {
         self.lab.form(node, switches)?;
-        self.members = NodeSet::only(NodeId(node as u8 + 1));
+        self.members = NodeSet::only(id(node));
         self.owner = node;
         self.sequence = self.lab.nodes[node].database.sequence;
         self.epoch = self.lab.nodes[node].epoch;
@@ -90,32 +78,23 @@ impl Cluster {
         let database = self.lab.nodes[self.owner].database.clone();
         self.lab.nodes[node].clusdb = Some(database.save());
         self.lab.nodes[node].database = database;
-        let mut all = self.members;
-        all.insert(NodeId(node as u8 + 1));
         self.sequence += 1;
-        self.change_members(all)
-    }
-
-    /// Returns the node that owns the quorum.
-    pub(super) fn owner(&self) -> usize {
-        self.owner
+        self.change_members(self.members.union(NodeSet::only(id(node))))
     }
 
     /// Returns the current members.
     pub(super) fn up(&self) -> Vec<usize> {
-        members(self)
+        self.members.iter().map(|node| usize::from(node.0) - 1).collect()
     }
 
     /// Updates the test's history of database states after a node has formed the cluster again.
     /// `state` is the index of the state that the node recovered. All later states are discarded.
     pub(crate) fn continue_from(&mut self, state: usize) {
         let former = self.lab.nodes[self.owner].database.digest();
+        self.states.truncate(state + 1);
         if self.states[state] != former {
             // An in-doubt change was recovered.
-            self.states.insert(state + 1, former);
-            self.states.truncate(state + 2);
-        } else {
-            self.states.truncate(state + 1);
+            self.states.push(former);
         }
         self.must_survive = self.states.len() - 1;
         self.in_doubt.clear();
@@ -124,24 +103,22 @@ impl Cluster {
     fn change_members(&mut self, all: NodeSet) -> bool {
         self.epoch += u64::from(!all.is_superset(self.members));
         self.members = all;
-        let (owner, epoch) = (NodeId(self.owner as u8 + 1), self.epoch);
-        for node in members(self) {
+        let (owner, epoch) = (id(self.owner), self.epoch);
+        for node in self.up() {
             self.lab.nodes[node].database.sequence = self.sequence;
-            self.lab.act(node, |it, step| {
-                it.quorum.set_owner(Some(owner), step);
-                it.quorum.members_changed((all, epoch), &it.database, step);
+            self.lab.act(node, |it, cx| {
+                it.quorum.set_owner(Some(owner), cx);
+                it.quorum.members_changed(all, epoch, &it.database, cx);
             });
         }
-        self.lab.run(SimDuration::from_millis(50));
+        self.lab.run(millis(50));
         self.alive()
     }
 
     /// Crashes a node that is not the owner.
     pub(super) fn lose(&mut self, node: usize) -> bool {
         self.lab.crash(node);
-        let mut left = self.members;
-        left.remove(NodeId(node as u8 + 1));
-        self.change_members(left)
+        self.change_members(self.members.except(id(node)))
     }
 
     /// Crashes the owner and lets another node take over. If `logged` is set, the owner first logs
@@ -153,15 +130,11 @@ impl Cluster {
             let mut next = self.lab.nodes[owner].database.clone();
             next.apply(&change(number, 30)).expect("it sets a value");
             self.in_doubt.push((next.digest(), self.states.len() - 1));
-            self.lab.act(owner, |it, step| {
-                it.quorum.log(sequence, &change(number, 30), &it.database, step);
-            });
-            self.lab.run(SimDuration::from_millis(50));
+            self.lab.log_change(owner, sequence, &change(number, 30));
+            self.lab.run(millis(50));
         }
         self.lab.crash(self.owner);
-        let mut left = self.members;
-        left.remove(NodeId(self.owner as u8 + 1));
-        self.take_over(left)
+        self.take_over(self.members.except(id(self.owner)))
     }
 
     /// Simulates a takeover by the surviving nodes in `left`. The lowest-numbered survivor
@@ -170,14 +143,12 @@ impl Cluster {
     fn take_over(&mut self, left: NodeSet) -> bool {
         let Some(next) = left.lowest() else { return false };
         let next = usize::from(next.0) - 1;
-        self.lab.act(next, |it, step| it.quorum.arbitrate((left, 0), &mut it.disks, step));
-        let decided = |n: &Notice| matches!(n, Notice::Arbitrated { .. });
-        let won = self.lab.wait(next, SimDuration::from_secs(30), decided);
-        if won != Some(Notice::Arbitrated { won: true }) {
+        self.lab.act(next, |it, cx| it.quorum.arbitrate(left, 0, &mut it.disks, cx));
+        if !self.lab.wins(next) {
             return false;
         }
         self.owner = next;
-        self.lab.run(SimDuration::from_secs(2));
+        self.lab.run(secs(2));
         self.change_members(left)
     }
 
@@ -187,22 +158,20 @@ impl Cluster {
         if owner == node {
             return true;
         }
-        self.lab.act(owner, |_, step| {
-            step.notice(Notice::GiveDisk { disk: QUORUM_DISK, orderly: true });
-        });
-        self.lab.run(SimDuration::from_secs(1));
+        self.lab.give(owner, QUORUM_DISK);
+        self.lab.run(secs(1));
         self.owner = node;
-        let to = Some(NodeId(node as u8 + 1));
-        for member in members(self) {
-            self.lab.act(member, |it, step| it.quorum.set_owner(to, step));
+        let to = Some(id(node));
+        for member in self.up() {
+            self.lab.act(member, |it, cx| it.quorum.set_owner(to, cx));
         }
-        self.lab.act(node, |it, step| it.disks.take(QUORUM_DISK, false, true, step));
-        self.lab.run(SimDuration::from_secs(1));
+        self.lab.take(node, QUORUM_DISK);
+        self.lab.run(secs(1));
         self.alive()
     }
 
     pub(super) fn alive(&self) -> bool {
-        members(self).iter().all(|node| self.lab.nodes[*node].up)
+        self.up().iter().all(|node| self.lab.nodes[*node].up)
     }
 
     /// Commits a database change, which is logged first and then applied by every member.
@@ -211,13 +180,18 @@ impl Cluster {
         self.commit_these(&change(self.changes, size))
     }
 
+    /// Commits `count` changes of `size` bytes each, and stops at the first error.
+    pub(super) fn commit_many(&mut self, count: u32, size: usize) -> Result<(), u32> {
+        (0..count).try_for_each(|_| self.commit(size))
+    }
+
     fn commit_these(&mut self, changes: &[DbChange]) -> Result<(), u32> {
         self.sequence += 1;
         let sequence = self.sequence;
         let owner = self.owner;
-        self.lab.act(owner, |it, step| it.quorum.log(sequence, changes, &it.database, step));
+        self.lab.log_change(owner, sequence, changes);
         let answered = |n: &Notice| matches!(n, Notice::Logged { .. });
-        let logged = self.lab.wait(owner, SimDuration::from_secs(5), answered);
+        let logged = self.lab.wait(owner, secs(5), answered);
         let mut next = self.lab.nodes[owner].database.clone();
         next.apply(changes).expect("it sets a value");
         match logged {
@@ -230,7 +204,7 @@ impl Cluster {
             }
         }
         self.states.push(next.digest());
-        for node in members(self) {
+        for node in self.up() {
             let it = &mut self.lab.nodes[node];
             it.database.apply(changes).expect("it sets a value");
             it.database.sequence = sequence;
@@ -245,27 +219,21 @@ impl Cluster {
 
 /// Runs a workload that exercises every quorum operation. Ends early if power fails.
 fn workload(cluster: &mut Cluster) -> Option<()> {
-    for _ in 0..3 {
-        cluster.commit(20).ok()?;
-    }
+    cluster.commit_many(3, 20).ok()?;
     for node in 1..3 {
         cluster.join(node).then_some(())?;
     }
     cluster.commit(20).ok()?;
     cluster.lose(2).then_some(())?;
     // Fill the log, which holds only a few hundred bytes.
-    for _ in 0..8 {
-        cluster.commit(100).ok()?;
-    }
+    cluster.commit_many(8, 100).ok()?;
     cluster.move_to(1).then_some(())?;
     cluster.commit(20).ok()?;
     cluster.lab.run(SimDuration::from_mins(11));
     cluster.alive().then_some(())?;
     cluster.commit(20).ok()?;
     cluster.lose_owner(true).then_some(())?;
-    for _ in 0..3 {
-        cluster.commit(20).ok()?;
-    }
+    cluster.commit_many(3, 20).ok()?;
     cluster.join(1).then_some(())?;
     cluster.join(2).then_some(())?;
     cluster.commit(20).ok()?;
@@ -282,13 +250,12 @@ fn small_log(mut profile: ClusterProfile) -> ClusterProfile {
 }
 
 fn cut_everywhere(profile: &ClusterProfile, check: impl Fn(&mut Cluster, &str)) -> u32 {
-    let mut whole = Cluster::formed(3, profile.clone(), 1).expect("it forms");
+    let mut whole = Cluster::formed(3, profile.clone(), 1);
     assert_eq!(workload(&mut whole), Some(()), "{:?}", whole.lab.events(whole.owner));
     let writes = whole.lab.storage.writes;
     for write in 1..=writes {
         for tear in [Tear::Nothing, Tear::Half, Tear::Whole] {
-            let rng = RngFactory::new(1).stream("power");
-            let mut cluster = Cluster::new(3, profile.clone(), rng);
+            let mut cluster = Cluster::new(3, profile.clone(), stream(1, "power"));
             cluster.lab.storage.cut = Some((write, tear));
             if cluster.form(0, SWITCHES).is_ok() {
                 let _ = workload(&mut cluster);
@@ -360,24 +327,26 @@ fn a_power_cut_on_nt40_loses_what_the_articles_say() {
 }
 
 fn ten_changes(profile: ClusterProfile) -> Cluster {
-    let mut cluster = Cluster::formed(2, profile, 7).expect("it forms");
-    for _ in 0..10 {
-        cluster.commit(20).expect("there is room");
-    }
+    let mut cluster = Cluster::formed(2, profile, 7);
+    cluster.commit_many(10, 20).expect("there is room");
     cluster.lab.blackout();
     cluster
 }
 
-fn chk(cluster: &Cluster) -> String {
-    let mut names =
-        cluster.lab.storage.files.keys().filter(|name| log::checkpoint_number(name).is_some());
-    names.next_back().expect("there is one").clone()
+/// Returns the paths of the hive checkpoints on the quorum disk, in order.
+fn checkpoints(cluster: &Cluster) -> Vec<String> {
+    let names = cluster.lab.storage.files.keys();
+    names.filter(|name| log::checkpoint_number(name).is_some()).cloned().collect()
+}
+
+fn last_checkpoint(cluster: &Cluster) -> String {
+    checkpoints(cluster).pop().expect("there is one")
 }
 
 // cluster rule: log/damaged
 #[test]
 fn a_missing_or_damaged_log_has_the_documented_end() {
-    /// The version, whether the log exists, the result of the start, and the expected event IDs.
+    /// The version, the `reset_quorum_log` switch, the result of the start, and the event IDs.
     type Case = (ClusterProfile, bool, Result<(), u32>, &'static [u16]);
     let cases: [Case; 7] = [
         (ClusterProfile::nt40(3), false, Ok(()), &[]),
@@ -430,7 +399,7 @@ fn a_missing_or_damaged_checkpoint_has_the_documented_end() {
         let what = format!("{:?} SP{} {reset}", profile.version, profile.service_pack);
         for damage in 0..2 {
             let mut cluster = ten_changes(profile.clone());
-            let name = chk(&cluster);
+            let name = last_checkpoint(&cluster);
             if damage == 0 {
                 cluster.lab.storage.files.remove(&name);
             } else {
@@ -455,13 +424,10 @@ fn a_missing_or_damaged_checkpoint_has_the_documented_end() {
 fn a_checkpoint_of_another_time_is_found_out() {
     let form = |profile: ClusterProfile| {
         let mut cluster = ten_changes(profile);
-        let name = chk(&cluster);
-        let other = {
-            let mut d = Database::initial(&cluster.lab.config);
-            d.sequence = 5;
-            d.save()
-        };
-        cluster.lab.storage.files.insert(name, other);
+        let name = last_checkpoint(&cluster);
+        let mut other = Database::initial(&cluster.lab.config);
+        other.sequence = 5;
+        cluster.lab.storage.files.insert(name, other.save());
         cluster.form(1, SWITCHES)
     };
     assert_eq!(form(ClusterProfile::w2k(4)), Err(1067));
@@ -474,7 +440,7 @@ fn a_checkpoint_of_another_time_is_found_out() {
 #[test]
 fn a_damaged_checkpoint_before_sp5_is_loaded_blindly() {
     let mut cluster = ten_changes(ClusterProfile::nt40(4));
-    let name = chk(&cluster);
+    let name = last_checkpoint(&cluster);
     cluster.lab.storage.files.get_mut(&name).expect("it is there")[0] ^= 1;
     for node in 0..2 {
         assert_eq!(cluster.form(node, SWITCHES), Err(1009));
@@ -486,7 +452,7 @@ fn a_damaged_checkpoint_before_sp5_is_loaded_blindly() {
     }
     // A checkpoint truncated in the middle loads with half of its contents.
     let mut cluster = ten_changes(ClusterProfile::nt40(4));
-    let name = chk(&cluster);
+    let name = last_checkpoint(&cluster);
     let half = cluster.lab.storage.files[&name].len() / 2;
     cluster.lab.storage.files.get_mut(&name).expect("it is there").truncate(half);
     assert_eq!(cluster.form(0, SWITCHES), Ok(()));
@@ -498,10 +464,9 @@ fn a_damaged_checkpoint_before_sp5_is_loaded_blindly() {
 // cluster rule: log/all-up, log/timer
 #[test]
 fn the_log_wins_over_a_newer_copy() {
-    let roll_back = |profile: ClusterProfile, hours: u64, wins: bool| {
-        let mut profile = profile;
+    let roll_back = |mut profile: ClusterProfile, hours: u64, wins: bool| {
         profile.log_always_wins = wins;
-        let mut cluster = Cluster::formed(2, profile, 3).expect("it forms");
+        let mut cluster = Cluster::formed(2, profile, 3);
         assert!(cluster.join(1));
         cluster.commit(20).expect("it is not logged");
         cluster.lab.run(SimDuration::from_hours(hours));
@@ -550,10 +515,8 @@ fn a_full_log_drops_changes_where_the_article_says_so() {
     let lost = |drops: bool| {
         let mut profile = small_log(ClusterProfile::nt40(6));
         profile.full_log_drops_change = drops;
-        let mut cluster = Cluster::formed(2, profile, 3).expect("it forms");
-        for _ in 0..7 {
-            cluster.commit(100).expect("there is room");
-        }
+        let mut cluster = Cluster::formed(2, profile, 3);
+        cluster.commit_many(7, 100).expect("there is room");
         cluster.lab.blackout();
         assert_eq!(cluster.form(1, SWITCHES), Ok(()));
         cluster.state(1) != Some(7)
@@ -564,7 +527,7 @@ fn a_full_log_drops_changes_where_the_article_says_so() {
 // cluster rule: log/full-disk
 #[test]
 fn a_full_disk_refuses_changes_and_stops_the_next_start() {
-    let mut cluster = Cluster::formed(2, ClusterProfile::nt40(6), 3).expect("it forms");
+    let mut cluster = Cluster::formed(2, ClusterProfile::nt40(6), 3);
     cluster.commit(20).expect("there is room");
     let used: usize = cluster.lab.storage.files.values().map(Vec::len).sum();
     cluster.lab.storage.capacity = Some(used + 50);
@@ -588,7 +551,7 @@ fn a_full_disk_refuses_changes_and_stops_the_next_start() {
 #[test]
 fn a_change_larger_than_the_log_is_refused() {
     let profile = small_log(ClusterProfile::w2k(4));
-    let mut cluster = Cluster::formed(2, profile, 3).expect("it forms");
+    let mut cluster = Cluster::formed(2, profile, 3);
     assert_eq!(cluster.commit(900), Err(5030));
     assert_eq!(cluster.commit(715), Err(5031));
     assert_eq!(cluster.commit(100), Ok(()));
@@ -601,9 +564,9 @@ fn a_checkpoint_at_shutdown_is_torn_where_the_article_says_so() {
         let mut cluster = ten_changes(profile);
         assert_eq!(cluster.form(0, SWITCHES), Ok(()));
         cluster.lab.nodes[0].quorum.set_registry_fails(true);
-        cluster.lab.act(0, |it, step| it.quorum.close(&it.database, step));
+        cluster.lab.act(0, |it, cx| it.quorum.close(&it.database, cx));
         let closed = |n: &Notice| *n == Notice::QuorumClosed;
-        assert!(cluster.lab.wait(0, SimDuration::from_secs(5), closed).is_some());
+        assert!(cluster.lab.wait(0, secs(5), closed).is_some());
         cluster.lab.blackout();
         let formed = cluster.form(0, SWITCHES);
         (formed, cluster.state(0))
@@ -619,7 +582,7 @@ fn a_checkpoint_at_shutdown_is_torn_where_the_article_says_so() {
 fn the_false_report_of_sp5_comes_every_four_hours() {
     let reports = |service_pack: u8| {
         let profile = ClusterProfile::nt40(service_pack);
-        let mut cluster = Cluster::formed(2, profile, 3).expect("it forms");
+        let mut cluster = Cluster::formed(2, profile, 3);
         cluster.lab.run(SimDuration::from_hours(25));
         cluster.lab.events(0).iter().filter(|id| **id == 1015).count()
     };
@@ -629,20 +592,12 @@ fn the_false_report_of_sp5_comes_every_four_hours() {
 // cluster rule: log/file-name
 #[test]
 fn checkpoints_are_numbered_in_hexadecimal_and_one_is_kept() {
-    let mut cluster = Cluster::formed(2, small_log(ClusterProfile::w2k(4)), 3).expect("it forms");
-    for _ in 0..60 {
-        cluster.commit(100).expect("there is room");
-    }
-    cluster.lab.run(SimDuration::from_secs(1));
-    let names: Vec<&String> = cluster
-        .lab
-        .storage
-        .files
-        .keys()
-        .filter(|name| log::checkpoint_number(name).is_some())
-        .collect();
+    let mut cluster = Cluster::formed(2, small_log(ClusterProfile::w2k(4)), 3);
+    cluster.commit_many(60, 100).expect("there is room");
+    cluster.lab.run(secs(1));
+    let names = checkpoints(&cluster);
     assert_eq!(names.len(), 1, "{names:?}");
-    let number = log::checkpoint_number(names[0]).expect("a number");
+    let number = log::checkpoint_number(&names[0]).expect("a number");
     assert!((10..60).contains(&number), "{names:?}");
     assert_eq!(log::checkpoint_name(0xBC1).to_ascii_lowercase(), r"mscs\chkbc1.tmp");
     assert_eq!(log::checkpoint_number(r"MSCS\chkBC1.tmp"), Some(0xBC1));
@@ -653,13 +608,13 @@ fn checkpoints_are_numbered_in_hexadecimal_and_one_is_kept() {
 #[test]
 fn a_change_on_its_way_survives_a_checkpoint() {
     for all_up in [true, false] {
-        let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3).expect("it forms");
+        let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3);
         assert!(cluster.join(1) && (!all_up || cluster.join(2)));
         let sequence = cluster.sequence + 1;
         let changes = change(1, 20);
-        cluster.lab.act(0, |it, step| it.quorum.log(sequence, &changes, &it.database, step));
+        cluster.lab.log_change(0, sequence, &changes);
         let logged = |n: &Notice| *n == Notice::Logged { sequence, result: Ok(()) };
-        assert!(cluster.lab.wait(0, SimDuration::from_secs(1), logged).is_some());
+        assert!(cluster.lab.wait(0, secs(1), logged).is_some());
         // Trigger a checkpoint in between, by a node failure or by the timer.
         if all_up {
             assert!(cluster.lose(2));
@@ -679,21 +634,21 @@ fn a_change_on_its_way_survives_a_checkpoint() {
 /// started. The checkpoint itself does not include such a change.
 #[test]
 fn a_change_that_is_applied_during_a_checkpoint_is_in_the_new_log() {
-    let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3).expect("it forms");
+    let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3);
     assert!(cluster.join(1));
     let (sequence, changes) = (cluster.sequence + 1, change(1, 20));
-    cluster.lab.act(0, |it, step| it.quorum.log(sequence, &changes, &it.database, step));
+    cluster.lab.log_change(0, sequence, &changes);
     // Stopping the service makes its final checkpoint the next job.
-    cluster.lab.act(0, |it, step| it.quorum.close(&it.database, step));
+    cluster.lab.act(0, |it, cx| it.quorum.close(&it.database, cx));
     let logged = |n: &Notice| *n == Notice::Logged { sequence, result: Ok(()) };
-    assert!(cluster.lab.wait(0, SimDuration::from_secs(1), logged).is_some());
+    assert!(cluster.lab.wait(0, secs(1), logged).is_some());
     for node in cluster.up() {
         let it = &mut cluster.lab.nodes[node];
         it.database.apply(&changes).expect("it sets a value");
         it.database.sequence = sequence;
     }
     cluster.states.push(cluster.lab.nodes[0].database.digest());
-    cluster.lab.run(SimDuration::from_secs(1));
+    cluster.lab.run(secs(1));
     cluster.lab.blackout();
     assert_eq!(cluster.form(2, SWITCHES), Ok(()));
     assert_eq!(cluster.state(2), Some(1));
@@ -720,7 +675,7 @@ fn node_that_missed_a_change_while_paused_halts() {
     for slept in
         [MissedProgress::Change, MissedProgress::Confirmation, MissedProgress::LessThanItHas]
     {
-        let mut cluster = Cluster::formed(4, ClusterProfile::w2k(4), 3).expect("it forms");
+        let mut cluster = Cluster::formed(4, ClusterProfile::w2k(4), 3);
         assert!(cluster.join(1) && cluster.join(2));
         cluster.commit(20).expect("there is room");
         let (sleeper, epoch) = (NodeSet::only(NodeId(2)), cluster.epoch);
@@ -741,7 +696,7 @@ fn node_that_missed_a_change_while_paused_halts() {
         (cluster.members, cluster.epoch) = (sleeper, epoch + 1);
         cluster.sequence = cluster.lab.nodes[1].database.sequence;
         let goes_on = cluster.take_over(sleeper);
-        cluster.lab.run(SimDuration::from_secs(5));
+        cluster.lab.run(secs(5));
         assert!(!goes_on || !cluster.alive(), "{slept:?}");
         assert!(cluster.lab.events(1).contains(&1073), "{slept:?}: {:?}", cluster.lab.events(1));
     }
@@ -752,7 +707,7 @@ fn node_that_missed_a_change_while_paused_halts() {
 /// progress and was never confirmed.
 #[test]
 fn a_change_that_a_dead_owner_was_making_halts_no_node() {
-    let mut cluster = Cluster::formed(4, ClusterProfile::w2k(4), 3).expect("it forms");
+    let mut cluster = Cluster::formed(4, ClusterProfile::w2k(4), 3);
     assert!(cluster.join(1) && cluster.join(2));
     cluster.commit(20).expect("there is room");
     assert!(cluster.lose_owner(true) && cluster.alive());
@@ -760,16 +715,12 @@ fn a_change_that_a_dead_owner_was_making_halts_no_node() {
     // The owner releases the disk and takes it again, with a change in the log that no node has
     // applied.
     let (owner, sequence) = (cluster.owner, cluster.sequence + 1);
-    cluster.lab.act(owner, |it, step| {
-        it.quorum.log(sequence, &change(1000, 30), &it.database, step);
-    });
-    cluster.lab.run(SimDuration::from_millis(50));
-    cluster.lab.act(owner, |_, step| {
-        step.notice(Notice::GiveDisk { disk: QUORUM_DISK, orderly: true });
-    });
-    cluster.lab.run(SimDuration::from_secs(1));
-    cluster.lab.act(owner, |it, step| it.disks.take(QUORUM_DISK, false, true, step));
-    cluster.lab.run(SimDuration::from_secs(2));
+    cluster.lab.log_change(owner, sequence, &change(1000, 30));
+    cluster.lab.run(millis(50));
+    cluster.lab.give(owner, QUORUM_DISK);
+    cluster.lab.run(secs(1));
+    cluster.lab.take(owner, QUORUM_DISK);
+    cluster.lab.run(secs(2));
     assert!(cluster.alive());
 }
 
@@ -778,7 +729,7 @@ fn a_change_that_a_dead_owner_was_making_halts_no_node() {
 #[test]
 fn unlisted_files_are_deleted_by_the_next_quorum_owner() {
     for forms in [true, false] {
-        let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3).expect("it forms");
+        let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3);
         assert!(cluster.join(1));
         let database = &cluster.lab.nodes[0].database;
         let key = KeyPath::parse("Software\\Stock").expect("a key");
@@ -795,7 +746,7 @@ fn unlisted_files_are_deleted_by_the_next_quorum_owner() {
         } else {
             assert!(cluster.lose_owner(false));
         }
-        cluster.lab.run(SimDuration::from_secs(1));
+        cluster.lab.run(secs(1));
         let is_there = |name| cluster.lab.storage.files.contains_key(name);
         assert!(is_there(&listed) && !is_there(&unlisted), "forms: {forms}");
     }
@@ -810,16 +761,16 @@ fn the_last_node_takes_no_change_while_it_gives_the_quorum_back() {
         (true, true, Err(errors::NOT_ONLINE.0)),
         (false, false, Ok(())),
     ] {
-        let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3).expect("it forms");
+        let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3);
         assert!(alone || cluster.join(1));
         cluster.commit(20).expect("there is room");
-        cluster.lab.act(0, |it, step| match stops {
-            true => it.quorum.close(&it.database, step),
-            false => step.notice(Notice::GiveDisk { disk: QUORUM_DISK, orderly: true }),
+        cluster.lab.act(0, |it, cx| match stops {
+            true => it.quorum.close(&it.database, cx),
+            false => cx.notice(Notice::GiveDisk { disk: QUORUM_DISK, orderly: true }),
         });
         assert_eq!(cluster.commit(20), result);
         for _ in 0..if alone { 20 } else { 0 } {
-            cluster.lab.run(SimDuration::from_millis(1));
+            cluster.lab.run(millis(1));
             assert_eq!(cluster.commit(20), result, "the log is closed, or the disk given back");
         }
     }
@@ -832,7 +783,7 @@ fn the_last_node_takes_no_change_while_it_gives_the_quorum_back() {
 #[test]
 fn what_a_dead_owner_left_half_done_is_undone() {
     for torn in [true, false] {
-        let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3).expect("it forms");
+        let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3);
         assert!(cluster.join(1));
         cluster.commit(20).expect("there is room");
         assert!(cluster.lose_owner(!torn) && cluster.owner == 1);

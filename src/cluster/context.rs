@@ -6,8 +6,8 @@
 use crate::wire::{QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use crate::{
     ClusterConfig, ClusterError, ClusterEvent, ClusterObservation, ClusterOutput, DbChange, DiskId,
-    FileLocation, FileOperation, GroupId, HaltReason, NodeId, NodeSet, Part, RegistryAction,
-    ResourceId, ResourceState, ScsiCommand, Ticket, Update,
+    FileLocation, FileOperation, GroupId, HaltReason, NodeId, NodeSet, RegistryAction,
+    ResourceCall, ResourceId, ResourceState, ScsiCommand, Ticket, Update,
 };
 use std::collections::VecDeque;
 use winstorm_base::{Now, Outbox};
@@ -15,7 +15,7 @@ use winstorm_registry::KeyPath;
 
 /// The context that a component of the cluster service uses while it handles one input. Provides
 /// the current time, the configuration, and the queues for outputs and notices.
-pub(super) struct ClusterContext<'a> {
+pub(super) struct Context<'a> {
     pub now: Now,
     /// The cluster's initial configuration.
     pub config: &'a ClusterConfig,
@@ -138,13 +138,13 @@ pub(super) enum Proposer {
     /// The component that manages registry checkpoints. The value is the number that this component
     /// gave its request.
     Checkpoints(u32),
-    /// The logic that joins or forms a cluster.
-    Node(u32),
+    /// The sponsor of this joining node, which proposes its `NodeUp` update.
+    SponsorOf(NodeId),
     /// A control request, with its request ID.
     Control(u32),
 }
 
-impl ClusterContext<'_> {
+impl Context<'_> {
     /// Queues a notice for the other parts.
     pub(crate) fn notice(&mut self, notice: Notice) {
         self.notices.push_back(notice);
@@ -163,6 +163,16 @@ impl ClusterContext<'_> {
     /// Writes an entry to the event log.
     pub(crate) fn log(&mut self, event: ClusterEvent) {
         self.out.push(ClusterOutput::Log(event));
+    }
+
+    /// Answers the control request with the ID `request`.
+    pub(crate) fn answer(&mut self, request: u32, result: Result<(), ClusterError>) {
+        self.out.push(ClusterOutput::Answer { request, result });
+    }
+
+    /// Calls an entry point of a resource's DLL.
+    pub(crate) fn call(&mut self, resource: ResourceId, call: ResourceCall) {
+        self.out.push(ClusterOutput::Resource { resource, call });
     }
 
     /// Emits an observation that a resource has changed state.
@@ -189,11 +199,5 @@ impl ClusterContext<'_> {
     /// Requests an operation on the node's registry.
     pub(crate) fn registry(&mut self, ticket: Ticket, action: RegistryAction) {
         self.out.push(ClusterOutput::Registry { ticket, action });
-    }
-
-    /// Applies database changes to `HKLM\Cluster` in the node's registry.
-    pub(crate) fn cluster_hive(&mut self, changes: Vec<DbChange>) {
-        let ticket = Ticket { part: Part::Database, number: 0 };
-        self.registry(ticket, RegistryAction::ClusterHive(changes));
     }
 }
