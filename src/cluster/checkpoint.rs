@@ -76,13 +76,26 @@ struct Slot {
     ticket: u32,
     /// The cause of the current or most recent save.
     cause: SaveCause,
+    /// Whether changes to the key are being saved.
     watched: bool,
-    /// Whether a change has been signalled since the last save started.
+    /// Whether the key has changed since the last save started.
     changed: bool,
     /// The time at which the next save is due.
     due: Option<SimTime>,
     /// Whether the registry key must be saved one last time after the current operation finishes.
     last_save: bool,
+    /// The requester that added the checkpoint, until the first save has ended.
+    asker: Option<Proposer>,
+}
+
+/// A write of a checkpoint file that nothing waits for any more, but that may still complete.
+#[derive(Debug)]
+struct AbandonedWrite {
+    resource: ResourceId,
+    number: u32,
+    digest: u64,
+    /// The requester that added the checkpoint, if this is its first save.
+    asker: Option<Proposer>,
 }
 
 /// A key that is being added to a resource's checkpoint list.
@@ -103,13 +116,8 @@ pub(super) struct Checkpoints {
     waits: BTreeMap<ResourceId, Notice>,
     /// The keys that are being added, by the ticket number of their first read.
     adding: BTreeMap<u32, PendingAdd>,
-    /// The requester that is waiting for each checkpoint's first save, keyed by the checkpoint's
-    /// index in `slots`.
-    asked: BTreeMap<usize, Proposer>,
-    /// Checkpoint file writes that are no longer awaited but may still complete, keyed by ticket
-    /// number. Each value holds the resource, the checkpoint number and the digest of the written
-    /// bytes, so that a late completion can still be reported.
-    abandoned_writes: BTreeMap<u32, (ResourceId, u32, u64)>,
+    /// The abandoned writes, by ticket number.
+    abandoned_writes: BTreeMap<u32, AbandonedWrite>,
     tickets: u32,
 }
 
@@ -133,7 +141,9 @@ impl Checkpoints {
                 if holds_quorum || saves {
                     self.file(at, QuorumFileOperation::Delete, cx);
                 }
-                self.slots[at] = None;
+                if let Some(asker) = self.slots[at].take().and_then(|slot| slot.asker) {
+                    answer(asker, Err(errors::FILE_NOT_FOUND), cx);
+                }
             }
         }
         for listed in listed {
@@ -154,6 +164,7 @@ impl Checkpoints {
             changed: false,
             due: None,
             last_save: false,
+            asker: None,
         };
         match self.slots.iter().position(Option::is_none) {
             Some(at) => self.slots[at] = Some(slot),
@@ -181,7 +192,7 @@ impl Checkpoints {
         self.waits.insert(resource, Notice::Restored { resource });
         for at in self.slots_of(resource) {
             self.unwatch(at, cx);
-            self.abandon(at);
+            self.abandon(at, cx);
             self.slot(at).activity = Activity::Reading;
             self.file(at, QuorumFileOperation::Read, cx);
         }
@@ -206,7 +217,7 @@ impl Checkpoints {
             self.unwatch(at, cx);
             let slot = self.slot(at);
             match slot.activity {
-                _ if !save => self.abandon(at),
+                _ if !save => self.abandon(at, cx),
                 Activity::Saving | Activity::Writing(_) => slot.last_save = true,
                 _ => self.save(at, SaveCause::Offline, cx),
             }
@@ -215,12 +226,16 @@ impl Checkpoints {
     }
 
     /// Abandons the operation in progress on a checkpoint.
-    fn abandon(&mut self, at: usize) {
+    fn abandon(&mut self, at: usize, cx: &mut Context<'_>) {
         let slot = self.slot(at);
         slot.last_save = false;
+        let (ticket, asker) = (slot.ticket, slot.asker.take());
         if let Activity::Writing(digest) = std::mem::replace(&mut slot.activity, Activity::Idle) {
-            let write = (slot.ticket, (slot.listed.resource, slot.listed.number, digest));
-            self.abandoned_writes.insert(write.0, write.1);
+            let ListedCheckpoint { resource, number, .. } = slot.listed;
+            self.abandoned_writes
+                .insert(ticket, AbandonedWrite { resource, number, digest, asker });
+        } else if let Some(asker) = asker {
+            answer(asker, Err(errors::INVALID_STATE), cx);
         }
     }
 
@@ -254,6 +269,13 @@ impl Checkpoints {
         self.adding.insert(number, PendingAdd { asker, listed, changes, online, bytes });
     }
 
+    /// Returns the numbers and keys of the checkpoints that are being added to a resource.
+    pub(crate) fn pending(&self, resource: ResourceId) -> Vec<(u32, KeyPath)> {
+        let pending =
+            self.adding.values().map(|it| &it.listed).filter(|it| it.resource == resource);
+        pending.map(|it| (it.number, it.key.clone())).collect()
+    }
+
     /// Handles the outcome of the database update that `add` proposed.
     pub(crate) fn proposed(
         &mut self,
@@ -264,7 +286,7 @@ impl Checkpoints {
         let adding = self.adding.remove(&number).expect("a proposal is answered once");
         match (result, self.position(|slot| slot.listed == adding.listed)) {
             (Ok(()), Some(at)) => {
-                self.asked.insert(at, adding.asker);
+                self.slot(at).asker = Some(adding.asker);
                 if adding.online {
                     self.arm(at, cx);
                     // The key may have changed since it was first read.
@@ -331,9 +353,13 @@ impl Checkpoints {
         result: QuorumFileResult,
         cx: &mut Context<'_>,
     ) {
-        if let Some((resource, number, digest)) = self.abandoned_writes.remove(&ticket.number) {
+        if let Some(write) = self.abandoned_writes.remove(&ticket.number) {
+            let AbandonedWrite { resource, number, digest, asker } = write;
             if result == QuorumFileResult::Done {
                 cx.observe(ClusterObservation::CheckpointSaved { resource, number, digest });
+            }
+            if let Some(asker) = asker {
+                answer(asker, write_result(&result), cx);
             }
             return;
         }
@@ -357,24 +383,20 @@ impl Checkpoints {
                 self.complete_waits(cx);
             }
             (Activity::Reading, _) => self.restored(at, None, cx),
-            (Activity::Writing(digest), QuorumFileResult::Done) => {
+            (Activity::Writing(digest), result) => {
+                let result = write_result(&result);
                 let slot = self.slot(at);
                 slot.activity = Activity::Idle;
-                let (resource, number) = (slot.listed.resource, slot.listed.number);
-                cx.observe(ClusterObservation::CheckpointSaved { resource, number, digest });
-                self.finish_save(at, Ok(()), cx);
-            }
-            (Activity::Writing(_), result) => {
-                let full = result == QuorumFileResult::Full;
-                let error = if full { errors::DISK_FULL } else { errors::FILE_NOT_FOUND };
-                let slot = self.slot(at);
-                slot.activity = Activity::Idle;
-                if slot.watched {
-                    slot.changed = true;
-                    slot.due = Some(cx.now.time + RETRY);
+                if let Err(error) = result {
+                    if slot.watched {
+                        (slot.changed, slot.due) = (true, Some(cx.now.time + RETRY));
+                    }
+                    cx.log(ClusterEvent::QuorumWriteFailed { error });
+                } else {
+                    let ListedCheckpoint { resource, number, .. } = slot.listed;
+                    cx.observe(ClusterObservation::CheckpointSaved { resource, number, digest });
                 }
-                cx.log(ClusterEvent::QuorumWriteFailed { error });
-                self.finish_save(at, Err(error), cx);
+                self.finish_save(at, result, cx);
             }
             _ => {}
         }
@@ -468,7 +490,7 @@ impl Checkpoints {
 
     /// Finishes a save: answers the requester and starts or schedules the next save, if any.
     fn finish_save(&mut self, at: usize, result: Result<(), ClusterError>, cx: &mut Context<'_>) {
-        if let Some(asker) = self.asked.remove(&at) {
+        if let Some(asker) = self.slot(at).asker.take() {
             answer(asker, result, cx);
         }
         if std::mem::take(&mut self.slot(at).last_save) {
@@ -537,6 +559,15 @@ impl Checkpoints {
 
 fn ticket(number: u32) -> Ticket {
     Ticket { part: Part::Checkpoints, number }
+}
+
+/// Converts the result of writing a checkpoint file to a Windows error.
+fn write_result(result: &QuorumFileResult) -> Result<(), ClusterError> {
+    match result {
+        QuorumFileResult::Done => Ok(()),
+        QuorumFileResult::Full => Err(errors::DISK_FULL),
+        _ => Err(errors::FILE_NOT_FOUND),
+    }
 }
 
 fn answer(asker: Proposer, result: Result<(), ClusterError>, cx: &mut Context<'_>) {

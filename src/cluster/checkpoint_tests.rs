@@ -296,7 +296,7 @@ fn a_change_during_a_save_is_saved_too() {
 }
 
 #[test]
-fn a_watch_that_is_armed_late_misses_a_change() {
+fn a_watch_that_is_rearmed_late_misses_a_change() {
     let mut profile = ClusterProfile::w2k(4);
     profile.planted.late_rearm = true;
     let mut lab = CheckpointLab::new(profile, &[KEY]);
@@ -557,6 +557,32 @@ fn a_key_that_is_not_there_cannot_be_added() {
         it.add(Proposer::Control(1), listed(1, "Software\\None"), Vec::new(), true, cx)
     });
     assert_eq!(lab.answers, [(1, Err(errors::FILE_NOT_FOUND))]);
+}
+
+/// Returns a lab in which request 7 has added a key whose first write is still queued at the disk.
+fn adding(online: bool) -> CheckpointLab {
+    let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
+    lab.set("Software\\Added", 1);
+    let added = listed(1, "Software\\Added");
+    lab.act(|it, cx| it.add(Proposer::Control(7), added, Vec::new(), online, cx));
+    assert_eq!((lab.disk.len(), lab.answers.len()), (1, 0));
+    lab
+}
+
+#[test]
+fn adding_fails_if_the_checkpoint_is_removed_before_its_first_save() {
+    let mut lab = adding(false);
+    lab.listed.clear();
+    lab.load();
+    lab.rest();
+    assert_eq!(lab.answers, [(7, Err(errors::FILE_NOT_FOUND))]);
+}
+
+#[test]
+fn adding_is_answered_if_the_resource_fails_during_the_first_save() {
+    let mut lab = adding(true);
+    lab.offline(false);
+    assert_eq!((lab.saved_value(1), lab.answers.as_slice()), (Some(1), [(7, Ok(()))].as_slice()));
 }
 
 /// Checks that, after random activity, each checkpoint file ends up holding the last state of its

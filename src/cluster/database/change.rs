@@ -154,7 +154,8 @@ impl Database {
     }
 
     /// Returns the number of a new checkpoint for `key` and the changes that add it to the
-    /// resource.
+    /// resource. `pending` lists the numbers and keys of the resource's checkpoints that are still
+    /// being added.
     ///
     /// # Errors
     ///
@@ -163,13 +164,14 @@ impl Database {
         &self,
         resource: ResourceId,
         key: &KeyPath,
+        pending: &[(u32, KeyPath)],
     ) -> Result<(u32, Vec<DbChange>), ClusterError> {
         self.resource_key(resource).ok_or(errors::RESOURCE_NOT_FOUND)?;
-        let there = self.checkpoints(resource);
-        if there.iter().any(|(_, other)| other == key) {
+        let listed = [&self.checkpoints(resource), pending].concat();
+        if listed.iter().any(|(_, other)| other == key) {
             return Err(errors::ALREADY_EXISTS);
         }
-        let free = |number: &u32| there.iter().all(|(taken, _)| taken != number);
+        let free = |number: &u32| listed.iter().all(|(taken, _)| taken != number);
         let number = (1..).find(free).expect("some number is unused");
         let data = DbData::Text(key.as_str().into());
         Ok((number, vec![set_value(&self.reg_sync_path(resource), &checkpoint_name(number), data)]))

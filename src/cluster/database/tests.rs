@@ -56,7 +56,7 @@ fn config() -> ClusterConfig {
 }
 
 #[test]
-fn what_setup_wrote_is_read_back() {
+fn the_initial_configuration_is_read_back() {
     let config = config();
     let database = Database::initial(&config);
     let groups: Vec<_> = database.groups().into_iter().map(|(_, group)| group).collect();
@@ -110,15 +110,15 @@ fn checkpoints_take_the_next_free_number() {
     let mut database = Database::initial(&config());
     let wins = ResourceId(4);
 
-    assert_eq!(database.add_checkpoint(wins, &key("SOFTWARE\\x")), Err(ClusterError(183)));
+    assert_eq!(database.add_checkpoint(wins, &key("SOFTWARE\\x"), &[]), Err(ClusterError(183)));
     assert_eq!(database.delete_checkpoint(wins, &key("Software\\Y")), Err(ClusterError(2)));
-    assert_eq!(database.add_checkpoint(ResourceId(9), &key("A")), Err(ClusterError(5007)));
+    assert_eq!(database.add_checkpoint(ResourceId(9), &key("A"), &[]), Err(ClusterError(5007)));
     let changes = database.delete_checkpoint(wins, &key(PARTNERS)).unwrap();
     assert!(matches!(&changes[..], [DbChange::DeleteValue { name, .. }] if name == "00000001"));
     database.apply(&changes).unwrap();
     for expected in [1, 3] {
         let (number, changes) =
-            database.add_checkpoint(wins, &key(&format!("K{expected}"))).unwrap();
+            database.add_checkpoint(wins, &key(&format!("K{expected}")), &[]).unwrap();
         assert_eq!(number, expected);
         database.apply(&changes).unwrap();
     }

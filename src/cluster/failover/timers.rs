@@ -9,8 +9,7 @@ use winstorm_base::SimTime;
 pub(super) enum Timer {
     /// A resource that is going online or offline has not reported for too long.
     Pending(ResourceId),
-    /// A health poll of the resource is due. The timer is set only for a poll that will detect a
-    /// change in the resource's health.
+    /// The health poll that will find the resource dead is due. Other polls are skipped.
     Poll(ResourceId),
     /// The restart delay has passed.
     Restart(ResourceId),

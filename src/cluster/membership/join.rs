@@ -116,7 +116,7 @@ impl Membership {
         self.on_join_deadline(cx);
     }
 
-    /// Starts a join attempt as a new incarnation. The attempt stays in `phase` for at most `timeout`.
+    /// Starts a join attempt as a new incarnation, in a `phase` that ends after `timeout`.
     fn begin_attempt(
         &mut self,
         phase: JoinPhase,

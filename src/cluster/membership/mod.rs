@@ -395,7 +395,7 @@ impl Membership {
     }
 
     /// Returns the header for a reply to the packet with the header `request`. The reply names the
-    /// sender's incarnation and cluster instance, so that even a stranger accepts it.
+    /// sender's own incarnation and cluster instance, so that even a non-member accepts it.
     fn reply_header(&self, request: &ClusterHeader) -> ClusterHeader {
         let ClusterHeader { from, to, instance, incarnation: to_incarnation, .. } = *request;
         ClusterHeader {

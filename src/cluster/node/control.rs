@@ -111,7 +111,8 @@ impl Service {
         key: &KeyPath,
         cx: &mut Context<'_>,
     ) {
-        let (number, changes) = match self.database.add_checkpoint(resource, key) {
+        let pending = self.checkpoints.pending(resource);
+        let (number, changes) = match self.database.add_checkpoint(resource, key, &pending) {
             Ok(added) => added,
             Err(error) => return self.proposed(asker, Err(error), cx),
         };

@@ -245,8 +245,7 @@ impl QuorumJournal {
         self.jobs.push_back(Job::Close);
     }
 
-    /// Queues an orderly release of the disk. `last` is `true` if no other node is left to take over
-    /// the disk.
+    /// Queues an orderly release of the disk. `last` is `true` if no other node is left to take it.
     pub(super) fn release(&mut self, disk: DiskId, last: bool) {
         self.jobs.push_back(Job::Release { disk, last });
     }

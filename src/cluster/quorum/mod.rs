@@ -55,8 +55,8 @@ pub(super) struct Quorum {
     /// everything that was written to the quorum up to this epoch, but may have missed later
     /// writes.
     held_in_epoch: u64,
-    /// The membership epoch at the time of this node's last arbitration. `journal.epoch` can be older,
-    /// because it is updated only when the regroup ends.
+    /// The membership epoch at the time of this node's last arbitration. `journal.epoch` can be
+    /// older, because it is updated only when the regroup ends.
     arbitrated_in_epoch: u64,
     /// Whether this node has closed the log while still holding the disk.
     is_closed: bool,

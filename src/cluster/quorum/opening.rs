@@ -155,7 +155,7 @@ fn bad_log(is_missing: bool, switches: StartSwitches, cx: &mut Context<'_>) -> L
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum ReplayedLog {
     /// The recovered database.
-    Database(Database),
+    Database(Box<Database>),
     /// The node's local copy must be used.
     Own,
     /// The database is lost. A damaged checkpoint overwrote the node's local copy and cannot be
@@ -218,7 +218,7 @@ pub(super) fn load(
         }
         database.sequence = *sequence;
     }
-    ReplayedLog::Database(database)
+    ReplayedLog::Database(Box::new(database))
 }
 
 /// The steps of opening the quorum.
@@ -314,7 +314,7 @@ impl Quorum {
         match loaded {
             ReplayedLog::Database(database) => {
                 self.delete_unlisted(&opening, &database, cx);
-                self.write_first_checkpoint(opening, database, cx);
+                self.write_first_checkpoint(opening, *database, cx);
             }
             ReplayedLog::Own => self.write_first_checkpoint(opening, database.clone(), cx),
             ReplayedLog::Refuse(error) => cx.notice(Notice::CannotForm { error }),

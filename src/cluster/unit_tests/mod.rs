@@ -4,7 +4,7 @@ pub(crate) mod devices;
 pub(crate) mod lab;
 mod whole;
 
-use crate::{ClusterProfile, Control, GroupId, NetworkId, NodeId, NodeSet};
+use crate::{ClusterProfile, Control, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 use lab::{millis, secs};
 use whole::{WholeLab, config, key_of};
 use winstorm_base::seeds;
@@ -49,6 +49,21 @@ fn a_key_follows_its_resource_in_a_move_and_in_a_crash() {
     lab.crash(1 - owner);
     lab.run(secs(60));
     assert_eq!((lab.online_at(3), lab.get(owner, &key_of(1))), (vec![owner], Some(888)));
+}
+
+#[test]
+fn two_keys_added_at_once_get_different_numbers() {
+    let mut lab = running(2, 1, ClusterProfile::w2k(4), 1);
+    // A database change takes time only if another node owns the quorum.
+    lab.control(0, Control::MoveGroup { group: GroupId(1), to: None });
+    lab.run(secs(30));
+    let (owner, resource) = (lab.online_at(3)[0], ResourceId(3));
+    for key in ["Software\\A", "Software\\B"] {
+        lab.set(owner, key, 1);
+        lab.control(owner, Control::AddCheckpoint { resource, key: devices::path(key) });
+    }
+    lab.run(secs(5));
+    assert_eq!(lab.hosts[owner].node.database().checkpoints(resource).len(), 3);
 }
 
 // cluster rule: join/database, group/node-dies
@@ -162,7 +177,7 @@ fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String>
 }
 
 #[test]
-fn storms_end_well() {
+fn the_cluster_converges_after_random_faults() {
     let mut failed = Vec::new();
     for seed in seeds(60) {
         let nodes = 2 + (seed % 3) as usize;

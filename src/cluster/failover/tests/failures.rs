@@ -18,7 +18,7 @@ fn called(lab: &FailoverLab, id: ResourceId, call: ResourceCall) -> Option<SimTi
 }
 
 #[test]
-fn an_idle_cluster_of_a_hundred_resources_waits_for_nothing() {
+fn an_idle_cluster_of_a_hundred_resources_sets_no_timer() {
     let mut config = config(4, profile());
     config.groups.extend((2..12).map(|_| GroupConfig::new("g")));
     let more = (0..95u16).map(|n| resource(&format!("r{n}"), 2 + n % 10, &[]));
@@ -146,7 +146,7 @@ fn a_group_fails_over_so_often_and_then_stays() {
 }
 
 #[test]
-fn the_count_of_failovers_comes_along_to_a_node_that_joins() {
+fn a_joining_node_learns_the_failover_count() {
     let mut config = config(3, profile());
     config.groups[1].failover_threshold = Some(2);
     config.resources[4].restart_threshold = Some(0);

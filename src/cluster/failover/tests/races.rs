@@ -152,7 +152,7 @@ fn in_2003_groups_without_preferred_owners_are_scattered_but_alike_everywhere() 
 }
 
 #[test]
-fn a_damaged_snapshot_or_message_is_no_panic() {
+fn a_damaged_snapshot_or_message_causes_no_panic() {
     let mut lab = cluster(2);
     let snapshot = lab.nodes[&A].failover.snapshot();
     for cut in 0..snapshot.len() {

@@ -234,7 +234,7 @@ fn a_changed_password_shuts_nodes_out_until_the_sponsor_restarts() {
 }
 
 #[test]
-fn a_join_that_fails_is_tried_some_times() {
+fn a_failed_join_is_retried_a_limited_number_of_times() {
     let mut lab = partly_started(3, 2, 1, ClusterProfile::w2k(3));
     lab.failing = Some((2, 5083));
     lab.start(3);

@@ -89,7 +89,7 @@ fn no_message_outlives_the_incarnation_of_either_end() {
 }
 
 #[test]
-fn a_member_that_takes_nothing_more_is_removed() {
+fn a_member_whose_queue_overflows_is_removed() {
     let mut lab = MembershipLab::new(3, 1, ClusterProfile::w2k(3), 1).assembled();
     lab.run(secs(5));
     for _ in 0..80 {
@@ -102,7 +102,7 @@ fn a_member_that_takes_nothing_more_is_removed() {
 /// Tests two channels without membership, over a network that drops, duplicates and reorders
 /// packets.
 #[test]
-fn channels_alone_keep_their_promise() {
+fn channels_deliver_once_and_in_order() {
     let profile = ClusterProfile::w2k(3);
     for seed in seeds(120) {
         let mut rng = RngFactory::new(seed).stream("channel");

@@ -187,7 +187,7 @@ fn networks_for_clients_carry_nothing() {
 }
 
 #[test]
-fn nt_finds_a_death_sooner() {
+fn nt40_detects_a_dead_node_sooner() {
     let mut found = Vec::new();
     for offset in 0..48 {
         let mut lab = MembershipLab::new(2, 1, ClusterProfile::nt40(5), 1).assembled();
@@ -226,7 +226,7 @@ fn a_regroup_of_all_changes_nothing_and_is_over_in_a_few_ticks() {
 }
 
 #[test]
-fn bytes_from_non_members_are_ignored() {
+fn random_datagrams_cause_no_panic() {
     let mut lab = four(1);
     let network = crate::NetworkId(0);
     let from = std::net::Ipv4Addr::new(10, 0, 0, 2);

@@ -138,7 +138,7 @@ fn a_hasty_challenger_is_caught() {
 /// If two challengers ignore each other's bus resets, the second reset can be timed so that a
 /// running owner loses the quorum disk.
 #[test]
-fn two_challengers_need_to_mind_each_others_resets() {
+fn two_challengers_must_heed_each_others_resets() {
     let mut profile = ClusterProfile::w2k(1);
     profile.challenger_minds_resets = false;
     let is_robbed = |seed| play(seed, profile.clone(), 2, SimDuration::ZERO).halted.contains(&0);

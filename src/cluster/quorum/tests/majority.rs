@@ -125,7 +125,7 @@ fn any_majority_of_replicas_holds_everything_that_was_logged() {
 
 /// When the coordinator dies, its successor continues with the replicas.
 #[test]
-fn another_coordinator_goes_on() {
+fn a_new_coordinator_continues_with_the_replicas() {
     let mut three = cluster(3, 1);
     assert_eq!(three.form(0, SWITCHES), Ok(()));
     assert!(three.join(1) && three.join(2));

@@ -606,7 +606,7 @@ fn checkpoints_are_numbered_in_hexadecimal_and_one_is_kept() {
 /// Checks that a change survives a checkpoint that is taken before the change is applied. The
 /// checkpoint lacks such a change, so the new log must contain it.
 #[test]
-fn a_change_on_its_way_survives_a_checkpoint() {
+fn a_change_in_flight_survives_a_checkpoint() {
     for all_up in [true, false] {
         let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3);
         assert!(cluster.join(1) && (!all_up || cluster.join(2)));
@@ -733,7 +733,8 @@ fn unlisted_files_are_deleted_by_the_next_quorum_owner() {
         assert!(cluster.join(1));
         let database = &cluster.lab.nodes[0].database;
         let key = KeyPath::parse("Software\\Stock").expect("a key");
-        let (number, changes) = database.add_checkpoint(ResourceId(1), &key).expect("it is new");
+        let (number, changes) =
+            database.add_checkpoint(ResourceId(1), &key, &[]).expect("it is new");
         let names = [number, number + 1].map(|n| database.checkpoint_file(ResourceId(1), n));
         cluster.commit_these(&changes).expect("there is room");
         let [listed, unlisted] = names.map(|name| name.to_ascii_lowercase());
