@@ -4,10 +4,10 @@ pub(crate) mod devices;
 pub(crate) mod lab;
 mod whole;
 
-use crate::{ClusterProfile, Control, GroupId, NetworkId, NodeId, NodeSet};
-use lab::secs;
+use crate::{ClusterProfile, Control, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
+use lab::{millis, secs};
 use whole::{WholeLab, config, key_of};
-use winstorm_base::{SimDuration, seeds};
+use winstorm_base::seeds;
 
 fn running(nodes: usize, groups: usize, profile: ClusterProfile, seed: u64) -> WholeLab {
     let mut lab = WholeLab::new(config(nodes, groups, profile), seed);
@@ -49,6 +49,21 @@ fn a_key_follows_its_resource_in_a_move_and_in_a_crash() {
     lab.crash(1 - owner);
     lab.run(secs(60));
     assert_eq!((lab.online_at(3), lab.get(owner, &key_of(1))), (vec![owner], Some(888)));
+}
+
+#[test]
+fn two_keys_added_at_once_get_different_numbers() {
+    let mut lab = running(2, 1, ClusterProfile::w2k(4), 1);
+    // A database change takes time only if another node owns the quorum.
+    lab.control(0, Control::MoveGroup { group: GroupId(1), to: None });
+    lab.run(secs(30));
+    let (owner, resource) = (lab.online_at(3)[0], ResourceId(3));
+    for key in ["Software\\A", "Software\\B"] {
+        lab.set(owner, key, 1);
+        lab.control(owner, Control::AddCheckpoint { resource, key: devices::path(key) });
+    }
+    lab.run(secs(5));
+    assert_eq!(lab.hosts[owner].node.database().checkpoints(resource).len(), 3);
 }
 
 // cluster rule: join/database, group/node-dies
@@ -96,7 +111,7 @@ fn the_owner_of_the_quorum_does_not_wait_for_a_node_that_announced_its_shutdown(
         lab.run(secs(30));
         // The node loses power during its shutdown, before it can send its leave message.
         lab.stop_service(1 - owner, true);
-        lab.run(SimDuration::from_millis(20));
+        lab.run(millis(20));
         lab.crash(1 - owner);
         let alone = |lab: &WholeLab| lab.hosts[owner].node.members() == NodeSet::only(quorum_owner);
         (0..60).find(|_| {
@@ -117,7 +132,7 @@ fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String>
     (0..nodes).for_each(|node| lab.boot(node));
     for _ in 0..12 {
         let wait = lab.chance.between(1, 60_000);
-        lab.run(SimDuration::from_millis(wait));
+        lab.run(millis(wait));
         let node = lab.chance.below(nodes as u64) as usize;
         match lab.chance.below(9) {
             0 | 1 => lab.crash(node),
@@ -125,7 +140,7 @@ fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String>
             3 => {
                 lab.pause(node);
                 let wait = lab.chance.between(1, 30_000);
-                lab.run(SimDuration::from_millis(wait));
+                lab.run(millis(wait));
                 lab.resume(node);
             }
             4 => {
@@ -145,7 +160,7 @@ fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String>
                 if lab.hosts[node].up && !lab.hosts[node].paused {
                     lab.stop_service(node, false);
                     let wait = lab.chance.between(1, 30_000);
-                    lab.run(SimDuration::from_millis(wait));
+                    lab.run(millis(wait));
                     lab.start_service(node);
                 }
             }
@@ -162,7 +177,7 @@ fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String>
 }
 
 #[test]
-fn storms_end_well() {
+fn the_cluster_converges_after_random_faults() {
     let mut failed = Vec::new();
     for seed in seeds(60) {
         let nodes = 2 + (seed % 3) as usize;
