@@ -1,9 +1,7 @@
 //! Faults of the shared bus: cables, terminators, disks and media.
 
 use super::volume::{Volume, VolumeDamage};
-use super::{
-    Initiator, ScsiError, SharedBus, SharedDisk, SharedDiskSpec, Signature, SignatureTaken,
-};
+use super::{BusChangeError, Initiator, SharedBus, SharedDisk, SharedDiskSpec, Signature};
 use crate::disk::{DiskLoss, SECTOR_BYTES};
 use winstorm_base::{RngStream, SimTime};
 
@@ -95,32 +93,23 @@ impl SharedBus {
     /// # Errors
     ///
     /// Fails if the disk, the node or the file sector to be damaged does not exist.
-    pub fn fault(&mut self, fault: &BusFault, now: SimTime) -> Result<(), ScsiError> {
+    pub fn fault(&mut self, fault: &BusFault, now: SimTime) -> Result<(), BusChangeError> {
         self.on_deadline(now);
-        let place = |disk: Signature| self.index(disk).ok_or(ScsiError::NoSuchDisk);
-        match fault {
+        match *fault {
             BusFault::NodeCable { node, out } => {
-                let node = self.nodes.get_mut(usize::from(node.0)).ok_or(ScsiError::NodeDown)?;
-                node.cable = !out;
+                let node = self.nodes.get_mut(usize::from(node.0));
+                node.ok_or(BusChangeError::NoSuchNode)?.cable = !out;
             }
-            BusFault::DiskCable { disk, out } => {
-                let i = place(*disk)?;
-                self.disks[i].cable = !out;
-            }
-            BusFault::Termination { missing } => self.unterminated = *missing,
+            BusFault::DiskCable { disk, out } => self.disk_mut(disk)?.cable = !out,
+            BusFault::Termination { missing } => self.unterminated = missing,
             BusFault::DiskFailed { disk, failed } => {
-                let i = place(*disk)?;
-                self.disks[i].failed = *failed;
-                self.disks[i].platter.set_failed(*failed);
+                let disk = self.disk_mut(disk)?;
+                disk.failed = failed;
+                disk.platter.set_failed(failed);
             }
-            BusFault::DiskFull { disk, full } => self.disks[place(*disk)?].platter.set_full(*full),
-            BusFault::DiskSlow { disk, factor } => {
-                self.disks[place(*disk)?].platter.set_slow(*factor);
-            }
-            BusFault::Media { disk, error } => {
-                let i = place(*disk)?;
-                self.disks[i].apply_media_error(error)?;
-            }
+            BusFault::DiskFull { disk, full } => self.disk_mut(disk)?.platter.set_full(full),
+            BusFault::DiskSlow { disk, factor } => self.disk_mut(disk)?.platter.set_slow(factor),
+            BusFault::Media { disk, ref error } => self.disk_mut(disk)?.apply_media_error(error)?,
         }
         self.bus_changed(now);
         Ok(())
@@ -131,22 +120,16 @@ impl SharedBus {
     ///
     /// # Errors
     ///
-    /// Returns [`SignatureTaken`] if another disk has the new signature, or if `disk` does not
-    /// exist.
+    /// Fails if `disk` does not exist, or if another disk has the new signature.
     pub fn replace_disk(
         &mut self,
         disk: Signature,
         spec: SharedDiskSpec,
         now: SimTime,
-    ) -> Result<(), SignatureTaken> {
+    ) -> Result<(), BusChangeError> {
         self.on_deadline(now);
-        let taken = self.index(spec.signature).is_some_and(|_| spec.signature != disk);
-        let Some(i) = self.index(disk).filter(|_| !taken) else {
-            return Err(SignatureTaken(spec.signature));
-        };
-        for n in 0..self.nodes.len() {
-            self.lose_mount(i, Initiator(n as u8), now);
-        }
+        let i = self.index_for_new_signature(disk, spec.signature)?;
+        self.lose_all_mounts(i, now);
         self.disks[i] = SharedDisk::new(spec, self.nodes.len());
         self.bus_changed(now);
         Ok(())
@@ -157,22 +140,17 @@ impl SharedBus {
     ///
     /// # Errors
     ///
-    /// Returns [`SignatureTaken`] if another disk has the new signature, or if `disk` does not
-    /// exist.
+    /// Fails if `disk` does not exist, or if another disk has the new signature.
     pub fn set_signature(
         &mut self,
         disk: Signature,
         signature: Signature,
         now: SimTime,
-    ) -> Result<(), SignatureTaken> {
+    ) -> Result<(), BusChangeError> {
         self.on_deadline(now);
-        match self.index(disk) {
-            Some(i) if self.index(signature).is_none() || signature == disk => {
-                self.disks[i].signature = signature;
-                Ok(())
-            }
-            _ => Err(SignatureTaken(signature)),
-        }
+        let i = self.index_for_new_signature(disk, signature)?;
+        self.disks[i].signature = signature;
+        Ok(())
     }
 
     /// Modifies a file directly on the disk, bypassing all nodes.
@@ -185,8 +163,7 @@ impl SharedBus {
         file: &str,
         change: impl FnOnce(Vec<u8>) -> Option<Vec<u8>>,
     ) {
-        if let Some(i) = self.index(disk) {
-            let platter = &self.disks[i].platter;
+        if let Ok(SharedDisk { platter, .. }) = self.disk_mut(disk) {
             let changed = change(platter.peek(file));
             platter.remove_file(file);
             if let Some(bytes) = changed.filter(|bytes| !bytes.is_empty()) {
@@ -209,9 +186,8 @@ impl SharedBus {
 
     /// Creates a file system on an unformatted disk. Does nothing if the disk does not exist.
     pub fn format(&mut self, disk: Signature) {
-        if let Some(i) = self.index(disk) {
-            let raw = self.disks[i].volume.raw;
-            self.disks[i].volume = Volume::new(true, raw);
+        if let Ok(disk) = self.disk_mut(disk) {
+            disk.volume = Volume::new(true, disk.volume.raw);
         }
     }
 
@@ -220,9 +196,7 @@ impl SharedBus {
     pub fn enclosure_power_cut(&mut self, now: SimTime, rng: &mut RngStream) {
         self.on_deadline(now);
         for i in 0..self.disks.len() {
-            for n in 0..self.nodes.len() {
-                self.lose_mount(i, Initiator(n as u8), now);
-            }
+            self.lose_all_mounts(i, now);
             let disk = &mut self.disks[i];
             if let Some(node) = disk.last_mounter {
                 disk.volume.record_node_loss(node, now);
@@ -233,10 +207,29 @@ impl SharedBus {
         }
         self.bus_changed(now);
     }
+
+    fn disk_mut(&mut self, disk: Signature) -> Result<&mut SharedDisk, BusChangeError> {
+        self.disks.iter_mut().find(|it| it.signature == disk).ok_or(BusChangeError::NoSuchDisk)
+    }
+
+    /// Returns the index of `disk`, after checking that no other disk has the signature `new`.
+    fn index_for_new_signature(
+        &self,
+        disk: Signature,
+        new: Signature,
+    ) -> Result<usize, BusChangeError> {
+        let i = self.index(disk).ok_or(BusChangeError::NoSuchDisk)?;
+        let is_taken = new != disk && self.index(new).is_some();
+        if is_taken { Err(BusChangeError::SignatureTaken(new)) } else { Ok(i) }
+    }
+
+    fn lose_all_mounts(&mut self, i: usize, now: SimTime) {
+        (0..self.nodes.len()).for_each(|n| self.lose_mount(i, Initiator(n as u8), now));
+    }
 }
 
 impl SharedDisk {
-    fn apply_media_error(&mut self, error: &MediaError) -> Result<(), ScsiError> {
+    fn apply_media_error(&mut self, error: &MediaError) -> Result<(), BusChangeError> {
         let volume = &mut self.volume;
         match error {
             MediaError::Dirty => volume.dirty = true,
@@ -246,10 +239,8 @@ impl SharedDisk {
             MediaError::Unreadable { file, offset } | MediaError::Changed { file, offset } => {
                 let sector = offset - offset % SECTOR_BYTES as u64;
                 let bytes = self.platter.peek(file);
-                let Some(from) = bytes.get(sector as usize..).filter(|from| !from.is_empty())
-                else {
-                    return Err(ScsiError::NoSuchDisk);
-                };
+                let from = bytes.get(sector as usize..).filter(|from| !from.is_empty());
+                let from = from.ok_or(BusChangeError::NoSuchSector)?;
                 if let MediaError::Unreadable { .. } = error {
                     volume.unreadable.insert(file.clone(), sector);
                 } else {

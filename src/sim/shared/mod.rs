@@ -85,10 +85,22 @@ pub struct SharedDiskSpec {
     pub raw: bool,
 }
 
-/// The error returned when another disk on the bus already has the given signature.
+/// The reason why a fault or a change to the hardware of a bus cannot be applied.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("two disks have the signature {0}")]
-pub struct SignatureTaken(pub Signature);
+pub enum BusChangeError {
+    /// Another disk on the bus already has this signature.
+    #[error("two disks have the signature {0}")]
+    SignatureTaken(Signature),
+    /// The disk to be changed is not on the bus.
+    #[error("no disk with this signature")]
+    NoSuchDisk,
+    /// The node to be changed is not attached to the bus.
+    #[error("no such node")]
+    NoSuchNode,
+    /// The file to be damaged does not exist, or ends before the sector.
+    #[error("no such sector")]
+    NoSuchSector,
+}
 
 #[derive(Debug)]
 struct BusHost {
@@ -186,13 +198,12 @@ impl SharedBus {
     ///
     /// # Errors
     ///
-    /// Returns [`SignatureTaken`] if another disk has the same signature.
-    pub fn add_disk(&mut self, spec: SharedDiskSpec) -> Result<(), SignatureTaken> {
+    /// Returns [`BusChangeError::SignatureTaken`] if another disk has the same signature.
+    pub fn add_disk(&mut self, spec: SharedDiskSpec) -> Result<(), BusChangeError> {
         if self.index(spec.signature).is_some() {
-            return Err(SignatureTaken(spec.signature));
+            return Err(BusChangeError::SignatureTaken(spec.signature));
         }
-        let disk = SharedDisk::new(spec, self.nodes.len());
-        self.disks.push(disk);
+        self.disks.push(SharedDisk::new(spec, self.nodes.len()));
         Ok(())
     }
 

@@ -1,5 +1,6 @@
 //! Tests of reserve, release, reset, renewals, cables and power.
 
+use super::BusChangeError::{NoSuchDisk, NoSuchNode, NoSuchSector, SignatureTaken};
 use super::*;
 
 #[test]
@@ -197,7 +198,7 @@ fn cable_terminator_and_disk_faults_are_distinguished() {
         );
     }
     let no_disk = BusFault::DiskFull { disk: Signature(1), full: true };
-    assert_eq!(bus.fault(&no_disk, t(0)), Err(ScsiError::NoSuchDisk));
+    assert_eq!(bus.fault(&no_disk, t(0)), Err(NoSuchDisk));
 }
 
 #[test]
@@ -214,6 +215,19 @@ fn a_disk_is_identified_by_its_signature_at_any_position() {
     bus.set_signature(new, Q, t(2)).expect("a new signature");
     assert_eq!((bus.holder(Q), bus.reserve(B, Q, t(3)).result), (None, Ok(())));
     assert_eq!(Q.to_string(), "12345678");
+}
+
+#[test]
+fn an_impossible_fault_names_what_is_missing() {
+    let (mut bus, missing) = (bus(), Signature(1));
+    let error = MediaError::Changed { file: "none".to_owned(), offset: 0 };
+    let results = [
+        bus.fault(&BusFault::NodeCable { node: Initiator(9), out: true }, t(0)),
+        bus.fault(&BusFault::Media { disk: Q, error }, t(0)),
+        bus.replace_disk(missing, SharedDiskSpec::new(Signature(2)), t(0)),
+        bus.set_signature(missing, Signature(2), t(0)),
+    ];
+    assert_eq!(results, [NoSuchNode, NoSuchSector, NoSuchDisk, NoSuchDisk].map(Err));
 }
 
 #[test]

@@ -200,7 +200,7 @@ fn a_damaged_file_of_the_root_or_the_quorum_folder_makes_a_check() {
     let mut bus = bus();
     let error = MediaError::Unreadable { file: "none".to_owned(), offset: 0 };
     let fault = BusFault::Media { disk: Q, error };
-    assert_eq!(bus.fault(&fault, t(0)), Err(ScsiError::NoSuchDisk));
+    assert_eq!(bus.fault(&fault, t(0)), Err(BusChangeError::NoSuchSector));
 }
 
 #[test]
