@@ -75,7 +75,10 @@ impl Machine for Node {
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<Output>) {
-        let server = self.config.server.expect("only a client has a deadline");
+        // `Machine` allows a driver to call this method before the deadline.
+        let Some(server) = self.config.server.filter(|_| now.time >= self.next_poll) else {
+            return;
+        };
         (self.pending, self.next_poll) = (Some(now.time), now.time + self.config.poll);
         out.push(Output::Send(server, encode(MODE_CLIENT, 0, now.time.0)));
     }
@@ -106,4 +109,14 @@ fn encode(flags: u8, origin: u64, transmit: u64) -> Packet {
 fn decode(bytes: &[u8]) -> Option<(u8, u64, u64)> {
     let timestamp = |at: usize| Some(u64::from_be_bytes(*bytes.get(at..)?.first_chunk()?));
     Some((*bytes.first()?, timestamp(24)?, timestamp(40)?))
+}
+
+#[test]
+fn nothing_is_sent_before_the_deadline() {
+    for server in [None, Some(Ipv4Addr::LOCALHOST)] {
+        let config = Config { server, poll: SimDuration(1), ignores_alarm: false };
+        let (now, mut out) = (Now { time: SimTime(1), wall: WallTime(1) }, Outbox::default());
+        Node::new(config, SimTime(2)).on_deadline(now, &mut out);
+        assert!(out.items.is_empty());
+    }
 }

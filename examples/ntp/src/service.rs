@@ -33,6 +33,7 @@ impl TimeService {
         cx: &mut HostContext<'_>,
         call: impl FnOnce(&mut Node, Now, &mut Outbox<Output>),
     ) {
+        // A datagram can arrive before the service has started.
         let Some(node) = &mut self.node else { return };
         let mut out = Outbox::default();
         node.has_reference = self.has_reference;

@@ -10,7 +10,7 @@ use winstorm_ntp::NTP;
 
 const FILE: &str = "scenarios/reference-lost.toml";
 const TEXT: &str = include_str!("../scenarios/reference-lost.toml");
-const BUG: &str = "host.desk-{1..3}.ntp.planted=ignores-alarm";
+const BUG: &str = "host.client-{1..3}.ntp.planted=ignores-alarm";
 
 /// Runs the program, and asserts its exit code and a part of its output.
 #[track_caller]
@@ -41,11 +41,8 @@ fn run_passes_and_why_explains_the_injected_bug() {
 fn a_sweep_finds_the_bug_and_chart_reads_its_results() {
     let out = directory("sweep");
     assert_prints(&["sweep", FILE, "--seeds", "1..3", "--out", &out], 1, "ignores-alarm");
-    assert_prints(
-        &["chart", &out, "--out", &directory("chart"), "--measure", "ntp.updates"],
-        1,
-        "ntp updates",
-    );
+    let charts = directory("chart");
+    assert_prints(&["chart", &out, "--out", &charts, "--measure", "ntp.updates"], 1, "ntp updates");
 }
 
 #[test]
