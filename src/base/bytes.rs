@@ -14,17 +14,17 @@ pub trait BinaryFormatError {
 
 /// A minimal error for formats that only need to report that the input ended too early.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct TruncatedInput<const HIGHEST_FIRST: bool>;
+pub struct TruncatedInput<const IS_BIG_ENDIAN: bool>;
 
-impl<const HIGHEST_FIRST: bool> BinaryFormatError for TruncatedInput<HIGHEST_FIRST> {
-    const BIG_ENDIAN: bool = HIGHEST_FIRST;
+impl<const IS_BIG_ENDIAN: bool> BinaryFormatError for TruncatedInput<IS_BIG_ENDIAN> {
+    const BIG_ENDIAN: bool = IS_BIG_ENDIAN;
     fn truncated(_: usize) -> Self {
         TruncatedInput
     }
 }
 
-impl<const HIGHEST_FIRST: bool> From<TruncatedInput<HIGHEST_FIRST>> for &'static str {
-    fn from(_: TruncatedInput<HIGHEST_FIRST>) -> &'static str {
+impl<const IS_BIG_ENDIAN: bool> From<TruncatedInput<IS_BIG_ENDIAN>> for &'static str {
+    fn from(_: TruncatedInput<IS_BIG_ENDIAN>) -> &'static str {
         "a record that goes beyond the end"
     }
 }

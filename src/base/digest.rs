@@ -45,11 +45,10 @@ impl Digest {
 #[inline]
 pub fn hash_bytes(bytes: &[u8]) -> u64 {
     let mut digest = Digest(bytes.len() as u64 ^ MULTIPLIER);
-    let mut chunks = bytes.chunks_exact(8);
-    for chunk in &mut chunks {
-        digest.fold(u64::from_le_bytes(chunk.try_into().expect("chunks of eight")));
+    let (chunks, rest) = bytes.as_chunks();
+    for &chunk in chunks {
+        digest.fold(u64::from_le_bytes(chunk));
     }
-    let rest = chunks.remainder();
     if !rest.is_empty() {
         let mut last = [0u8; 8];
         last[..rest.len()].copy_from_slice(rest);

@@ -1,8 +1,7 @@
 //! Escaping of untrusted text for terminals and logs.
 
 use std::borrow::Cow;
-use std::io;
-use std::io::Write;
+use std::io::{self, Write};
 
 /// Escapes control characters other than newline and tab (as in `\x1b`), so that text from a file,
 /// packet or option cannot move the cursor or hide a line.
@@ -24,7 +23,8 @@ fn escape_with(text: &str, escape: fn(char) -> String) -> Cow<'_, str> {
     Cow::Owned(text.chars().map(|c| if hidden(c) { escape(c) } else { c.to_string() }).collect())
 }
 
-/// A writer that passes text through an escaping function, [`escape_controls`] or [`escape_json_controls`].
+/// A writer that passes text through an escaping function, [`escape_controls`] or
+/// [`escape_json_controls`].
 ///
 /// A UTF-8 character must not be split across writes.
 #[derive(Debug)]

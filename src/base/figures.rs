@@ -66,40 +66,34 @@ pub fn duration(seconds: f64) -> String {
     if seconds < 0.0 {
         return format!("-{}", duration(-seconds));
     }
-    let exact = seconds;
-    if exact == 0.0 {
+    if seconds == 0.0 {
         return "0 s".to_string();
     }
-    if exact < 0.999_5e-6 {
-        return format!("{} ns", significant(exact * 1e9));
+    for (limit, scale, unit) in
+        [(0.999_5e-6, 1e9, "ns"), (0.999_5e-3, 1e6, "µs"), (0.999_5, 1e3, "ms")]
+    {
+        if seconds < limit {
+            return format!("{} {unit}", significant(seconds * scale));
+        }
     }
-    if exact < 0.999_5e-3 {
-        return format!("{} µs", significant(exact * 1e6));
+    if seconds < 59.95 {
+        return format!("{} s", significant(seconds));
     }
-    if exact < 0.999_5 {
-        return format!("{} ms", significant(exact * 1e3));
-    }
-    if exact < 59.95 {
-        return format!("{} s", significant(exact));
-    }
-    let whole = exact.round() as u64;
+    let whole = seconds.round() as u64;
     if whole < 3600 {
         return format_two_units(whole / 60, "min", whole % 60, "s");
     }
-    let minutes = (exact / 60.0).round() as u64;
+    let minutes = (seconds / 60.0).round() as u64;
     if minutes < 48 * 60 {
         return format_two_units(minutes / 60, "h", minutes % 60, "min");
     }
-    let hours = (exact / 3600.0).round() as u64;
+    let hours = (seconds / 3600.0).round() as u64;
     format_two_units(hours / 24, "d", hours % 24, "h")
 }
 
 fn format_two_units(large: u64, large_unit: &str, small: u64, small_unit: &str) -> String {
-    if small == 0 {
-        format!("{large} {large_unit}")
-    } else {
-        format!("{large} {large_unit} {small} {small_unit}")
-    }
+    let rest = if small == 0 { String::new() } else { format!(" {small} {small_unit}") };
+    format!("{large} {large_unit}{rest}")
 }
 
 /// Formats a number with three significant digits and no trailing zeros, as in `4.5`, `12.3` or
@@ -128,23 +122,15 @@ fn percent(v: f64) -> String {
 /// Values of 1,000 or more are rounded to whole numbers. Smaller values keep at most three
 /// significant digits.
 pub fn number(v: f64) -> String {
-    if !v.is_finite() {
-        return "-".to_string();
+    match v {
+        _ if !v.is_finite() => "-".to_string(),
+        _ if v < 0.0 => format!("-{}", number(-v)),
+        _ if v >= 1e15 => format!("{v:.3e}"),
+        _ if v >= 1000.0 || v.fract() == 0.0 => grouped(v.round() as u64),
+        _ if v >= 1.0 => significant(v),
+        _ if v >= 0.001 => trim_zeros(&format!("{v:.3}")).to_string(),
+        _ => format!("{v:.1e}"),
     }
-    if v < 0.0 {
-        return format!("-{}", number(-v));
-    }
-    if v.fract() == 0.0 && v < 1e15 {
-        return grouped(v as u64);
-    }
-    if v >= 1000.0 {
-        return if v < 1e15 { grouped(v.round() as u64) } else { format!("{v:.3e}") };
-    }
-    if v < 0.001 { format!("{v:.1e}") } else { decimals(v) }
-}
-
-fn decimals(v: f64) -> String {
-    if v < 1.0 { trim_zeros(&format!("{v:.3}")).to_string() } else { significant(v) }
 }
 
 /// Formats an integer with thousands separators, as in `12,345,678`.

@@ -1,4 +1,4 @@
-//! Reading of input files with a size limit. Only loaders call this; no run does.
+//! Reading of input files with a size limit. Files are read before a run, never during one.
 
 #![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "reads input files")]
 
@@ -11,7 +11,11 @@ use std::path::Path;
 /// that in UTF-16.
 pub const NAMED_BYTES_MAX: u64 = 128 << 20;
 
-/// Reads a file, pipe or device, failing if it yields more than `bytes_max` bytes.
+/// Reads a whole file, pipe or device.
+///
+/// # Errors
+///
+/// Returns a message if the input cannot be read or has more than `bytes_max` bytes.
 pub fn read_bytes(path: &Path, bytes_max: u64) -> Result<Vec<u8>, String> {
     let meta = std::fs::metadata(path).map_err(|e| e.to_string())?;
     if meta.len() > bytes_max {

@@ -19,8 +19,7 @@ pub struct Fork {
     salt: u64,
 }
 
-/// The default fork is at the maximum time, so it never takes effect and the run keeps its original
-/// random numbers.
+/// The default fork is at the maximum time, so it never takes effect.
 impl Default for Fork {
     fn default() -> Fork {
         Fork { at: SimTime::MAX, salt: 0 }

@@ -68,13 +68,13 @@ impl HashIndex {
     /// Returns the bucket at which probing for `hash` starts.
     #[inline]
     fn home_bucket(&self, hash: u32) -> usize {
-        // Use the high bits of the hash; `places.len()` is a power of two up to 2^32.
+        // Use the high bits of the hash; `buckets.len()` is a power of two up to 2^32.
         ((u64::from(hash) * self.buckets.len() as u64) >> 32) as usize
     }
 
     /// Returns the index of the bucket that holds a matching entry. An entry matches if it has this
-    /// hash and `is_it` returns `true` for its slot number.
-    fn find_bucket(&self, hash: NameHash, mut is_it: impl FnMut(u32) -> bool) -> Option<usize> {
+    /// hash and `matches` returns `true` for its slot number.
+    fn find_bucket(&self, hash: NameHash, mut matches: impl FnMut(u32) -> bool) -> Option<usize> {
         if self.buckets.is_empty() {
             return None;
         }
@@ -85,7 +85,7 @@ impl HashIndex {
             if entry == 0 {
                 return None;
             }
-            if (entry >> 32) as u32 == hash.0 && is_it(entry as u32 - 1) {
+            if (entry >> 32) as u32 == hash.0 && matches(entry as u32 - 1) {
                 return Some(at);
             }
             at = (at + 1) & mask;
@@ -94,10 +94,10 @@ impl HashIndex {
 
     /// Looks up the slot number of a name by its hash.
     ///
-    /// Different names can have the same hash, so `is_it` is called with each candidate slot and
+    /// Different names can have the same hash, so `matches` is called with each candidate slot and
     /// must return `true` if that slot holds the wanted name.
-    pub fn find(&self, hash: NameHash, is_it: impl FnMut(u32) -> bool) -> Option<u32> {
-        self.find_bucket(hash, is_it).map(|at| self.buckets[at] as u32 - 1)
+    pub fn find(&self, hash: NameHash, matches: impl FnMut(u32) -> bool) -> Option<u32> {
+        self.find_bucket(hash, matches).map(|at| self.buckets[at] as u32 - 1)
     }
 
     /// Prefetches the bucket for `hash` into the CPU cache ahead of a lookup.
@@ -128,30 +128,25 @@ impl HashIndex {
     }
 
     fn grow(&mut self) {
-        let places = (self.buckets.len() * 2).max(BUCKETS_MIN);
+        let len = (self.buckets.len() * 2).max(BUCKETS_MIN);
         let old = std::mem::take(&mut self.buckets);
-        reserve_in_large_pages(&mut self.buckets, places);
-        self.buckets.resize(places, 0);
+        reserve_in_large_pages(&mut self.buckets, len);
+        self.buckets.resize(len, 0);
         old.into_iter().filter(|&entry| entry != 0).for_each(|entry| self.insert_entry(entry));
     }
 
     /// Removes a name from the table and returns its slot number, or `None` if the name is not
     /// present.
     ///
-    /// `is_it` is called with each slot that has this hash and must return `true` if that slot
+    /// `matches` is called with each slot that has this hash and must return `true` if that slot
     /// holds the wanted name.
-    pub fn remove(&mut self, hash: NameHash, is_it: impl FnMut(u32) -> bool) -> Option<u32> {
-        let mut gap = self.find_bucket(hash, is_it)?;
+    pub fn remove(&mut self, hash: NameHash, matches: impl FnMut(u32) -> bool) -> Option<u32> {
+        let mut gap = self.find_bucket(hash, matches)?;
         let slot = self.buckets[gap] as u32 - 1;
         self.len -= 1;
         let mask = self.buckets.len() - 1;
-        let mut at = gap;
-        loop {
-            at = (at + 1) & mask;
-            let entry = self.buckets[at];
-            if entry == 0 {
-                break;
-            }
+        let mut at = (gap + 1) & mask;
+        while let entry @ 1.. = self.buckets[at] {
             // Move an entry into the gap if the gap lies between its home bucket and its current
             // bucket.
             let home = self.home_bucket((entry >> 32) as u32);
@@ -159,6 +154,7 @@ impl HashIndex {
                 self.buckets[gap] = entry;
                 gap = at;
             }
+            at = (at + 1) & mask;
         }
         self.buckets[gap] = 0;
         Some(slot)
@@ -182,8 +178,8 @@ impl NameInterner {
     /// Returns the number of `name`, or `None` if it has not been interned.
     #[inline]
     pub fn find(&self, name: &[u8; 16]) -> Option<usize> {
-        let is_it = |number: u32| self.names[number as usize] == *name;
-        self.index.find(self.index.hash(name, &[]), is_it).map(|number| number as usize)
+        let matches = |number: u32| self.names[number as usize] == *name;
+        self.index.find(self.index.hash(name, &[]), matches).map(|number| number as usize)
     }
 
     /// Returns the number of `name`, assigning the next free number if the name is new.
@@ -242,17 +238,12 @@ mod tests {
     #[test]
     fn names_spread_evenly_and_the_key_matters() {
         let (mut a, b) = (HashIndex::with_key(1), HashIndex::with_key(2));
-        let mut longest = 0;
         for n in 0..100_000u32 {
             let name: [u8; 16] = format!("DESK-{n:<11}").as_bytes().try_into().unwrap();
             a.insert(a.hash(&name, &[]), n);
             assert_ne!((n, a.hash(&name, &[])), (n, b.hash(&name, &[])));
         }
-        let mut run = 0;
-        for &entry in &a.buckets {
-            run = if entry == 0 { 0 } else { run + 1 };
-            longest = longest.max(run);
-        }
+        let longest = a.buckets.split(|&entry| entry == 0).map(<[u64]>::len).max().unwrap();
         assert!(longest < 200, "a run of {longest} entries");
     }
 }

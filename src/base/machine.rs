@@ -2,7 +2,6 @@
 //! outputs as data, and reports its deadlines.
 
 use super::time::{SimTime, WallTime};
-use std::ops::Range;
 
 /// The current time, as passed to a state machine.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -77,7 +76,7 @@ impl<T> Outbox<T> {
     /// May panic if `range` comes from another outbox or from before the last [`Outbox::clear`].
     #[inline]
     pub fn bytes(&self, range: ByteRange) -> &[u8] {
-        &self.bytes[Range { start: range.start as usize, end: range.end as usize }]
+        &self.bytes[range.start as usize..range.end as usize]
     }
 
     /// Removes all outputs and bytes but keeps the allocated memory.

@@ -14,6 +14,7 @@ pub struct ParseError {
 
 pub type Parsed<T> = Result<T, ParseError>;
 
+/// Returns a [`ParseError`] with the explanation `why` and no suggested correction.
 pub fn parse_error<T>(why: impl Into<String>) -> Parsed<T> {
     Err(ParseError { why: why.into(), meant: None })
 }
@@ -40,16 +41,15 @@ const UNITS: [(&str, u64, &[&str]); 7] = [
 pub fn decimal(text: &str) -> Option<(u128, u128)> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = |s: &str| s.bytes().all(|b| b.is_ascii_digit());
-    if whole.is_empty() || whole.len() > 18 || fraction.len() > 9 || !digits(whole) {
-        return None;
-    }
-    if !digits(fraction) || text.ends_with('.') {
+    let fits = (1..=18).contains(&whole.len()) && fraction.len() <= 9;
+    if !fits || !digits(whole) || !digits(fraction) || text.ends_with('.') {
         return None;
     }
     let mantissa = format!("{whole}{fraction}").parse::<u128>().ok()?;
     Some((mantissa, 10u128.pow(fraction.len() as u32)))
 }
 
+/// Splits text such as `1.5 ms` into its leading number and its trimmed unit.
 pub fn split_unit(text: &str) -> (&str, &str) {
     let at = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
     (&text[..at], text[at..].trim())
@@ -64,10 +64,10 @@ pub fn split_unit(text: &str) -> (&str, &str) {
 pub fn duration(text: &str) -> Parsed<SimDuration> {
     let mut total: u128 = 0;
     // A unit ends where the next number begins.
-    let mut unit = false;
-    let ends = text
-        .char_indices()
-        .filter(|(_, c)| std::mem::replace(&mut unit, c.is_alphabetic()) && c.is_ascii_digit());
+    let mut after_letter = false;
+    let ends = text.char_indices().filter(|(_, c)| {
+        std::mem::replace(&mut after_letter, c.is_alphabetic()) && c.is_ascii_digit()
+    });
     let ends: Vec<usize> = ends.map(|(at, _)| at).chain([text.len()]).collect();
     let begins = std::iter::once(0).chain(ends.iter().copied());
     let pieces = begins.zip(&ends).map(|(from, &until)| &text[from..until]);
@@ -77,8 +77,9 @@ pub fn duration(text: &str) -> Parsed<SimDuration> {
     }
     while let Some(part) = parts.next() {
         let (number, mut unit) = split_unit(part);
-        if unit.is_empty() && parts.peek().is_some_and(|p| p.chars().all(char::is_alphabetic)) {
-            unit = parts.next().unwrap_or_default();
+        if unit.is_empty() {
+            // A space may separate the unit from its number.
+            unit = parts.next_if(|next| next.chars().all(char::is_alphabetic)).unwrap_or("");
         }
         let Some((mantissa, scale)) = decimal(number) else {
             return parse_error(format!("`{part}` has no number in front"));

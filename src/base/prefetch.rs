@@ -19,8 +19,8 @@ pub fn prefetch_at(value: *const u8) {
     #[cfg(target_arch = "x86_64")]
     {
         use std::arch::x86_64::{_MM_HINT_T0, _mm_prefetch};
-        // SAFETY: PREFETCHT0 is part of SSE, which every x86_64 processor has. It reads nothing that the
-        // program can see, writes nothing and never faults, whatever the address.
+        // SAFETY: PREFETCHT0 is part of SSE, which every x86_64 processor has. It reads nothing
+        // that the program can see, writes nothing and never faults, whatever the address.
         unsafe { _mm_prefetch::<_MM_HINT_T0>(value.cast()) };
     }
     #[cfg(not(target_arch = "x86_64"))]

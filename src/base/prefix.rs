@@ -89,9 +89,7 @@ mod tests {
         let p = Prefix::new(Ipv4Addr::new(10, 1, 3, 9), 22).unwrap();
         assert_eq!(p.to_string(), "10.1.0.0/22");
         assert_eq!(p.broadcast(), Ipv4Addr::new(10, 1, 3, 255));
-        assert!(
-            p.contains(Ipv4Addr::new(10, 1, 3, 255)) && !p.contains(Ipv4Addr::new(10, 1, 4, 0))
-        );
+        assert!(p.contains(p.broadcast()) && !p.contains(Ipv4Addr::new(10, 1, 4, 0)));
         assert!(!p.has_host(p.broadcast()) && !p.has_host(p.network()));
         assert!(Prefix::new(Ipv4Addr::LOCALHOST, 31).is_none());
         assert!(p.overlaps(Prefix::new(Ipv4Addr::new(10, 0, 0, 0), 8).unwrap()));

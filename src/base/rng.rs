@@ -121,30 +121,27 @@ impl RngFactory {
 
     /// Returns a pool with one stream for each of `paths`, indexed in the same order.
     pub fn pool(&self, mut paths: impl Iterator<Item = String>) -> RngStreamPool {
-        let awake =
-            paths.by_ref().take(RngStreamPool::ACTIVE_MAX).map(|p| self.stream(&p)).collect();
-        RngStreamPool {
-            factory: self.clone(),
-            active: awake,
-            suspended: paths.map(|p| SuspendedRngStream::new(&p)).collect(),
-        }
+        let first = paths.by_ref().take(RngStreamPool::ACTIVE_MAX);
+        let active = first.map(|path| self.stream(&path)).collect();
+        let suspended = paths.map(|path| SuspendedRngStream::new(&path)).collect();
+        RngStreamPool { factory: self.clone(), active, suspended }
     }
 
     /// Resumes a suspended stream at its saved position.
     #[inline]
-    pub fn resume(&self, resting: SuspendedRngStream) -> RngStream {
-        self.stream_at(resting.path_hash, resting.ordinal)
+    pub fn resume(&self, suspended: SuspendedRngStream) -> RngStream {
+        self.stream_at(suspended.path_hash, suspended.ordinal)
     }
 
     /// Resumes a suspended stream, calls `draw` with it, and saves its new position.
     pub fn draw<T>(
         &self,
-        resting: &mut SuspendedRngStream,
+        suspended: &mut SuspendedRngStream,
         draw: impl FnOnce(&mut RngStream) -> T,
     ) -> T {
-        let mut stream = self.resume(*resting);
+        let mut stream = self.resume(*suspended);
         let drawn = draw(&mut stream);
-        *resting = stream.suspend();
+        *suspended = stream.suspend();
         drawn
     }
 
@@ -303,11 +300,11 @@ mod tests {
     fn a_suspended_stream_resumes_where_it_stopped() {
         let streams = RngFactory::new(9);
         let mut whole = streams.stream("x");
-        let mut resting = SuspendedRngStream::new("x");
+        let mut suspended = SuspendedRngStream::new("x");
         for _ in 0..40 {
-            let mut resumed = streams.resume(resting);
+            let mut resumed = streams.resume(suspended);
             assert_eq!(resumed.next_u64(), whole.next_u64());
-            resting = resumed.suspend();
+            suspended = resumed.suspend();
         }
     }
 

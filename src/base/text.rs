@@ -1,6 +1,6 @@
 //! Line wrapping of text for terminals.
 
-/// Collapses `text` to a single line and removes control characters.
+/// Collapses `text` to a single line and replaces control characters with spaces.
 ///
 /// Use this to print names from a scenario, which can contain any character.
 pub fn one_line(text: &str) -> String {
@@ -8,6 +8,7 @@ pub fn one_line(text: &str) -> String {
     clean.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
+/// Returns the width of `text` on a terminal, assuming one column per character.
 pub fn columns(text: &str) -> usize {
     text.chars().count()
 }

@@ -159,32 +159,43 @@ impl Div<u64> for SimDuration {
     }
 }
 
+/// The units of a second or more, from the largest down, with their lengths in nanoseconds.
+const LARGE_UNITS: [(u64, &str); 4] = [
+    (86_400_000_000_000, "d"),
+    (3_600_000_000_000, "h"),
+    (60_000_000_000, "min"),
+    (1_000_000_000, "s"),
+];
+
+/// Formats less than a minute in the largest unit that fits, with at most `decimals_max` decimals.
+fn format_below_minute(nanos: u64, decimals_max: usize) -> String {
+    let (size, digits, unit) = match nanos {
+        0 | 1_000_000_000.. => (1_000_000_000, 9, "s"),
+        1_000_000.. => (1_000_000, 6, "ms"),
+        1_000.. => (1_000, 3, "us"),
+        _ => (1, 0, "ns"),
+    };
+    let fraction = format!("{:0digits$}", nanos % size);
+    let fraction = fraction[..decimals_max.min(digits)].trim_end_matches('0');
+    let point = if fraction.is_empty() { "" } else { "." };
+    format!("{}{point}{fraction}{unit}", nanos / size)
+}
+
 impl SimDuration {
     /// Formats the duration with full precision in the syntax of scenarios and options, such as
     /// `1h 5min 30.25s`.
     ///
     /// The [`Display`](fmt::Display) output is shorter and may lose precision.
     pub fn to_exact_string(self) -> String {
-        const WHOLE: [(u64, &str); 3] =
-            [(86_400_000_000_000, "d"), (3_600_000_000_000, "h"), (60_000_000_000, "min")];
         let (mut rest, mut parts) = (self.0, Vec::new());
-        for (size, unit) in WHOLE {
+        for &(size, unit) in &LARGE_UNITS[..3] {
             if rest >= size {
                 parts.push(format!("{}{unit}", rest / size));
                 rest %= size;
             }
         }
         if rest > 0 || parts.is_empty() {
-            let (size, digits, unit) = match rest {
-                0 | 1_000_000_000.. => (1_000_000_000, 9, "s"),
-                1_000_000.. => (1_000_000, 6, "ms"),
-                1_000.. => (1_000, 3, "us"),
-                _ => (1, 0, "ns"),
-            };
-            let fraction = format!("{:0digits$}", rest % size);
-            let fraction = fraction.trim_end_matches('0');
-            let point = if fraction.is_empty() { "" } else { "." };
-            parts.push(format!("{}{point}{fraction}{unit}", rest / size));
+            parts.push(format_below_minute(rest, 9));
         }
         parts.join(" ")
     }
@@ -208,36 +219,13 @@ impl fmt::Display for SimTime {
 impl fmt::Display for SimDuration {
     /// Formats the two most significant units: `30min`, `4.5s`, `2h 15min`, `750ms`, `20us`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const UNITS: [(u64, &str); 4] = [
-            (86_400_000_000_000, "d"),
-            (3_600_000_000_000, "h"),
-            (60_000_000_000, "min"),
-            (1_000_000_000, "s"),
-        ];
-        let n = self.0;
-        if n == 0 {
-            return f.write_str("0s");
-        }
-        for (i, &(size, unit)) in UNITS.iter().enumerate().take(3) {
-            if n >= size {
-                let (small, small_unit) = UNITS[i + 1];
-                let rest = (n % size) / small;
-                write!(f, "{}{unit}", n / size)?;
-                return if rest > 0 { write!(f, " {rest}{small_unit}") } else { Ok(()) };
-            }
-        }
-        let (size, unit) = match n {
-            1_000_000_000.. => (1_000_000_000, "s"),
-            1_000_000.. => (1_000_000, "ms"),
-            1_000.. => (1_000, "us"),
-            _ => (1, "ns"),
+        let Some(i) = LARGE_UNITS[..3].iter().position(|&(size, _)| self.0 >= size) else {
+            return f.write_str(&format_below_minute(self.0, 3));
         };
-        let thousandths = (n % size) * 1000 / size;
-        write!(f, "{}", n / size)?;
-        if thousandths > 0 {
-            write!(f, ".{}", format!("{thousandths:03}").trim_end_matches('0'))?;
-        }
-        f.write_str(unit)
+        let ((size, unit), (small, small_unit)) = (LARGE_UNITS[i], LARGE_UNITS[i + 1]);
+        let rest = self.0 % size / small;
+        write!(f, "{}{unit}", self.0 / size)?;
+        if rest > 0 { write!(f, " {rest}{small_unit}") } else { Ok(()) }
     }
 }
 

@@ -267,11 +267,8 @@ mod tests {
                 if let Some(character) = page.decode(byte) {
                     assert_eq!(page.encode(character), Some(byte), "{page}, {byte:#x}");
                 }
-                assert_eq!(
-                    page.to_uppercase(page.to_uppercase(byte)),
-                    page.to_uppercase(byte),
-                    "{page}, {byte:#x}"
-                );
+                let upper = page.to_uppercase(byte);
+                assert_eq!(page.to_uppercase(upper), upper, "{page}, {byte:#x}");
             }
         }
     }

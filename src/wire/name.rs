@@ -109,7 +109,8 @@ impl Suffix {
 }
 
 impl NetbiosName {
-    /// The name every host accepts in node status requests: `*` and fifteen zero bytes (RFC 1002 4.2.17).
+    /// The name that every host accepts in node status requests: `*` and fifteen zero bytes
+    /// (RFC 1002 4.2.17).
     pub const ANY: NetbiosName = NetbiosName([b'*', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
 
     /// The special name `*<1B>`.
@@ -180,6 +181,7 @@ impl ScopeId {
         }
         Ok(ScopeId::from_text(text.into()))
     }
+
     /// Creates a scope received from a replication partner, without validating its labels.
     ///
     /// Replication carries the scope as one string. In that string, Windows accepts labels that
@@ -296,15 +298,12 @@ pub mod first_level {
         match bytes.first() {
             None => NameDecodeError::Truncated,
             Some(&len) if len as usize != LETTERS => classify_bad_length(len as usize, bytes),
-            Some(_) => {
-                let letters = bytes.get(1..=LETTERS).unwrap_or_default();
-                let is_good = |letter: &u8| (b'A'..=b'P').contains(letter);
-                if letters.iter().all(is_good) {
-                    NameDecodeError::Truncated
-                } else {
+            Some(_) => match bytes.get(1..=LETTERS) {
+                Some(letters) if !letters.iter().all(|letter| (b'A'..=b'P').contains(letter)) => {
                     NameDecodeError::Malformed
                 }
-            }
+                _ => NameDecodeError::Truncated,
+            },
         }
     }
 

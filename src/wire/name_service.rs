@@ -85,27 +85,13 @@ pub struct Flags(pub u16);
 pub enum NodeType {
     /// Broadcast node: uses broadcasts only.
     #[default]
-    B,
+    B = 0,
     /// Point to point: name server only.
-    P,
+    P = 1,
     /// Mixed: broadcast, then name server.
-    M,
+    M = 2,
     /// Hybrid: name server, then broadcast.
-    H,
-}
-
-impl NodeType {
-    /// Converts the value used in DHCP option 46 (RFC 2132 8.7) and in the registry. Returns `None`
-    /// unless it is 1, 2, 4 or 8.
-    pub fn from_number(number: u32) -> Option<NodeType> {
-        Some(match number {
-            1 => NodeType::B,
-            2 => NodeType::P,
-            4 => NodeType::M,
-            8 => NodeType::H,
-            _ => return None,
-        })
-    }
+    H = 3,
 }
 
 /// The NB_FLAGS field of an address entry: group bit and node type. Reserved bits are preserved.
@@ -290,6 +276,7 @@ impl Flags {
         self.0 & Flags::RESPONSE != 0
     }
 
+    /// Returns the operation that the message requests or answers.
     pub const fn opcode(self) -> Opcode {
         Opcode::from_code((self.0 >> 11) as u8)
     }
@@ -341,25 +328,21 @@ impl Flags {
 }
 
 impl NodeType {
+    /// Converts the value used in DHCP option 46 (RFC 2132 8.7) and in the registry. Returns `None`
+    /// unless it is 1, 2, 4 or 8.
+    pub fn from_number(number: u32) -> Option<NodeType> {
+        matches!(number, 1 | 2 | 4 | 8).then(|| NodeType::from_bits(number.ilog2() as u8))
+    }
+
     /// Converts the low two bits of `bits` from the wire encoding: 0 is B, 1 is P, 2 is M and 3 is
     /// H.
     pub const fn from_bits(bits: u8) -> NodeType {
-        match bits & 3 {
-            0 => NodeType::B,
-            1 => NodeType::P,
-            2 => NodeType::M,
-            _ => NodeType::H,
-        }
+        [NodeType::B, NodeType::P, NodeType::M, NodeType::H][bits as usize & 3]
     }
 
     /// Returns the two-bit wire encoding of the node type.
     pub const fn bits(self) -> u8 {
-        match self {
-            NodeType::B => 0,
-            NodeType::P => 1,
-            NodeType::M => 2,
-            NodeType::H => 3,
-        }
+        self as u8
     }
 }
 

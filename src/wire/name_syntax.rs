@@ -17,8 +17,7 @@
 
 use super::code_page::CodePage;
 use super::name::{NameError, NetbiosName, ScopeId, Suffix};
-use std::fmt;
-use std::fmt::Write;
+use std::fmt::{self, Write};
 use std::str::FromStr;
 
 /// An invisible character that is written before and after a non-ASCII name when the name is
@@ -80,31 +79,30 @@ impl ParsedName {
         }
         let (body, mut suffix) = split_suffix(text)?;
         let whole = || text.to_string();
-        let inside = match body.strip_prefix('"').map(|rest| rest.strip_suffix('"')) {
-            Some(None) => return Err(NameError::OpenQuote(whole())),
-            inside => inside.flatten(),
-        };
-        let bytes = encode_text(inside.unwrap_or(body), inside.is_some(), text, page)?;
-        // In a quoted name of 16 bytes, the last byte is the suffix.
-        let len = match inside {
-            Some(_) if bytes.len() == 16 && suffix.is_none() => {
-                suffix = Some(Suffix(bytes[15]));
-                15
+        let (body, is_quoted) = match body.strip_prefix('"') {
+            Some(rest) => {
+                (rest.strip_suffix('"').ok_or_else(|| NameError::OpenQuote(whole()))?, true)
             }
-            _ => bytes.len(),
+            None => (body, false),
         };
-        if inside.unwrap_or(body).trim_matches(' ').is_empty() {
+        let mut bytes = encode_text(body, is_quoted, text, page)?;
+        // In a quoted name of 16 bytes, the last byte is the suffix.
+        if is_quoted && bytes.len() == 16 && suffix.is_none() {
+            suffix = bytes.pop().map(Suffix);
+        }
+        let len = bytes.len();
+        if body.trim_matches(' ').is_empty() {
             return Err(NameError::Empty);
         }
         if len > 15 {
             return Err(NameError::TooLong(whole(), len));
         }
-        if body == "*" {
+        if body == "*" && !is_quoted {
             let any = NetbiosName::ANY;
             return Ok(ParsedName { name: any, suffix: suffix.or(Some(any.suffix())) });
         }
         let mut raw = [b' '; 16];
-        raw[..len].copy_from_slice(&bytes[..len]);
+        raw[..len].copy_from_slice(&bytes);
         Ok(ParsedName { name: NetbiosName::from_bytes(raw), suffix })
     }
 }
@@ -150,11 +148,11 @@ impl Suffix {
 
 /// Converts `text` to the bytes of a name, using code page `page`, or ASCII if `page` is `None`.
 ///
-/// Letters are converted to upper case unless `exactly` is set. `whole` is the complete input,
+/// Letters are converted to upper case unless `keeps_case` is set. `whole` is the complete input,
 /// which error messages quote.
 fn encode_text(
     text: &str,
-    exactly: bool,
+    keeps_case: bool,
     whole: &str,
     page: Option<CodePage>,
 ) -> Result<Vec<u8>, NameError> {
@@ -163,13 +161,10 @@ fn encode_text(
     while let Some(letter) = left.chars().next() {
         left = &left[letter.len_utf8()..];
         if letter == '\\' {
-            let digits = left.strip_prefix("0x").or_else(|| left.strip_prefix('x'));
-            let digits =
-                digits.and_then(|digits| Some((Suffix::from_hex(digits.get(..2)?)?, &digits[2..])));
-            let (Suffix(byte), rest) =
-                digits.ok_or_else(|| NameError::BadEscape(whole.to_string()))?;
-            bytes.push(byte);
-            left = rest;
+            let digits = left.strip_prefix("0x").or_else(|| left.strip_prefix('x')).unwrap_or("");
+            let byte = digits.get(..2).and_then(Suffix::from_hex);
+            bytes.push(byte.ok_or_else(|| NameError::BadEscape(whole.to_string()))?.0);
+            left = &digits[2..];
             continue;
         }
         if page.is_none() && !letter.is_ascii() {
@@ -180,7 +175,7 @@ fn encode_text(
         let byte = page
             .encode(letter)
             .ok_or_else(|| NameError::NotInPage(whole.to_string(), letter, page))?;
-        bytes.push(if exactly { byte } else { page.to_uppercase(byte) });
+        bytes.push(if keeps_case { byte } else { page.to_uppercase(byte) });
     }
     Ok(bytes)
 }
@@ -362,9 +357,8 @@ mod tests {
         let [upper, lower, quoted] = ["MÜLLER", "\"MüLLER\"", "\"müller\""].map(read);
         let mut message = format!("{upper} {lower} {quoted} {}", NetbiosName::MSBROWSE.text());
         message += r" C:\xab";
-        assert!(
-            message.replace(NAME_MARK, "").is_ascii() && "MÜLLER".parse::<NetbiosName>().is_err()
-        );
+        assert!(message.replace(NAME_MARK, "").is_ascii());
+        assert!("MÜLLER".parse::<NetbiosName>().is_err());
         CodePage::DEFAULT.decode_escapes(&mut message);
         assert_eq!(
             message,
@@ -385,10 +379,7 @@ mod tests {
         assert_eq!(read("\"App            \\0x14\"").as_bytes(), b"App            \x14");
         assert_eq!(read("\"C#DEV\"#00").as_bytes(), b"C#DEV          \0");
         assert_eq!(read("C#DEV<00>"), read("\"C#DEV\"#00"));
-        assert_eq!(
-            read("\\x01\\x02__MSBROWSE__\\x02<01>").as_bytes(),
-            b"\x01\x02__MSBROWSE__\x02\x01"
-        );
+        assert_eq!(read("\\x01\\x02__MSBROWSE__\\x02<01>"), NetbiosName::MSBROWSE);
         for text in ["*", "*#00", "*<00>"] {
             assert_eq!(read(text), NetbiosName::ANY, "{text}");
         }

@@ -5,8 +5,11 @@
 //! is rejected.
 
 use super::{DecodeError, Flags, NamePacket, NbFlags, Question, Rcode, ResourceRecord};
-use crate::name::{NetbiosName, ScopeId, first_level};
+use crate::name::first_level::{self, NameDecodeError};
+use crate::name::{NetbiosName, ScopeId};
 use winstorm_base::{BinaryFormatError, ByteReader};
+
+type Reader<'a> = ByteReader<'a, DecodeError>;
 
 /// The length of the header in bytes.
 pub(super) const HEADER_LEN: usize = 12;
@@ -59,7 +62,7 @@ impl<'a> NamePacket<'a> {
     pub fn decode(bytes: &'a [u8]) -> Result<NamePacket<'a>, DecodeError> {
         #[cfg(debug_assertions)]
         DECODED.set(DECODED.get() + 1);
-        let mut reader = ByteReader::<DecodeError>::new(bytes);
+        let mut reader = Reader::new(bytes);
         let (id, flags, counts) = (reader.u16()?, Flags(reader.u16()?), reader.u64()?);
         let count = |i: u32| (counts >> (48 - 16 * i)) as u16;
         // Checks all four counts at once: each must be 0 or 1.
@@ -141,14 +144,10 @@ impl BinaryFormatError for DecodeError {
 /// Decodes the body of a negative response whose section counts are all zero. Despite the counts, a
 /// record may follow the header, and is then returned as the answer.
 #[cold]
-fn negative_response<'a>(
-    mut reader: ByteReader<'a, DecodeError>,
-    id: u16,
-    flags: Flags,
-) -> NamePacket<'a> {
-    let behind_header = reader.peek_rest();
+fn negative_response<'a>(mut reader: Reader<'a>, id: u16, flags: Flags) -> NamePacket<'a> {
+    let after_header = reader.peek_rest();
     let answer = read_record(&mut reader).ok();
-    let trailing = if answer.is_some() { reader.peek_rest() } else { behind_header };
+    let trailing = if answer.is_some() { reader.peek_rest() } else { after_header };
     NamePacket {
         id,
         flags,
@@ -162,25 +161,19 @@ fn negative_response<'a>(
 }
 
 #[inline(always)]
-fn read_name(
-    reader: &mut ByteReader<'_, DecodeError>,
-) -> Result<(NetbiosName, ScopeId), DecodeError> {
+fn read_name(reader: &mut Reader<'_>) -> Result<(NetbiosName, ScopeId), DecodeError> {
     match first_level::decode(reader.peek_rest()) {
         Ok((name, scope, len)) => reader.take(len).map(|_| (name, scope)),
-        Err(first_level::NameDecodeError::Truncated) => {
+        Err(NameDecodeError::Truncated) => {
             Err(DecodeError::Truncated(reader.position() + reader.remaining()))
         }
-        Err(first_level::NameDecodeError::Malformed) => {
-            Err(DecodeError::BadName(reader.position()))
-        }
-        Err(first_level::NameDecodeError::Pointer) => {
-            Err(DecodeError::BadPointer(reader.position()))
-        }
+        Err(NameDecodeError::Malformed) => Err(DecodeError::BadName(reader.position())),
+        Err(NameDecodeError::Pointer) => Err(DecodeError::BadPointer(reader.position())),
     }
 }
 
 #[inline(always)]
-fn read_question(reader: &mut ByteReader<'_, DecodeError>) -> Result<Question, DecodeError> {
+fn read_question(reader: &mut Reader<'_>) -> Result<Question, DecodeError> {
     let (name, scope) = read_name(reader)?;
     Ok(Question { name, scope, rr_type: reader.u16()?, class: reader.u16()? })
 }
@@ -188,12 +181,10 @@ fn read_question(reader: &mut ByteReader<'_, DecodeError>) -> Result<Question, D
 /// Reads a resource record, whose name is either written in full or is a pointer to the packet's
 /// first name.
 #[inline(always)]
-fn read_record<'a>(
-    reader: &mut ByteReader<'a, DecodeError>,
-) -> Result<ResourceRecord<'a>, DecodeError> {
-    let points =
+fn read_record<'a>(reader: &mut Reader<'a>) -> Result<ResourceRecord<'a>, DecodeError> {
+    let is_pointer =
         reader.peek_rest().starts_with(&FIRST_NAME.to_be_bytes()) && reader.position() > HEADER_LEN;
-    let name = if points { reader.take(2).map(|_| None)? } else { Some(read_name(reader)?) };
+    let name = if is_pointer { reader.take(2).map(|_| None)? } else { Some(read_name(reader)?) };
     let (rr_type, class, ttl, length) =
         (reader.u16()?, reader.u16()?, reader.u32()?, reader.u16()?);
     Ok(ResourceRecord { name, rr_type, class, ttl, rdata: reader.take(usize::from(length))? })

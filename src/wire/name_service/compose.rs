@@ -77,7 +77,8 @@ pub fn release(claim: &Claim<'_>, out: &mut Vec<u8>) {
 /// Appends a name query request (RFC 1002 4.2.12), with flags 0x0100, or 0x0110 if broadcast.
 pub fn query(id: u16, name: &NetbiosName, scope: &ScopeId, broadcast: bool, out: &mut Vec<u8>) {
     let flags = Flags::request(Opcode::Query).with_recursion_desired(true);
-    push_question(id, flags.with_broadcast(broadcast), name, scope, TYPE_NB, out);
+    push_header(id, flags.with_broadcast(broadcast), [1, 0, 0, 0], out);
+    push_question(name, scope, TYPE_NB, out);
 }
 
 /// Appends a node status request (RFC 1002 4.2.17), with flags 0x0000, or 0x0010 if broadcast.
@@ -89,7 +90,8 @@ pub fn node_status_request(
     out: &mut Vec<u8>,
 ) {
     let flags = Flags::request(Opcode::Query).with_broadcast(broadcast);
-    push_question(id, flags, name, scope, TYPE_NBSTAT, out);
+    push_header(id, flags, [1, 0, 0, 0], out);
+    push_question(name, scope, TYPE_NBSTAT, out);
 }
 
 /// Appends a positive or negative registration response (RFC 1002 4.2.5, 4.2.6), with flags 0xAD80
@@ -295,29 +297,16 @@ const fn registration_response_flags(rcode: Rcode) -> Flags {
 fn push_claim(flags: Flags, claim: &Claim<'_>, out: &mut Vec<u8>) {
     let flags = flags.with_broadcast(claim.broadcast);
     push_header(claim.id, flags, [1, 0, 0, 1], out);
-    first_level::encode(claim.name, claim.scope, out);
-    push_type_and_class(TYPE_NB, out);
+    push_question(claim.name, claim.scope, TYPE_NB, out);
     out.extend_from_slice(&FIRST_NAME.to_be_bytes());
     push_record_head(TYPE_NB, CLASS_IN, claim.ttl, NbEntry::LEN as u16, out);
     let entry = NbEntry { flags: claim.nb_flags, address: claim.address };
     out.extend_from_slice(&entry.to_bytes());
 }
 
-fn push_question(
-    id: u16,
-    flags: Flags,
-    name: &NetbiosName,
-    scope: &ScopeId,
-    rr_type: u16,
-    out: &mut Vec<u8>,
-) {
-    push_header(id, flags, [1, 0, 0, 0], out);
-    first_level::encode(name, scope, out);
-    push_type_and_class(rr_type, out);
-}
-
 #[inline(always)]
-fn push_type_and_class(rr_type: u16, out: &mut Vec<u8>) {
+fn push_question(name: &NetbiosName, scope: &ScopeId, rr_type: u16, out: &mut Vec<u8>) {
+    first_level::encode(name, scope, out);
     let ([t0, t1], [c0, c1]) = (rr_type.to_be_bytes(), CLASS_IN.to_be_bytes());
     out.extend_from_slice(&[t0, t1, c0, c1]);
 }

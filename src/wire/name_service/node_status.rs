@@ -131,22 +131,16 @@ impl<'a> NodeStatus<'a> {
 
     /// Returns the node's names in response order.
     pub fn names(&self) -> impl ExactSizeIterator<Item = NodeStatusName> + Clone + use<'a> {
-        self.names.chunks_exact(NodeStatusName::LEN).map(|chunk| {
-            let mut raw = [0; 16];
-            raw.copy_from_slice(&chunk[..16]);
-            NodeStatusName {
-                name: NetbiosName::from_bytes(raw),
-                flags: NameFlags(u16::from_be_bytes([chunk[16], chunk[17]])),
-            }
+        let entries = self.names.as_chunks::<{ NodeStatusName::LEN }>().0.iter();
+        entries.map(|&[name @ .., high, low]| NodeStatusName {
+            name: NetbiosName::from_bytes(name),
+            flags: NameFlags(u16::from_be_bytes([high, low])),
         })
     }
 
     /// Returns the statistics, or `None` if they are truncated.
     pub fn statistics(&self) -> Option<NodeStatistics> {
-        let block: &[u8; NodeStatistics::LEN] = self.statistics.first_chunk()?;
-        let mut statistics = NodeStatistics::new([0; 6]);
-        statistics.unit_id.copy_from_slice(&block[..6]);
-        statistics.counters.copy_from_slice(&block[6..]);
-        Some(statistics)
+        let (&unit_id, rest) = self.statistics.split_first_chunk()?;
+        Some(NodeStatistics { unit_id, counters: *rest.first_chunk()? })
     }
 }
