@@ -23,8 +23,8 @@ pub enum RegistryError {
     #[error("HKEY_LOCAL_MACHINE itself cannot be changed")]
     RootIsFixed,
     /// A value's name or data is invalid.
-    #[error("value `{name}` of key `{path}`: {mistake}")]
-    Value { path: KeyPath, name: String, mistake: ValueError },
+    #[error("value `{name}` of key `{path}`: {error}")]
+    Value { path: KeyPath, name: String, error: ValueError },
     /// A security descriptor has too many entries or an invalid account name.
     #[error("the descriptor of key `{0}` has too many entries or an impossible account")]
     BadSecurity(KeyPath),

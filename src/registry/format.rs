@@ -101,6 +101,14 @@ pub enum ImageError {
     TooLarge,
 }
 
+/// The result of loading a hive file or restoring a saved key.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct LoadOutcome {
+    /// Whether all of the data was read. With checks disabled, partially written data is read up to
+    /// its first invalid record, and this field is `false`.
+    pub complete: bool,
+}
+
 /// The metadata that a hive file stores in addition to its keys.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct HiveState {
@@ -185,11 +193,8 @@ fn put_key(out: &mut Vec<u8>, depth: u16, name: &str, key: &RegKey) {
         out.push(b'V');
         out.extend(value.kind().to_le_bytes());
         put_text(out, name);
-        let start = out.len() + 4;
-        out.extend([0; 4]);
+        out.extend((value.data_len() as u32).to_le_bytes());
         value.put_data(out);
-        let length = (out.len() - start) as u32;
-        out[start - 4..start].copy_from_slice(&length.to_le_bytes());
     }
     for (name, key) in key.keys() {
         put_key(out, depth + 1, name, key);
@@ -207,11 +212,11 @@ fn put_text(out: &mut Vec<u8>, text: &str) {
 /// Decodes the output of [`encode`].
 pub(super) fn decode(bytes: &[u8], checks: Checks) -> Result<HiveImage, ImageError> {
     let hive = read_header(bytes, checks)?;
-    let mut builder = Builder::default();
+    let mut builder = Builder { checks, ..Builder::default() };
     let mut reader = LittleEndian::new(&bytes[HEADER_LEN..]);
     let complete = loop {
         let offset = HEADER_LEN + reader.position();
-        match read_record(&mut reader, &mut builder, checks) {
+        match read_record(&mut reader, &mut builder) {
             Ok(false) => {}
             Ok(true) => break true,
             Err(_) if checks == Checks::None => break false,
@@ -246,9 +251,9 @@ fn read_header(bytes: &[u8], checks: Checks) -> Result<HiveState, ImageError> {
         if expected != actual {
             return Err(ImageError::Checksum { expected, actual });
         }
-    }
-    if checks == Checks::All && flags & !FLAG_CORRUPT != 0 {
-        return Err(ImageError::Record { offset: 6, why: "unknown flags" });
+        if flags & !FLAG_CORRUPT != 0 {
+            return Err(ImageError::Record { offset: 6, why: "unknown flags" });
+        }
     }
     Ok(HiveState { lost, corrupt: flags & FLAG_CORRUPT != 0 })
 }
@@ -257,21 +262,13 @@ fn read_header(bytes: &[u8], checks: Checks) -> Result<HiveState, ImageError> {
 type RecordError = &'static str;
 
 /// Reads one record. Returns `true` if it was the end record.
-fn read_record(
-    reader: &mut LittleEndian,
-    builder: &mut Builder,
-    checks: Checks,
-) -> Result<bool, RecordError> {
+fn read_record(reader: &mut LittleEndian, builder: &mut Builder) -> Result<bool, RecordError> {
     match reader.u8()? {
         b'K' => {
             let depth = usize::from(reader.u16()?);
-            let name = read_text(reader)?;
-            builder.key(depth, name, checks)?;
+            builder.key(depth, read_text(reader)?)?;
         }
-        b'S' => {
-            let security = read_security(reader)?;
-            builder.security(security)?;
-        }
+        b'S' => builder.security(read_security(reader)?)?,
         b'V' => {
             let kind = reader.u32()?;
             let name = read_text(reader)?;
@@ -281,13 +278,13 @@ fn read_record(
                 return Err("a value that is too long");
             }
             let data = reader.take(length)?;
-            builder.value(name, Value::from_raw(kind, data), checks)?;
+            builder.value(name, Value::from_raw(kind, data))?;
         }
         b'E' => {
             if reader.u32()? as usize != builder.keys || builder.keys == 0 {
                 return Err("another number of keys than there are");
             }
-            if reader.remaining() > 0 && checks == Checks::All {
+            if reader.remaining() > 0 && builder.checks == Checks::All {
                 return Err("something after the end");
             }
             return Ok(true);
@@ -303,17 +300,17 @@ fn read_security(reader: &mut LittleEndian) -> Result<SecurityDescriptor, Record
     if count > GRANTS_MAX {
         return Err("a descriptor with too many entries");
     }
-    let mut last = String::new();
+    let mut last = "";
     for _ in 0..count {
         let rights = Rights::from_bits(reader.u8()?).ok_or("unknown rights")?;
         let account = read_text(reader)?;
         if !is_valid_account(account) {
             return Err("an impossible account");
         }
-        if cmp_names(&last, account) != Ordering::Less {
+        if cmp_names(last, account) != Ordering::Less {
             return Err("accounts out of order");
         }
-        last = account.to_string();
+        last = account;
         security.grant(account, rights);
     }
     Ok(security)
@@ -322,6 +319,7 @@ fn read_security(reader: &mut LittleEndian) -> Result<SecurityDescriptor, Record
 /// A builder that reconstructs the key tree from depth-first records.
 #[derive(Default)]
 struct Builder {
+    checks: Checks,
     /// The keys that are still being built, each with its name. The first is the root of the saved
     /// subtree, and the last is the key currently being read.
     stack: Vec<(Box<str>, RegKey)>,
@@ -331,14 +329,14 @@ struct Builder {
 }
 
 impl Builder {
-    fn key(&mut self, depth: usize, name: &str, checks: Checks) -> Result<(), RecordError> {
+    fn key(&mut self, depth: usize, name: &str) -> Result<(), RecordError> {
         check_key_name(name).map_err(|_| "a key with an impossible name")?;
         let is_first = self.keys == 0;
         if depth > self.stack.len() || (depth == 0) != is_first || depth >= DEPTH_MAX {
             return Err("a key at an impossible depth");
         }
         self.close(depth);
-        if checks == Checks::All
+        if self.checks == Checks::All
             && let Some((_, above)) = self.stack.last()
             && let Some((last, _)) = above.keys().next_back()
             && cmp_names(last, name) != Ordering::Less
@@ -360,10 +358,10 @@ impl Builder {
         Ok(())
     }
 
-    fn value(&mut self, name: &str, value: Value, checks: Checks) -> Result<(), RecordError> {
+    fn value(&mut self, name: &str, value: Value) -> Result<(), RecordError> {
         self.accepts_security = false;
         let Some((_, key)) = self.stack.last_mut() else { return Err("a value without its key") };
-        if checks == Checks::All
+        if self.checks == Checks::All
             && let Some((last, _)) = key.values().next_back()
             && cmp_names(last, name) != Ordering::Less
         {
@@ -377,15 +375,14 @@ impl Builder {
     /// its parent. The root key stays on the stack.
     fn close(&mut self, depth: usize) {
         while self.stack.len() > depth.max(1) {
-            let Some((name, key)) = self.stack.pop() else { break };
-            if let Some((_, above)) = self.stack.last_mut() {
-                above.put_key(&name, key);
-            }
+            let (name, key) = self.stack.pop().expect("the stack is not empty");
+            self.stack.last_mut().expect("the root stays on the stack").1.put_key(&name, key);
         }
     }
 
     fn finish(mut self) -> (Box<str>, RegKey) {
         self.close(0);
+        // With checks disabled, a file may end before its first key.
         self.stack.pop().unwrap_or_default()
     }
 }

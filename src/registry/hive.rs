@@ -6,8 +6,7 @@
 //! changes are lost in a crash. Keys outside all hives are never written.
 
 use super::error::RegistryError;
-use super::format;
-use super::format::{Checks, HiveState};
+use super::format::{self, Checks, HiveImage, HiveState, LoadOutcome};
 use super::key::RegKey;
 use super::path::{KeyPath, names_equal};
 use super::save_restore::check_depth;
@@ -24,14 +23,6 @@ const HIVES_MAX: usize = 32;
 /// The identifier of a mounted hive.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct HiveId(u8);
-
-/// The result of loading a hive.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct LoadedHive {
-    /// Whether the whole hive file was read. With checks disabled, a partially written file is
-    /// loaded up to its first invalid record, and this field is `false`.
-    pub complete: bool,
-}
 
 /// A snapshot of a hive's file, which is serialised only when its bytes are read.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -51,7 +42,8 @@ impl HiveFile {
     /// Serialises the file to the bytes that [`Registry::flush`] would have returned when the
     /// snapshot was taken.
     pub fn bytes(&self) -> Vec<u8> {
-        format::encode(&self.name, &self.key, self.state).expect("its length was checked")
+        format::encode(&self.name, &self.key, self.state)
+            .expect("the size was checked when the snapshot was taken")
     }
 }
 
@@ -73,8 +65,11 @@ pub(super) struct Hives {
 
 impl Hives {
     fn index_of(&self, path: &KeyPath) -> Option<usize> {
-        let first = path.names().next()?;
-        self.all.iter().position(|hive| hive.mounted && names_equal(hive.path.as_str(), first))
+        self.index_of_name(path.names().next()?)
+    }
+
+    fn index_of_name(&self, name: &str) -> Option<usize> {
+        self.all.iter().position(|hive| hive.mounted && names_equal(hive.path.as_str(), name))
     }
 
     /// Marks the hive that contains `path` as dirty.
@@ -92,6 +87,13 @@ impl Hives {
         }
     }
 
+    fn mark_clean(&mut self, id: HiveId) -> &mut Hive {
+        self.dirtied.retain(|other| *other != id);
+        let hive = &mut self.all[usize::from(id.0)];
+        hive.dirty = false;
+        hive
+    }
+
     fn get(&self, id: HiveId) -> Result<&Hive, RegistryError> {
         let hive = self.all.get(usize::from(id.0)).filter(|hive| hive.mounted);
         hive.ok_or_else(|| RegistryError::NoSuchHive(format!("#{}", id.0)))
@@ -99,12 +101,8 @@ impl Hives {
 
     /// Returns an error if `path` is in a hive that is marked as corrupt.
     pub(super) fn check_not_corrupt(&self, path: &KeyPath) -> Result<(), RegistryError> {
-        match self.index_of(path).map(|at| &self.all[at]) {
-            Some(hive) if hive.state.corrupt => {
-                Err(RegistryError::HiveCorrupt(hive.path.to_string()))
-            }
-            _ => Ok(()),
-        }
+        let corrupt = self.index_of(path).map(|at| &self.all[at]).filter(|hive| hive.state.corrupt);
+        corrupt.map_or(Ok(()), |hive| Err(RegistryError::HiveCorrupt(hive.path.to_string())))
     }
 
     /// Records that a restore leaked `bytes` of storage in the hive that contains `path` (Q189061).
@@ -131,7 +129,7 @@ impl Registry {
     pub fn with_hives() -> Registry {
         let mut registry = Registry::new();
         for name in ["System", "Software"] {
-            registry.mount(name).expect("two names that differ, and nothing is mounted");
+            registry.mount(name).expect("an empty registry can mount any valid name");
         }
         registry
     }
@@ -147,14 +145,10 @@ impl Registry {
     /// too many hives.
     pub fn mount(&mut self, name: &str) -> Result<HiveId, RegistryError> {
         let path = KeyPath::parse(name)?;
-        let refused = || Err(RegistryError::CannotMount(name.to_string()));
-        if path.depth() != 1 || self.hive(name).is_some() {
-            return refused();
-        }
         let known = self.hives.all.iter().position(|hive| hive.path == path);
         let at = known.unwrap_or(self.hives.all.len());
-        if at >= HIVES_MAX {
-            return refused();
+        if path.depth() != 1 || self.hive(name).is_some() || at >= HIVES_MAX {
+            return Err(RegistryError::CannotMount(name.to_string()));
         }
         let is_new = self.create_missing(&path) > 0;
         let hive = Hive { path, mounted: true, dirty: false, state: HiveState::default() };
@@ -170,8 +164,7 @@ impl Registry {
 
     /// Returns the hive mounted under `name`, if any.
     pub fn hive(&self, name: &str) -> Option<HiveId> {
-        let is_it = |hive: &Hive| hive.mounted && names_equal(hive.path.as_str(), name);
-        self.hives.all.iter().position(is_it).map(|at| HiveId(at as u8))
+        self.hives.index_of_name(name).map(|at| HiveId(at as u8))
     }
 
     /// Returns the mounted hives in the order in which they were first mounted.
@@ -223,13 +216,17 @@ impl Registry {
     ///
     /// Fails if the hive is not mounted or is too large to be saved.
     pub fn flush_file(&mut self, id: HiveId) -> Result<HiveFile, RegistryError> {
+        let file = self.snapshot(id)?;
+        self.hives.mark_clean(id);
+        Ok(file)
+    }
+
+    fn snapshot(&self, id: HiveId) -> Result<HiveFile, RegistryError> {
         let hive = self.hives.get(id)?;
-        let (name, state) = (hive.path.as_str().into(), hive.state);
+        // A program may have deleted the hive's top key, which leaves the hive empty.
         let key = self.root.shared_key(hive.path.as_str()).unwrap_or_default();
-        let file = HiveFile { name, key, state };
+        let file = HiveFile { name: hive.path.as_str().into(), key, state: hive.state };
         u32::try_from(file.len()).map_err(|_| format::ImageError::TooLarge)?;
-        self.hives.all[usize::from(id.0)].dirty = false;
-        self.hives.dirtied.retain(|other| *other != id);
         Ok(file)
     }
 
@@ -239,30 +236,21 @@ impl Registry {
     ///
     /// Fails if the hive is not mounted, a handle is open inside it, or the snapshot is marked as
     /// corrupt or nested too deeply.
-    pub fn load_file(&mut self, id: HiveId, file: &HiveFile) -> Result<LoadedHive, RegistryError> {
-        let path = self.hives.get(id)?.path.clone();
-        self.check_no_open_handles(&path, None)?;
-        self.replace_hive(id, Arc::clone(&file.key), file.state)?;
-        Ok(LoadedHive { complete: true })
-    }
-
-    fn replace_hive(
-        &mut self,
-        id: HiveId,
-        key: Arc<RegKey>,
-        state: HiveState,
-    ) -> Result<(), RegistryError> {
-        let path = self.hives.get(id)?.path.clone();
-        if state.corrupt {
+    pub fn load_file(&mut self, id: HiveId, file: &HiveFile) -> Result<(), RegistryError> {
+        let path = self.path_if_unused(id)?;
+        if file.state.corrupt {
             return Err(RegistryError::HiveCorrupt(path.to_string()));
         }
-        check_depth(&path, &key)?;
-        self.root.put_key(path.as_str(), key);
-        let hive = &mut self.hives.all[usize::from(id.0)];
-        hive.state = state;
-        hive.dirty = false;
-        self.hives.dirtied.retain(|other| *other != id);
+        check_depth(&path, &file.key)?;
+        self.root.put_key(path.as_str(), Arc::clone(&file.key));
+        self.hives.mark_clean(id).state = file.state;
         Ok(())
+    }
+
+    /// Returns the path of a mounted hive, or an error if any process has a key open in the hive.
+    fn path_if_unused(&self, id: HiveId) -> Result<KeyPath, RegistryError> {
+        let path = self.mount_point(id)?;
+        self.check_no_open_handles(path, None).map(|()| path.clone())
     }
 
     /// Returns the bytes of the hive's file without marking the hive clean.
@@ -271,9 +259,7 @@ impl Registry {
     ///
     /// Fails if the hive is not mounted or is too large to be saved.
     pub fn image(&self, id: HiveId) -> Result<Vec<u8>, RegistryError> {
-        let hive = self.hives.get(id)?;
-        let key = self.root.shared_key(hive.path.as_str()).unwrap_or_default();
-        Ok(format::encode(hive.path.as_str(), &key, hive.state)?)
+        Ok(self.snapshot(id)?.bytes())
     }
 
     /// Marks a hive dirty again after its bytes failed to reach the disk.
@@ -298,12 +284,11 @@ impl Registry {
         id: HiveId,
         bytes: &[u8],
         checks: Checks,
-    ) -> Result<LoadedHive, RegistryError> {
-        let path = self.hives.get(id)?.path.clone();
-        self.check_no_open_handles(&path, None)?;
-        let image = format::decode(bytes, checks)?;
-        self.replace_hive(id, image.key.into(), image.hive)?;
-        Ok(LoadedHive { complete: image.complete })
+    ) -> Result<LoadOutcome, RegistryError> {
+        self.path_if_unused(id)?;
+        let HiveImage { name, key, hive: state, complete } = format::decode(bytes, checks)?;
+        self.load_file(id, &HiveFile { name, key: key.into(), state })?;
+        Ok(LoadOutcome { complete })
     }
 
     /// Removes a hive and its keys from the registry, discarding unflushed changes.
@@ -312,13 +297,9 @@ impl Registry {
     ///
     /// Fails if the hive is not mounted or any process has a handle open inside it.
     pub fn unload(&mut self, id: HiveId) -> Result<(), RegistryError> {
-        let path = self.hives.get(id)?.path.clone();
-        self.check_no_open_handles(&path, None)?;
+        let path = self.path_if_unused(id)?;
         self.root.take_key(path.as_str());
-        let hive = &mut self.hives.all[usize::from(id.0)];
-        hive.mounted = false;
-        hive.dirty = false;
-        self.hives.dirtied.retain(|other| *other != id);
+        self.hives.mark_clean(id).mounted = false;
         self.invalidate_handles(&path);
         Ok(())
     }
@@ -328,17 +309,16 @@ impl Registry {
 mod tests {
     use super::*;
     use crate::Value;
+    use crate::unit_tests::path;
 
     /// Checks that a flush does not serialize unchanged keys again. Otherwise, every update of a
     /// counter could rewrite 30 MB of imported keys in the same hive.
     #[test]
     fn a_flush_shares_all_that_did_not_change() {
-        let path = |text: &str| KeyPath::parse(text).expect("a path");
         let mut registry = Registry::with_hives();
         for n in 0..2000 {
-            registry
-                .set(&path(&format!(r"Software\Classes\{n}")), "a", Value::Dword(n))
-                .expect("set");
+            let key = path(&format!(r"Software\Classes\{n}"));
+            registry.set(&key, "a", Value::Dword(n)).expect("set");
         }
         let id = registry.hive("Software").expect("it is mounted");
         let mut last = registry.flush_file(id).expect("a file");
@@ -362,24 +342,24 @@ mod tests {
 
     #[test]
     fn the_length_of_a_file_follows_every_change() {
-        let key = KeyPath::parse(r"Software\App\Deep").expect("a path");
+        let key = path(r"Software\App\Deep");
         let mut registry = Registry::with_hives();
         let id = registry.hive("Software").expect("it is mounted");
-        let is_right = |registry: &mut Registry| {
+        let check_len = |registry: &mut Registry| {
             let file = registry.flush_file(id).expect("a file");
             assert_eq!(file.len(), file.bytes().len() as u64);
         };
-        is_right(&mut registry);
+        check_len(&mut registry);
         registry.set(&key, "text", Value::sz("äöü")).expect("set");
-        is_right(&mut registry);
+        check_len(&mut registry);
         registry.set(&key, "text", Value::multi_sz(["a", "bc"])).expect("set");
-        is_right(&mut registry);
+        check_len(&mut registry);
         let all = crate::SecurityDescriptor::from_grants([("SYSTEM", crate::Rights::READ)]);
         registry.set_security(&key, Some(all)).expect("set");
-        is_right(&mut registry);
+        check_len(&mut registry);
         registry.delete_value(&key, "text").expect("deleted");
-        is_right(&mut registry);
+        check_len(&mut registry);
         registry.delete_tree(&key).expect("deleted");
-        is_right(&mut registry);
+        check_len(&mut registry);
     }
 }

@@ -67,15 +67,15 @@ impl RegKey {
         self.search_keys(name).ok().map(|at| Arc::clone(&self.keys[at].1))
     }
 
-    /// Returns the cached encoded length of this key's subtree, calling `metric` to compute the
+    /// Returns the cached encoded length of this key's subtree, calling `compute` to compute the
     /// length if necessary.
     ///
-    /// The result stays cached until the key changes. `metric` must not return 0, which marks an
+    /// The result stays cached until the key changes. `compute` must not return 0, which marks an
     /// empty cache.
-    pub(super) fn cached_len_with(&self, metric: impl FnOnce(&RegKey) -> u64) -> u64 {
+    pub(super) fn cached_len_with(&self, compute: impl FnOnce(&RegKey) -> u64) -> u64 {
         match self.cached_len.0.load(Ordering::Relaxed) {
             0 => {
-                let found = metric(self);
+                let found = compute(self);
                 self.cached_len.0.store(found, Ordering::Relaxed);
                 found
             }
@@ -112,8 +112,7 @@ impl RegKey {
     }
 
     fn fold_into(&self, digest: &mut Digest) {
-        digest
-            .fold(self.security.as_ref().map_or(0, |security| 1 + security.grants().len() as u64));
+        digest.fold(self.security().map_or(0, |security| 1 + security.grants().len() as u64));
         for (account, rights) in self.security.iter().flat_map(|security| security.grants()) {
             digest.fold_bytes(account.as_bytes());
             digest.fold(u64::from(rights.bits()));
@@ -225,10 +224,7 @@ mod tests {
         key.key_or_new("B");
         key.key_or_new("C");
         seen.push(key.digest());
-        let mut distinct = seen.clone();
-        distinct.sort_unstable();
-        distinct.dedup();
-        assert_eq!(distinct.len(), seen.len());
+        assert_eq!(std::collections::BTreeSet::from_iter(&seen).len(), seen.len());
         assert_eq!(key.clone().digest(), key.digest());
     }
 

@@ -28,8 +28,8 @@ mod value;
 mod watch;
 
 pub use error::RegistryError;
-pub use format::{Checks, ImageError};
-pub use hive::{HiveFile, HiveId, LAZY_FLUSH, LoadedHive};
+pub use format::{Checks, ImageError, LoadOutcome};
+pub use hive::{HiveFile, HiveId, LAZY_FLUSH};
 pub use ids::{HandleId, WatchId};
 pub use key::RegKey;
 pub use path::{DEPTH_MAX, HKEY_LOCAL_MACHINE, KEY_NAME_MAX, KeyPath, PathError, names_equal};
@@ -37,7 +37,7 @@ pub use reg_text::{
     ExportError, REG_ERRORS_MAX, REG_LINES_MAX, RegDialect, RegFile, RegParseError,
     RegParseErrorKind, SkippedSections, reg_file_text,
 };
-pub use save_restore::{Caller, RestoreOptions, RestoreOutcome, STORAGE_LOST_MAX};
+pub use save_restore::{Caller, RestoreOptions, STORAGE_LOST_MAX};
 pub use security::{ACCOUNT_MAX, EVERYONE, GRANTS_MAX, Rights, SecurityDescriptor};
 pub use tree::{HANDLES_MAX, Registry};
 pub use value::{

@@ -114,9 +114,10 @@ impl KeyPath {
     /// Returns a [`PathError`] if the path is empty, malformed or too deep, or starts with the name
     /// of a root.
     pub fn parse(text: &str) -> Result<KeyPath, PathError> {
-        let Some(first) = text.split('\\').next().filter(|_| !text.is_empty()) else {
+        if text.is_empty() {
             return Err(PathError::Empty);
-        };
+        }
+        let first = text.split_once('\\').map_or(text, |(first, _)| first);
         if first.is_empty() {
             return Err(PathError::LeadingBackslash(text.to_string()));
         }
@@ -184,19 +185,14 @@ impl KeyPath {
     /// `name` is not validated, so it must be the name of a key that already exists in a registry
     /// tree.
     pub(super) fn child(&self, name: &str) -> KeyPath {
-        if self.is_root() {
-            return KeyPath::from_checked(name.to_string());
-        }
-        KeyPath::from_checked(format!("{}\\{name}", self.0.text))
+        let separator = if self.is_root() { "" } else { "\\" };
+        KeyPath::from_checked(format!("{}{separator}{name}", self.0.text))
     }
 
     /// Returns the parent's path, or `None` for the root.
     pub fn parent(&self) -> Option<KeyPath> {
-        if self.is_root() {
-            return None;
-        }
         let parent = self.0.text.rsplit_once('\\').map_or("", |(parent, _)| parent);
-        Some(KeyPath::from_checked(parent.to_string()))
+        (!self.is_root()).then(|| KeyPath::from_checked(parent.to_string()))
     }
 
     /// Returns the last component, or an empty string for the root.
@@ -227,8 +223,7 @@ impl KeyPath {
     /// another.
     pub fn in_current_control_set(self) -> KeyPath {
         const FIRST: &str = "SYSTEM\0CONTROLSET001";
-        let Some(rest) = self.0.folded.strip_prefix(FIRST) else { return self };
-        if !rest.is_empty() && !rest.starts_with(SEPARATOR) {
+        if !is_within_folded(self.folded(), FIRST) {
             return self;
         }
         // The folded prefix is ASCII, so the original prefix has the same length in bytes.
@@ -243,8 +238,7 @@ impl KeyPath {
 
     /// Returns `true` if this path is `above` or one of its descendants.
     pub fn is_within(&self, above: &KeyPath) -> bool {
-        let Some(rest) = self.0.folded.strip_prefix(&*above.0.folded) else { return false };
-        above.is_root() || rest.is_empty() || rest.starts_with(SEPARATOR)
+        is_within_folded(self.folded(), above.folded())
     }
 
     /// Returns the case-folded form, which is identical for all spellings of a path.
@@ -307,13 +301,16 @@ impl Hash for KeyPath {
     }
 }
 
+/// Returns `true` if the path `folded` is `above` or one of its descendants. Both paths must be in
+/// case-folded form.
+pub(super) fn is_within_folded(folded: &str, above: &str) -> bool {
+    let rest = folded.strip_prefix(above);
+    rest.is_some_and(|rest| above.is_empty() || rest.is_empty() || rest.starts_with(SEPARATOR))
+}
+
 fn reject_other_root(text: &str, first: &str) -> Result<(), PathError> {
-    match OTHER_ROOTS.iter().find(|root| names_equal(first, root)) {
-        Some(root) => {
-            Err(PathError::OtherRoot { path: text.to_string(), root: (*root).to_string() })
-        }
-        None => Ok(()),
-    }
+    let root = OTHER_ROOTS.into_iter().find(|root| names_equal(first, root));
+    root.map_or(Ok(()), |root| Err(PathError::OtherRoot { path: text.into(), root: root.into() }))
 }
 
 /// Checks that `name` is valid as a single path component.
@@ -347,21 +344,13 @@ fn fold_char(c: char) -> char {
     }
 }
 
-/// Returns the case-folded form of `name`.
-#[cfg(test)]
-fn fold(name: &str) -> String {
-    name.chars().map(fold_char).collect()
-}
-
-/// Compares names case-insensitively, in the same order as their [`fold`]ed forms.
+/// Compares names case-insensitively, in the same order as their upper-case forms.
 pub(super) fn cmp_names(a: &str, b: &str) -> Ordering {
     // Fast path: most names are looked up in their original case.
     if a == b {
         return Ordering::Equal;
     }
-    let pairs = a.bytes().zip(b.bytes());
-    let mut ascii = 0;
-    for (x, y) in pairs {
+    for (ascii, (x, y)) in a.bytes().zip(b.bytes()).enumerate() {
         if !x.is_ascii() && !y.is_ascii() {
             // All earlier bytes were ASCII, so this is a character boundary in both names. If only
             // one byte is ASCII, comparing the bytes already gives the right order.
@@ -369,7 +358,7 @@ pub(super) fn cmp_names(a: &str, b: &str) -> Ordering {
             return a.chars().map(fold_char).cmp(b.chars().map(fold_char));
         }
         match x.to_ascii_uppercase().cmp(&y.to_ascii_uppercase()) {
-            Ordering::Equal => ascii += 1,
+            Ordering::Equal => {}
             unequal => return unequal,
         }
     }
@@ -384,10 +373,11 @@ pub fn names_equal(a: &str, b: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::unit_tests::path;
     use proptest::prelude::*;
 
-    fn path(text: &str) -> KeyPath {
-        KeyPath::parse(text).expect("a path")
+    fn fold(name: &str) -> String {
+        name.chars().map(fold_char).collect()
     }
 
     #[test]

@@ -6,8 +6,7 @@
 //! the required rights (Q192493).
 
 use super::error::RegistryError;
-use super::format;
-use super::format::{Checks, HiveState};
+use super::format::{self, Checks, HiveState, LoadOutcome};
 use super::key::RegKey;
 use super::path::{DEPTH_MAX, KeyPath, PathError};
 use super::security::{Rights, SecurityDescriptor};
@@ -44,17 +43,9 @@ pub struct RestoreOptions<'a> {
 
 impl<'a> RestoreOptions<'a> {
     /// Creates options with all checks enabled and none of the documented bugs.
-    pub fn new(caller: Caller<'a>) -> RestoreOptions<'a> {
+    pub const fn new(caller: Caller<'a>) -> RestoreOptions<'a> {
         RestoreOptions { caller, checks: Checks::All, storage_lost_max: None }
     }
-}
-
-/// The result of a successful restore.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct RestoreOutcome {
-    /// Whether all of the saved data was restored. With checks disabled, partially written data is
-    /// restored up to its first invalid record, and this field is `false`.
-    pub complete: bool,
 }
 
 impl Registry {
@@ -69,7 +60,7 @@ impl Registry {
             return Err(RegistryError::RootIsFixed);
         }
         let key = self.existing(path)?;
-        self.check_rights(path, caller.account, Rights::READ)?;
+        self.check_rights(path, caller, Rights::READ)?;
         self.hives.check_not_corrupt(path)?;
         Ok(format::encode(path.name(), key, HiveState::default())?)
     }
@@ -86,55 +77,45 @@ impl Registry {
         &mut self,
         path: &KeyPath,
         bytes: &[u8],
-        how: &RestoreOptions<'_>,
-    ) -> Result<RestoreOutcome, RegistryError> {
+        options: &RestoreOptions<'_>,
+    ) -> Result<LoadOutcome, RegistryError> {
         if path.is_root() {
             return Err(RegistryError::RootIsFixed);
         }
-        self.check_rights(path, how.caller.account, Rights::WRITE)?;
-        self.check_no_open_handles(path, Some(how.caller.process))?;
+        self.check_rights(path, options.caller, Rights::WRITE)?;
+        self.check_no_open_handles(path, Some(options.caller.process))?;
         self.hives.check_not_corrupt(path)?;
-        let image = format::decode(bytes, how.checks)?;
+        let image = format::decode(bytes, options.checks)?;
         check_depth(path, &image.key)?;
         let other_length = image.name.chars().count() != path.name().chars().count();
-        if let Some(max) = how.storage_lost_max.filter(|_| other_length) {
+        if let Some(max) = options.storage_lost_max.filter(|_| other_length) {
             let lost = (bytes.len() - format::HEADER_LEN) as u64;
             self.hives.lose_storage(path, lost, max)?;
         }
-        self.replace(path, image.key);
-        Ok(RestoreOutcome { complete: image.complete })
-    }
-
-    /// Replaces the subtree at `path` without signalling watches.
-    fn replace(&mut self, path: &KeyPath, key: RegKey) {
         self.create_missing(path);
-        let place = self.root.descend_mut(path).expect("it was made on the line above");
-        if *place != key {
-            *place = key;
+        let target = self.root.descend_mut(path).expect("the key was just created");
+        if *target != image.key {
+            *target = image.key;
             self.hives.touch(path);
         }
         self.invalidate_handles(path);
+        Ok(LoadOutcome { complete: image.complete })
     }
 
-    /// Checks that `account` has `rights` on the key at `path` and on all its descendants.
+    /// Checks that `caller` has `rights` on the key at `path` and on all its descendants.
     fn check_rights(
         &self,
         path: &KeyPath,
-        account: &str,
+        caller: Caller,
         rights: Rights,
     ) -> Result<(), RegistryError> {
-        let refused = match self.key(path) {
-            _ if !self.allows(path, account, rights) => Some(path.clone()),
-            Some(key) => {
-                let may = |security: &SecurityDescriptor| security.allows(account, rights);
-                first_denied_key(key, &|| path.clone(), &may)
-            }
-            None => None,
+        let may = |security: &SecurityDescriptor| security.allows(caller.account, rights);
+        let denied = match self.allows(path, caller.account, rights) {
+            true => self.key(path).and_then(|key| first_denied_key(key, &|| path.clone(), &may)),
+            false => Some(path.clone()),
         };
-        match refused {
-            Some(path) => Err(RegistryError::AccessDenied { path, account: account.to_string() }),
-            None => Ok(()),
-        }
+        let error = |path| RegistryError::AccessDenied { path, account: caller.account.into() };
+        denied.map_or(Ok(()), |path| Err(error(path)))
     }
 }
 

@@ -63,9 +63,7 @@ pub struct SecurityDescriptor {
 impl SecurityDescriptor {
     /// Creates a descriptor with exactly these grants. If an account appears more than once, its
     /// last entry wins.
-    pub fn from_grants<'a>(
-        grants: impl IntoIterator<Item = (&'a str, Rights)>,
-    ) -> SecurityDescriptor {
+    pub fn from_grants<'a>(grants: impl IntoIterator<Item = (&'a str, Rights)>) -> Self {
         let mut security = SecurityDescriptor::default();
         grants.into_iter().for_each(|(account, rights)| security.grant(account, rights));
         security
@@ -107,8 +105,7 @@ impl SecurityDescriptor {
 
 /// Returns `true` if `name` is a valid account name.
 pub(super) fn is_valid_account(name: &str) -> bool {
-    let sound = !name.is_empty() && name.chars().count() <= ACCOUNT_MAX;
-    sound && !name.chars().any(char::is_control)
+    (1..=ACCOUNT_MAX).contains(&name.chars().count()) && !name.chars().any(char::is_control)
 }
 
 #[cfg(test)]
@@ -117,10 +114,8 @@ mod tests {
 
     #[test]
     fn only_listed_accounts_have_rights() {
-        let mut security = SecurityDescriptor::from_grants([
-            (r"CORP\cluster", Rights::FULL),
-            (EVERYONE, Rights::READ),
-        ]);
+        let grants = [(r"CORP\cluster", Rights::FULL), (EVERYONE, Rights::READ)];
+        let mut security = SecurityDescriptor::from_grants(grants);
         assert!(security.allows(r"corp\CLUSTER", Rights::FULL));
         assert!(security.allows(r"CORP\other", Rights::READ));
         assert!(!security.allows(r"CORP\other", Rights::WRITE));
@@ -135,11 +130,8 @@ mod tests {
     #[test]
     fn grant_order_does_not_matter() {
         let one = SecurityDescriptor::from_grants([("a", Rights::READ), ("b", Rights::WRITE)]);
-        let two = SecurityDescriptor::from_grants([
-            ("b", Rights::READ),
-            ("b", Rights::WRITE),
-            ("a", Rights::READ),
-        ]);
+        let grants = [("b", Rights::READ), ("b", Rights::WRITE), ("a", Rights::READ)];
+        let two = SecurityDescriptor::from_grants(grants);
         assert_eq!(one, two);
         assert_eq!(one.grants().len(), 2);
         assert!(one.is_valid());

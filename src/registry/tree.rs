@@ -86,12 +86,8 @@ impl Registry {
             return Ok(false);
         }
         self.hives.touch(path);
-        let mut new = Some(path.clone());
-        for _ in 0..missing {
-            new = new.and_then(|key| key.parent());
-            if let Some(above) = &new {
-                self.watches.changed(above, WatchFilter::NAME);
-            }
+        for parent in std::iter::successors(path.parent(), KeyPath::parent).take(missing) {
+            self.watches.changed(&parent, WatchFilter::NAME);
         }
         Ok(true)
     }
@@ -119,17 +115,12 @@ impl Registry {
         if path.is_root() {
             return Err(RegistryError::RootIsFixed);
         }
-        let checked = check_value_name(name).and_then(|()| value.checked());
-        let value = checked.map_err(|error| RegistryError::Value {
-            path: path.clone(),
-            name: name.to_string(),
-            mistake: error,
-        })?;
+        let invalid = |error| RegistryError::Value { path: path.clone(), name: name.into(), error };
+        let value = check_value_name(name).and_then(|()| value.checked()).map_err(invalid)?;
         if self.root.descend(path).is_none() {
             self.create(path)?;
         }
-        let changed = self.key_mut(path)?.put_value(name, value);
-        if changed {
+        if self.key_mut(path)?.put_value(name, value) {
             self.hives.touch(path);
         }
         self.watches.changed(path, WatchFilter::VALUE);
@@ -146,14 +137,11 @@ impl Registry {
     ///
     /// Fails if the key or the value does not exist.
     pub fn delete_value(&mut self, path: &KeyPath, name: &str) -> Result<Value, RegistryError> {
-        let gone = self.key_mut(path)?.take_value(name);
-        let gone = gone.ok_or_else(|| RegistryError::ValueNotFound {
-            path: path.clone(),
-            name: name.to_string(),
-        })?;
+        let missing = || RegistryError::ValueNotFound { path: path.clone(), name: name.into() };
+        let value = self.key_mut(path)?.take_value(name).ok_or_else(missing)?;
         self.hives.touch(path);
         self.watches.changed(path, WatchFilter::VALUE);
-        Ok(gone)
+        Ok(value)
     }
 
     /// Deletes a key and its subtree, invalidating the handles and signalling the watches inside
@@ -247,8 +235,7 @@ impl Registry {
     /// Fails if the watch or its key does not exist. Deleting a key signals its watches, which can
     /// be rearmed only once the key exists again.
     pub fn rearm(&mut self, id: WatchId) -> Result<(), RegistryError> {
-        let path = self.watches.path(id)?.clone();
-        self.existing(&path)?;
+        self.existing(self.watches.path(id)?)?;
         self.watches.rearm(id)
     }
 
@@ -328,22 +315,19 @@ impl Registry {
         self.handles.len()
     }
 
-    /// Returns an error if any process other than `but` has a key open in the subtree at `path`.
+    /// Returns an error if any process other than `except` has a key open in the subtree at `path`.
     pub(super) fn check_no_open_handles(
         &self,
         path: &KeyPath,
-        but: Option<&str>,
+        except: Option<&str>,
     ) -> Result<(), RegistryError> {
         let holds = |handle: &&Handle| {
-            !handle.deleted && Some(&*handle.process) != but && handle.path.is_within(path)
+            !handle.deleted && Some(&*handle.process) != except && handle.path.is_within(path)
         };
-        match self.handles.values().find(holds) {
-            Some(handle) => Err(RegistryError::HandleOpen {
-                path: handle.path.clone(),
-                process: handle.process.to_string(),
-            }),
-            None => Ok(()),
-        }
+        let Some(Handle { path, process, .. }) = self.handles.values().find(holds) else {
+            return Ok(());
+        };
+        Err(RegistryError::HandleOpen { path: path.clone(), process: process.to_string() })
     }
 
     /// Invalidates the handles in the subtree at `path` whose keys no longer exist.

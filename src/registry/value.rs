@@ -202,6 +202,11 @@ impl Value {
     }
 }
 
+/// Returns `true` if values with the type code `kind` hold text.
+pub(super) fn is_string_type(kind: u32) -> bool {
+    matches!(kind, REG_SZ | REG_EXPAND_SZ | REG_MULTI_SZ)
+}
+
 /// Checks that `name` is a valid value name.
 pub(super) fn check_value_name(name: &str) -> Result<(), ValueError> {
     let actual = name.chars().count();
@@ -219,13 +224,8 @@ fn put_utf16(out: &mut Vec<u8>, text: &str) {
 
 /// Decodes a NUL-terminated UTF-16 string, or returns `None` if it is malformed.
 fn decode_string(data: &[u8]) -> Option<Box<str>> {
-    let (text, end) = data.split_at_checked(data.len().checked_sub(2)?)?;
-    if end != [0, 0] || !text.len().is_multiple_of(2) {
-        return None;
-    }
-    let units = text.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]]));
-    let text: Result<String, _> = char::decode_utf16(units).collect();
-    text.ok().map(String::into_boxed_str)
+    let (units, []) = data.strip_suffix(&[0, 0])?.as_chunks() else { return None };
+    char::decode_utf16(units.iter().map(|&unit| u16::from_le_bytes(unit))).map(Result::ok).collect()
 }
 
 /// Decodes a list of non-empty, NUL-terminated strings followed by a final NUL, or returns `None`

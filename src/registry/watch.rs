@@ -7,9 +7,9 @@
 
 use super::error::RegistryError;
 use super::ids::WatchId;
-use super::path::KeyPath;
+use super::path::{KeyPath, is_within_folded};
 use std::collections::BTreeMap;
-use std::ops::{BitOr, Bound};
+use std::ops::BitOr;
 
 /// The maximum number of registry watches on a host.
 ///
@@ -123,9 +123,7 @@ impl Watches {
     pub(super) fn take_signals(&mut self) -> Vec<WatchId> {
         let signals = std::mem::take(&mut self.signals);
         for id in &signals {
-            if let Some(watch) = self.all.get_mut(id) {
-                watch.signalled = false;
-            }
+            self.all.get_mut(id).expect("removing a watch drops its signal").signalled = false;
         }
         signals
     }
@@ -142,13 +140,11 @@ impl Watches {
         for above in path.folded_prefixes() {
             let Some(ids) = self.armed.get_mut(above) else { continue };
             let here = above.len() == path.folded().len();
-            let all = &mut self.all;
-            let signals = &mut self.signals;
             ids.retain(|id| {
-                let watch = all.get_mut(id).expect("removing a watch also disarms it");
+                let watch = self.all.get_mut(id).expect("removing a watch also disarms it");
                 let hit = watch.filter.matches(changes) && (here || watch.subtree);
                 if hit {
-                    fire(watch, *id, signals);
+                    fire(watch, *id, &mut self.signals);
                 }
                 !hit
             });
@@ -160,19 +156,11 @@ impl Watches {
 
     /// Signals all watches in the deleted subtree at `path`, regardless of their filters.
     pub(super) fn deleted(&mut self, path: &KeyPath) {
-        if self.armed.is_empty() {
-            return;
-        }
-        let from = self.armed.range::<str, _>((Bound::Included(path.folded()), Bound::Unbounded));
-        let inside = |folded: &str| is_within_folded(folded, path.folded());
-        let gone: Vec<Box<str>> =
-            from.map(|(folded, _)| folded.clone()).take_while(|folded| inside(folded)).collect();
-        for folded in gone {
-            for id in self.armed.remove(&folded).unwrap_or_default() {
-                if let Some(watch) = self.all.get_mut(&id) {
-                    fire(watch, id, &mut self.signals);
-                }
-            }
+        let top = path.folded();
+        let inside = self.armed.extract_if(Box::from(top).., |key, _| is_within_folded(key, top));
+        for id in inside.flat_map(|(_, ids)| ids) {
+            let watch = self.all.get_mut(&id).expect("removing a watch also disarms it");
+            fire(watch, id, &mut self.signals);
         }
     }
 }
@@ -183,14 +171,4 @@ fn fire(watch: &mut KeyWatch, id: WatchId, signals: &mut Vec<WatchId>) {
         watch.signalled = true;
         signals.push(id);
     }
-}
-
-/// Returns `true` if the path `folded` equals `above` or is one of its descendants. Both paths must
-/// be in case-folded form.
-///
-/// In a sorted list of such paths, the matching paths form a contiguous range that starts at
-/// `above`.
-fn is_within_folded(folded: &str, above: &str) -> bool {
-    let rest = folded.strip_prefix(above);
-    rest.is_some_and(|rest| above.is_empty() || rest.is_empty() || rest.starts_with('\0'))
 }

@@ -1,11 +1,8 @@
 //! Export of registry subtrees to `.reg` files.
 
-use super::super::error::RegistryError;
-use super::super::key::RegKey;
-use super::super::path::{HKEY_LOCAL_MACHINE, KeyPath};
-use super::super::tree::Registry;
-use super::super::value::{REG_BINARY, REG_EXPAND_SZ, REG_MULTI_SZ, REG_SZ, Value};
 use super::{RegDialect, ansi};
+use crate::value::is_string_type;
+use crate::{HKEY_LOCAL_MACHINE, KeyPath, REG_BINARY, RegKey, Registry, RegistryError, Value};
 use std::fmt::Write;
 use thiserror::Error;
 
@@ -93,24 +90,16 @@ fn put_key(
 fn put_data(out: &mut String, start: usize, value: &Value, dialect: RegDialect) -> bool {
     match value {
         Value::Sz(text) if !text.chars().any(char::is_control) => put_quoted(out, text),
-        Value::Dword(number) => {
-            let _ = write!(out, "dword:{number:08x}");
-        }
+        Value::Dword(number) => _ = write!(out, "dword:{number:08x}"),
         value => {
-            let mut data = value.data();
-            let kind = value.kind();
-            let is_text = matches!(kind, REG_SZ | REG_EXPAND_SZ | REG_MULTI_SZ);
-            if is_text && dialect == RegDialect::Regedit4 {
-                match ansi_data(&data) {
-                    Some(bytes) => data = bytes,
-                    None => return false,
-                }
+            let (kind, mut data) = (value.kind(), value.data());
+            if is_string_type(kind) && dialect == RegDialect::Regedit4 {
+                let Some(bytes) = ansi_data(&data) else { return false };
+                data = bytes;
             }
             match kind {
                 REG_BINARY => out.push_str("hex:"),
-                kind => {
-                    let _ = write!(out, "hex({kind:x}):");
-                }
+                kind => _ = write!(out, "hex({kind:x}):"),
             }
             put_bytes(out, start, &data);
         }
@@ -121,11 +110,8 @@ fn put_data(out: &mut String, start: usize, value: &Value, dialect: RegDialect) 
 /// Converts UTF-16 bytes to the ANSI code page, or returns `None` if any code unit has no
 /// equivalent.
 fn ansi_data(data: &[u8]) -> Option<Vec<u8>> {
-    if !data.len().is_multiple_of(2) {
-        return None;
-    }
-    let units = data.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]]));
-    units.map(ansi::byte_of).collect()
+    let (units, []) = data.as_chunks() else { return None };
+    units.iter().map(|&unit| ansi::byte_of(u16::from_le_bytes(unit))).collect()
 }
 
 fn put_bytes(out: &mut String, start: usize, data: &[u8]) {
@@ -146,12 +132,5 @@ fn put_bytes(out: &mut String, start: usize, data: &[u8]) {
 }
 
 fn put_quoted(out: &mut String, text: &str) {
-    out.push('"');
-    for c in text.chars() {
-        if matches!(c, '\\' | '"') {
-            out.push('\\');
-        }
-        out.push(c);
-    }
-    out.push('"');
+    out.extend(["\"", &text.replace('\\', r"\\").replace('"', "\\\""), "\""]);
 }

@@ -1,12 +1,9 @@
 //! Import of `.reg` files. The whole file is parsed, collecting all errors, before any change is
 //! applied.
 
-use super::super::path::{KeyPath, PathError, names_equal};
-use super::super::tree::Registry;
-use super::super::value::{
-    REG_BINARY, REG_DWORD, REG_EXPAND_SZ, REG_MULTI_SZ, REG_SZ, Value, ValueError, check_value_name,
-};
 use super::{RegDialect, ansi};
+use crate::value::{REG_BINARY, REG_EXPAND_SZ, REG_SZ, check_value_name, is_string_type};
+use crate::{KeyPath, PathError, Registry, Value, ValueError, names_equal};
 use thiserror::Error;
 
 /// The maximum number of lines in a `.reg` file. For comparison, a 30 MB export of a whole server
@@ -41,29 +38,19 @@ pub struct SkippedSections {
 
 /// A single change requested by a `.reg` file, with validated names and data.
 #[derive(Clone, PartialEq, Eq, Debug)]
-enum RegChange {
-    /// Creates a key. Holds the number of the line that names the key.
-    Create(KeyPath, u32),
-    DeleteTree(KeyPath),
-    Set {
-        path: KeyPath,
-        name: String,
-        value: Value,
-        line: u32,
-    },
-    DeleteValue {
-        path: KeyPath,
-        name: String,
-    },
+struct RegChange {
+    path: KeyPath,
+    /// The 1-based number of the line that requests the change.
+    line: u32,
+    action: Action,
 }
 
-impl RegChange {
-    fn key(&self) -> &KeyPath {
-        match self {
-            RegChange::Create(path, _) | RegChange::DeleteTree(path) => path,
-            RegChange::Set { path, .. } | RegChange::DeleteValue { path, .. } => path,
-        }
-    }
+#[derive(Clone, PartialEq, Eq, Debug)]
+enum Action {
+    Create,
+    DeleteTree,
+    Set { name: String, value: Value },
+    DeleteValue { name: String },
 }
 
 /// An error in a `.reg` file, with its line number.
@@ -182,13 +169,8 @@ impl RegFile {
                 parser.skip_continuation();
             }
         }
-        match parser.errors.is_empty() {
-            true => {
-                let Parser { changes, skipped: passed_over, .. } = parser;
-                Ok(RegFile { dialect, changes, skipped: passed_over })
-            }
-            false => Err(parser.errors),
-        }
+        let Parser { changes, skipped, errors, .. } = parser;
+        if errors.is_empty() { Ok(RegFile { dialect, changes, skipped }) } else { Err(errors) }
     }
 
     /// Returns the format version given by the file's header.
@@ -199,10 +181,8 @@ impl RegFile {
     /// Returns the keys that the file creates, modifies or deletes, in file order and possibly with
     /// duplicates.
     pub fn keys(&self) -> impl Iterator<Item = &KeyPath> {
-        self.changes.iter().filter_map(|change| match change {
-            RegChange::Create(path, _) | RegChange::DeleteTree(path) => Some(path),
-            _ => None,
-        })
+        let is_section = |it: &&RegChange| matches!(it.action, Action::Create | Action::DeleteTree);
+        self.changes.iter().filter(is_section).map(|change| &change.path)
     }
 
     /// Returns the sections that the parser skipped, grouped by root key.
@@ -217,18 +197,12 @@ impl RegFile {
     ///
     /// If no line sets the value, returns the number of the first line that names `key` instead.
     pub fn line_of(&self, key: &KeyPath, value: &str) -> Option<u32> {
-        let sets = self.changes.iter().rev().find_map(|change| match change {
-            RegChange::Set { path, name, line, .. } if path == key && names_equal(name, value) => {
-                Some(*line)
-            }
-            _ => None,
+        let mut changes = self.changes.iter().filter(|change| change.path == *key);
+        let set = changes.clone().rfind(|change| match &change.action {
+            Action::Set { name, .. } => names_equal(name, value),
+            _ => false,
         });
-        sets.or_else(|| {
-            self.changes.iter().find_map(|change| match change {
-                RegChange::Create(path, line) if path == key => Some(*line),
-                _ => None,
-            })
-        })
+        Some(set.or_else(|| changes.find(|change| change.action == Action::Create))?.line)
     }
 }
 
@@ -240,15 +214,15 @@ impl Registry {
 
     /// Applies the file's changes in order, but only to keys for which `wanted` returns `true`.
     pub fn apply_where(&mut self, file: &RegFile, wanted: impl Fn(&KeyPath) -> bool) {
-        for change in file.changes.iter().filter(|change| wanted(change.key())) {
-            let done = match change.clone() {
-                RegChange::Create(path, _) => self.create(&path).map(|_| ()),
-                RegChange::DeleteTree(path) if self.exists(&path) => self.delete_tree(&path),
-                RegChange::Set { path, name, value, .. } => self.set(&path, &name, value),
-                RegChange::DeleteValue { path, name } if self.get(&path, &name).is_some() => {
-                    self.delete_value(&path, &name).map(|_| ())
+        for RegChange { path, action, .. } in file.changes.iter().filter(|it| wanted(&it.path)) {
+            let done = match action {
+                Action::Create => self.create(path).map(drop),
+                Action::DeleteTree if self.exists(path) => self.delete_tree(path),
+                Action::Set { name, value } => self.set(path, name, value.clone()),
+                Action::DeleteValue { name } if self.get(path, name).is_some() => {
+                    self.delete_value(path, name).map(drop)
                 }
-                RegChange::DeleteTree(_) | RegChange::DeleteValue { .. } => Ok(()),
+                Action::DeleteTree | Action::DeleteValue { .. } => Ok(()),
             };
             done.expect("limits and paths were checked when the text was read");
         }
@@ -260,8 +234,7 @@ impl Registry {
     ///
     /// Returns the parse errors, in which case nothing is changed.
     pub fn import(&mut self, text: &str) -> Result<(), Vec<RegParseError>> {
-        let file = RegFile::parse(text)?;
-        self.apply(&file);
+        self.apply(&RegFile::parse(text)?);
         Ok(())
     }
 }
@@ -290,7 +263,7 @@ struct Parser<'a> {
     skipped: Vec<SkippedSections>,
     /// The invalid root keys for which an error has already been reported, so that each is reported
     /// only once. Each is the first component of a key path.
-    no_roots: Vec<&'a str>,
+    reported_roots: Vec<&'a str>,
     errors: Vec<RegParseError>,
 }
 
@@ -307,7 +280,7 @@ impl<'a> Parser<'a> {
             section: Section::None,
             changes: Vec::new(),
             skipped: Vec::new(),
-            no_roots: Vec::new(),
+            reported_roots: Vec::new(),
             errors: Vec::new(),
         }
     }
@@ -319,7 +292,7 @@ impl<'a> Parser<'a> {
     }
 
     fn header(&mut self) -> Option<RegDialect> {
-        let (line, text) = self.next_line().unwrap_or((1, ""));
+        let (line, text) = self.next_line().expect("even an empty text has one line");
         let dialects = [RegDialect::Regedit4, RegDialect::Version5];
         let known = dialects.into_iter().find(|dialect| dialect.header() == text);
         if known.is_none() {
@@ -365,12 +338,9 @@ impl<'a> Parser<'a> {
     fn key(&mut self, text: &'a str) -> Result<(), Kind> {
         // A key name may contain `]`, so use the last one. As a result, a trailing comment must not
         // contain `]`.
-        let inner = text[1..].rsplit_once(']').ok_or(Kind::OpenBracket)?;
-        end_of_line(inner.1)?;
-        let (gone, key) = match inner.0.strip_prefix('-') {
-            Some(gone) => (true, gone),
-            None => (false, inner.0),
-        };
+        let (inner, rest) = text[1..].rsplit_once(']').ok_or(Kind::OpenBracket)?;
+        end_of_line(rest)?;
+        let (deletes, key) = inner.strip_prefix('-').map_or((false, inner), |key| (true, key));
         // Some tools write a hive's root with a trailing backslash, and Windows accepts it.
         let key = key.strip_suffix('\\').filter(|key| !key.ends_with('\\')).unwrap_or(key);
         let path = match KeyPath::parse_rooted(key) {
@@ -381,10 +351,10 @@ impl<'a> Parser<'a> {
             }
             Err(PathError::NoRoot(path)) => {
                 let first = key.split('\\').next().unwrap_or_default();
-                if self.no_roots.contains(&first) {
+                if self.reported_roots.contains(&first) {
                     return Ok(());
                 }
-                self.no_roots.push(first);
+                self.reported_roots.push(first);
                 return Err(if first.is_empty() {
                     Kind::NoHive(path)
                 } else {
@@ -393,19 +363,13 @@ impl<'a> Parser<'a> {
             }
             path => path?.in_current_control_set(),
         };
-        match gone {
-            true => {
-                if path.is_root() {
-                    return Err(Kind::RootDeleted);
-                }
-                self.section = Section::Deleted;
-                self.changes.push(RegChange::DeleteTree(path));
-            }
-            false => {
-                self.section = Section::Key(path.clone());
-                self.changes.push(RegChange::Create(path, self.last_line));
-            }
-        }
+        let action;
+        (self.section, action) = match deletes {
+            true if path.is_root() => return Err(Kind::RootDeleted),
+            true => (Section::Deleted, Action::DeleteTree),
+            false => (Section::Key(path.clone()), Action::Create),
+        };
+        self.changes.push(RegChange { path, line: self.last_line, action });
         Ok(())
     }
 
@@ -430,10 +394,11 @@ impl<'a> Parser<'a> {
             Section::Key(path) if path.is_root() => return Err(Kind::RootValue),
             Section::Key(path) => path.clone(),
         };
-        self.changes.push(match value {
-            Some(value) => RegChange::Set { path, name, value: value.checked()?, line },
-            None => RegChange::DeleteValue { path, name },
-        });
+        let action = match value {
+            Some(value) => Action::Set { name, value: value.checked()? },
+            None => Action::DeleteValue { name },
+        };
+        self.changes.push(RegChange { path, line, action });
         Ok(())
     }
 
@@ -468,7 +433,7 @@ impl<'a> Parser<'a> {
             let (digits, _) = digits.split_once(';').unwrap_or((digits, ""));
             let number = hexadecimal(digits.trim(), 8);
             let number = number.ok_or_else(|| Kind::Dword(shortened(digits.trim())))?;
-            return Ok(Some(Value::from_raw(REG_DWORD, &number.to_le_bytes())));
+            return Ok(Some(Value::Dword(number)));
         }
         let Some(rest) = strip_prefix_ignore_case(text, "hex") else {
             return Err(Kind::Data(shortened(text)));
@@ -484,8 +449,7 @@ impl<'a> Parser<'a> {
             }
         };
         let bytes = self.bytes(bytes)?;
-        let is_text = matches!(kind, REG_SZ | REG_EXPAND_SZ | REG_MULTI_SZ);
-        if is_text && dialect == RegDialect::Regedit4 {
+        if is_string_type(kind) && dialect == RegDialect::Regedit4 {
             let units = bytes.iter().flat_map(|byte| ansi::unit_of(*byte).to_le_bytes());
             return Ok(Some(Value::from_raw(kind, &units.collect::<Vec<u8>>())));
         }
@@ -539,12 +503,11 @@ impl<'a> Parser<'a> {
                 return Ok(bytes);
             }
             let is_bytes = |text: &str| text.starts_with(|c: char| c.is_ascii_hexdigit());
-            let goes_on = self.lines.peek().is_some_and(|(_, text)| is_bytes(text.trim_start()));
-            if !goes_on {
+            if !self.lines.peek().is_some_and(|(_, text)| is_bytes(text.trim_start())) {
                 self.continues = false;
                 return Err(Kind::NoContinuation);
             }
-            text = self.next_line().map_or("", |(_, text)| text);
+            (_, text) = self.next_line().expect("the line was just peeked at");
         }
     }
 }
@@ -552,17 +515,17 @@ impl<'a> Parser<'a> {
 /// Parses a quoted string, starting after the opening quote. Returns the unescaped string and the
 /// remaining text.
 fn quoted(text: &str) -> Result<(String, &str), Kind> {
-    let mut description = String::new();
+    let mut unescaped = String::new();
     let mut chars = text.char_indices();
     while let Some((at, c)) = chars.next() {
         match c {
-            '"' => return Ok((description, &text[at + 1..])),
+            '"' => return Ok((unescaped, &text[at + 1..])),
             '\\' => match chars.next() {
-                Some((_, escaped @ ('\\' | '"'))) => description.push(escaped),
+                Some((_, escaped @ ('\\' | '"'))) => unescaped.push(escaped),
                 Some((_, other)) => return Err(Kind::Escape(other)),
                 None => return Err(Kind::OpenQuote),
             },
-            c => description.push(c),
+            c => unescaped.push(c),
         }
     }
     Err(Kind::OpenQuote)
@@ -584,10 +547,8 @@ fn split_joined_values(text: &str) -> Option<(&str, &str)> {
 
 fn end_of_line(rest: &str) -> Result<(), Kind> {
     let rest = rest.trim_start();
-    if rest.is_empty() || rest.starts_with(';') {
-        return Ok(());
-    }
-    Err(Kind::Trailing(shortened(rest)))
+    let is_end = rest.is_empty() || rest.starts_with(';');
+    if is_end { Ok(()) } else { Err(Kind::Trailing(shortened(rest))) }
 }
 
 /// Strips the prefix `word` from `text`, ignoring ASCII case.
@@ -597,9 +558,8 @@ fn strip_prefix_ignore_case<'a>(text: &'a str, word: &str) -> Option<&'a str> {
 }
 
 fn hexadecimal(text: &str, digits_max: usize) -> Option<u32> {
-    let sound = (1..=digits_max).contains(&text.len());
-    let sound = sound && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    if sound { u32::from_str_radix(text, 16).ok() } else { None }
+    let is_valid = text.len() <= digits_max && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    u32::from_str_radix(text, 16).ok().filter(|_| is_valid)
 }
 
 /// Truncates `text` for use in an error message.

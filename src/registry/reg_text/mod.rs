@@ -21,7 +21,7 @@
 //! The parser also accepts the output of other tools: `str(2):"..."` with escapes (Wine) or without
 //! (hivexregedit), a hive root with a trailing backslash, an empty value joined to the next value
 //! on one line (reged), and `ControlSet001` for the current control set. Keys under roots that do
-//! not configure the host, such as HKEY_CURRENT_USER, are skipped ([`RegFile::skipped`]).
+//! not configure the host, such as HKEY_CURRENT_USER, are skipped ([`RegFile::skipped_sections`]).
 //!
 //! A file with errors changes nothing, and every error is reported with its line number. Importing
 //! an exported file reproduces the same keys and values. Security descriptors are not part of the
@@ -97,11 +97,7 @@ pub fn reg_file_text(bytes: &[u8]) -> String {
         _ => {}
     }
     let bytes = bytes.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(bytes);
-    match std::str::from_utf8(bytes) {
-        Ok(text) => text.to_string(),
-        Err(_) => {
-            let units: Vec<u16> = bytes.iter().map(|byte| ansi::unit_of(*byte)).collect();
-            String::from_utf16_lossy(&units)
-        }
-    }
+    String::from_utf8(bytes.to_vec()).unwrap_or_else(|_| {
+        String::from_utf16_lossy(&Vec::from_iter(bytes.iter().map(|&byte| ansi::unit_of(byte))))
+    })
 }

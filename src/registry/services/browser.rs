@@ -2,9 +2,9 @@
 //! of the server service's announcements, in `...\Services\LanmanServer\Parameters` (Q102967,
 //! Q136712).
 
-use super::unread::{ANY, ServiceKey};
-use super::{Parameter, ParsedSettings, SettingsReader, parameters};
-use crate::{KeyPath, Registry, Value};
+use super::unread::{ANY, ServiceKey, key};
+use super::{Parameter, ParsedSettings, SettingsReader, constant_path, parameters};
+use crate::{Registry, Value};
 
 /// The key of the browser's parameters.
 pub const PARAMETERS: &str = r"System\CurrentControlSet\Services\Browser\Parameters";
@@ -46,16 +46,8 @@ parameters! {
 
 /// The keys and values that are read for the browser and server services.
 pub static READS: [ServiceKey; 2] = [
-    ServiceKey {
-        name: "Browser",
-        values: &[ANY],
-        keys: &[ServiceKey { name: "Parameters", values: &[BrowserParameters::NAMES], keys: &[] }],
-    },
-    ServiceKey {
-        name: "LanmanServer",
-        values: &[ANY],
-        keys: &[ServiceKey { name: "Parameters", values: &[AnnounceParameters::NAMES], keys: &[] }],
-    },
+    key("Browser", &[ANY], &[key("Parameters", &[BrowserParameters::NAMES], &[])]),
+    key("LanmanServer", &[ANY], &[key("Parameters", &[AnnounceParameters::NAMES], &[])]),
 ];
 
 /// A setting that is stored as a string such as `Yes`, `No` or `Auto`.
@@ -85,9 +77,8 @@ impl Parameter for TextSwitch {
 
 /// Reads the browser and server parameters. Missing values are `None`.
 pub fn read(registry: &Registry) -> ParsedSettings<(BrowserParameters, AnnounceParameters)> {
-    let path = |text: &str| KeyPath::parse(text).expect("a constant of this file");
     let mut reader = SettingsReader::new(registry);
-    let browser = BrowserParameters::read_with(&mut reader, &path(PARAMETERS));
-    let server = AnnounceParameters::read_with(&mut reader, &path(SERVER_PARAMETERS));
+    let browser = BrowserParameters::read_with(&mut reader, &constant_path(PARAMETERS));
+    let server = AnnounceParameters::read_with(&mut reader, &constant_path(SERVER_PARAMETERS));
     reader.finish((browser, server))
 }

@@ -4,9 +4,8 @@
 //! Checkpointing this key is a known pitfall: it contains `Start`, so a service that was disabled
 //! while online can never start again (Q290651). Only its subkeys should be checkpointed.
 
-use super::super::path::{KeyPath, PathError};
 use super::{Parameter, parameters};
-use crate::Value;
+use crate::{KeyPath, PathError, Value};
 
 /// The parent key of all service keys.
 pub const SERVICES: &str = r"System\CurrentControlSet\Services";
@@ -36,14 +35,6 @@ pub enum StartType {
 }
 
 impl StartType {
-    const ALL: [StartType; 5] = [
-        StartType::Boot,
-        StartType::System,
-        StartType::Automatic,
-        StartType::Manual,
-        StartType::Disabled,
-    ];
-
     /// Returns the number stored in the registry.
     pub fn number(self) -> u32 {
         self as u32
@@ -52,8 +43,9 @@ impl StartType {
 
 impl Parameter for StartType {
     fn from_value(value: &Value) -> Result<StartType, &'static str> {
-        let number = value.as_dword();
-        let known = StartType::ALL.into_iter().find(|start| Some(start.number()) == number);
+        use StartType::*;
+        let all = [Boot, System, Automatic, Manual, Disabled];
+        let known = all.into_iter().find(|start| Some(start.number()) == value.as_dword());
         known.ok_or("a REG_DWORD from 0 to 4")
     }
     fn to_value(&self) -> Value {

@@ -16,10 +16,7 @@ pub mod wins;
 pub use generic::{SERVICES, ServiceEntry, StartType, service_key};
 pub use unread::{ServiceKey, UnreadEntry};
 
-use super::error::RegistryError;
-use super::path::KeyPath;
-use super::tree::Registry;
-use super::value::Value;
+use crate::{KeyPath, Registry, RegistryError, Value};
 use std::fmt;
 use std::str::FromStr;
 use thiserror::Error;
@@ -167,13 +164,8 @@ impl<'a> SettingsReader<'a> {
 
     fn get<T: Parameter>(&mut self, path: &KeyPath, name: &str) -> Option<T> {
         let value = self.registry.get(path, name)?;
-        match T::from_value(value) {
-            Ok(parameter) => Some(parameter),
-            Err(expected) => {
-                self.report(path, name, expected, describe_value(value));
-                None
-            }
-        }
+        let report = |expected| self.report(path, name, expected, describe_value(value));
+        T::from_value(value).map_err(report).ok()
     }
 
     fn report(&mut self, path: &KeyPath, name: &str, expected: &'static str, found: String) {
@@ -181,9 +173,20 @@ impl<'a> SettingsReader<'a> {
         self.diagnostics.push(ParameterDiagnostic { path, name, expected, found });
     }
 
-    fn finish<T>(self, is: T) -> ParsedSettings<T> {
-        ParsedSettings { settings: is, diagnostics: self.diagnostics }
+    fn finish<T>(self, settings: T) -> ParsedSettings<T> {
+        ParsedSettings { settings, diagnostics: self.diagnostics }
     }
+}
+
+/// Parses one of the path constants of this module.
+fn constant_path(text: &str) -> KeyPath {
+    KeyPath::parse(text).expect("the path constants are valid")
+}
+
+/// Returns the paths of the subkeys of `path`, which need not exist.
+fn subkeys(registry: &Registry, path: &KeyPath) -> Vec<KeyPath> {
+    let keys = registry.key(path).into_iter().flat_map(|key| key.keys());
+    keys.map(|(name, _)| path.child(name)).collect()
 }
 
 /// Describes `value` for use in a diagnostic.
@@ -203,8 +206,7 @@ fn put<T: Parameter>(
     name: &str,
     wanted: Option<&T>,
 ) -> Result<(), RegistryError> {
-    let wanted = wanted.map(T::to_value);
-    match (wanted, registry.get(path, name)) {
+    match (wanted.map(T::to_value), registry.get(path, name)) {
         (Some(wanted), there) if there != Some(&wanted) => registry.set(path, name, wanted),
         (None, Some(_)) => registry.delete_value(path, name).map(|_| ()),
         _ => Ok(()),
@@ -243,16 +245,15 @@ macro_rules! parameters {
                 path: &$crate::KeyPath,
             ) -> $crate::services::ParsedSettings<Self> {
                 let mut reader = $crate::services::SettingsReader::new(registry);
-                let is = Self::read_with(&mut reader, path);
-                reader.finish(is)
+                let settings = Self::read_with(&mut reader, path);
+                reader.finish(settings)
             }
 
             fn read_with(
                 reader: &mut $crate::services::SettingsReader<'_>,
                 path: &$crate::KeyPath,
             ) -> Self {
-                $( let $field = reader.get(path, $name); )*
-                Self { $( $field ),* }
+                Self { $( $field: reader.get(path, $name), )* }
             }
 
             /// Fills the missing values from `other`.

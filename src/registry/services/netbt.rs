@@ -1,9 +1,9 @@
 //! Parameters of the NetBIOS client, in `...\Services\NetBT\Parameters` (Q314053, Q120642). Times
 //! are in milliseconds.
 
-use super::unread::{ANY, ServiceKey};
-use super::{ParsedSettings, SettingsReader, parameters};
-use crate::{KeyPath, Registry};
+use super::unread::{ANY, ServiceKey, key};
+use super::{ParsedSettings, SettingsReader, constant_path, parameters, subkeys};
+use crate::Registry;
 use std::net::Ipv4Addr;
 use winstorm_wire::{NameError, ScopeId};
 
@@ -81,25 +81,13 @@ parameters! {
 }
 
 /// The keys and values that a NetBT client reads.
-pub const READS: ServiceKey = ServiceKey {
-    name: SERVICE,
-    values: &[ANY],
-    keys: &[
-        ServiceKey {
-            name: "Parameters",
-            values: &[NetBtParameters::NAMES],
-            keys: &[ServiceKey {
-                name: INTERFACES,
-                values: &[],
-                keys: &[ServiceKey { name: "<adapter>", values: &[ServerLists::NAMES], keys: &[] }],
-            }],
-        },
-        ServiceKey {
-            name: "Adapters",
-            values: &[],
-            keys: &[ServiceKey { name: "<adapter>", values: &[AdapterServers::NAMES], keys: &[] }],
-        },
-    ],
+pub const READS: ServiceKey = {
+    const INTERFACE: ServiceKey = key("<adapter>", &[ServerLists::NAMES], &[]);
+    const SUBKEYS: &[ServiceKey] = &[
+        key("Parameters", &[NetBtParameters::NAMES], &[key(INTERFACES, &[], &[INTERFACE])]),
+        key("Adapters", &[], &[key("<adapter>", &[AdapterServers::NAMES], &[])]),
+    ];
+    key(SERVICE, &[ANY], SUBKEYS)
 };
 
 /// The complete registry configuration of a NetBT client.
@@ -127,27 +115,23 @@ pub fn parse_scope(text: &str) -> Result<ScopeId, NameError> {
 impl NetBtSettings {
     /// Reads the client's configuration. Missing values are `None` or empty.
     pub fn read(registry: &Registry) -> ParsedSettings<NetBtSettings> {
-        let path = |text: &str| KeyPath::parse(text).expect("a constant of this file");
+        let path = constant_path(PARAMETERS);
         let mut reader = SettingsReader::new(registry);
-        let parameters = NetBtParameters::read_with(&mut reader, &path(PARAMETERS));
-        let below = |key: &KeyPath| -> Vec<KeyPath> {
-            let keys = registry.key(key).into_iter().flat_map(|key| key.keys());
-            keys.map(|(name, _)| key.child(name)).collect()
-        };
+        let parameters = NetBtParameters::read_with(&mut reader, &path);
         let mut texts = Vec::new();
-        for adapter in below(&path(ADAPTERS)) {
+        for adapter in subkeys(registry, &constant_path(ADAPTERS)) {
             let servers = AdapterServers::read_with(&mut reader, &adapter);
-            let is = |text: &String| !text.trim().is_empty();
+            let is_set = |text: &String| !text.trim().is_empty();
             // Static settings take precedence over those supplied by DHCP.
-            let own = servers.primary.filter(is);
+            let own = servers.primary.filter(is_set);
             let (first, second) = match own.is_some() {
                 true => (own, servers.secondary),
                 false => (servers.dhcp_primary, servers.dhcp_secondary),
             };
-            let found = first.into_iter().chain(second).filter(is);
+            let found = first.into_iter().chain(second).filter(is_set);
             texts.extend(found.map(|text| (adapter.clone(), AdapterServers::PRIMARY, text)));
         }
-        for adapter in below(&path(PARAMETERS).child(INTERFACES)) {
+        for adapter in subkeys(registry, &path.child(INTERFACES)) {
             let servers = ServerLists::read_with(&mut reader, &adapter);
             let own = servers.own.filter(|list| !list.is_empty());
             let found = own.or(servers.dhcp).unwrap_or_default();
@@ -164,12 +148,8 @@ impl NetBtSettings {
         let text = parameters.scope_id.as_ref().filter(|text| !text.is_empty());
         let scope = text.and_then(|text| parse_scope(text).ok());
         if let (Some(text), None) = (text, &scope) {
-            reader.report(
-                &path(PARAMETERS),
-                NetBtParameters::SCOPE_ID,
-                "a scope",
-                format!("the text `{text}`"),
-            );
+            let found = format!("the text `{text}`");
+            reader.report(&path, NetBtParameters::SCOPE_ID, "a scope", found);
         }
         reader.finish(NetBtSettings { parameters, servers, scope })
     }

@@ -3,10 +3,8 @@
 //!
 //! The registry accepts such values, so their author may wrongly believe that they take effect.
 
-use super::super::key::RegKey;
-use super::super::path::{KeyPath, names_equal};
-use super::super::tree::Registry;
-use super::generic::SERVICES;
+use super::{SERVICES, constant_path};
+use crate::{KeyPath, RegKey, Registry, names_equal};
 
 /// A wildcard for the list of value names in a `ServiceKey`.
 ///
@@ -18,6 +16,8 @@ pub(super) const ANY: &[&str] = &["*"];
 const WINDOWS_SUBKEYS: [&str; 6] =
     ["Enum", "Linkage", "Performance", "Security", "Setup", "TriggerInfo"];
 
+type ValueNames = &'static [&'static [&'static str]];
+
 /// The schema of a registry key that a service reads.
 #[derive(Debug)]
 pub struct ServiceKey {
@@ -25,7 +25,7 @@ pub struct ServiceKey {
     pub name: &'static str,
     /// The names of the values that the service reads in this key. The names are given as several
     /// lists, which are treated as one.
-    pub values: &'static [&'static [&'static str]],
+    pub values: ValueNames,
     /// The subkeys that the service reads.
     pub keys: &'static [ServiceKey],
 }
@@ -45,46 +45,48 @@ pub struct UnreadEntry {
     pub belongs_in: Option<String>,
 }
 
+/// Describes a key in which a service reads `values` and the subkeys `keys`.
+pub(super) const fn key(
+    name: &'static str,
+    values: ValueNames,
+    keys: &'static [ServiceKey],
+) -> ServiceKey {
+    ServiceKey { name, values, keys }
+}
+
 impl ServiceKey {
     /// Returns the entries under this service's key that the service does not read, in registry
     /// order.
-    pub fn unread(&'static self, registry: &Registry) -> Vec<UnreadEntry> {
+    pub fn unread(&self, registry: &Registry) -> Vec<UnreadEntry> {
         let mut found = Vec::new();
-        let services = KeyPath::parse(SERVICES).expect("a constant of this program");
-        let path = services.child(self.name);
+        let path = constant_path(SERVICES).child(self.name);
         if let Some(key) = registry.key(&path) {
             self.walk(key, &path, self, &mut found);
         }
         found
     }
 
-    fn walk(
-        &'static self,
-        key: &RegKey,
-        path: &KeyPath,
-        whole: &ServiceKey,
-        found: &mut Vec<UnreadEntry>,
-    ) {
+    /// Appends the unread entries in and below `key` to `found`. `root` describes the service's
+    /// key.
+    fn walk(&self, key: &RegKey, path: &KeyPath, root: &Self, found: &mut Vec<UnreadEntry>) {
         let any = self.values.contains(&ANY);
-        let known: Vec<&str> = self.values.iter().flat_map(|names| names.iter().copied()).collect();
-        for (name, _) in
-            key.values().filter(|(name, _)| !known.iter().any(|k| names_equal(k, name)))
-        {
-            let belongs_in = whole.key_for_value(name, "");
+        let known = self.values.concat();
+        let is_known = |name| known.iter().any(|known| names_equal(known, name));
+        for (name, _) in key.values().filter(|(name, _)| !is_known(name)) {
+            let belongs_in = root.key_for_value(name, "");
             if !any || belongs_in.is_some() {
                 let (path, value, known) = (path.clone(), Some(name.to_string()), known.clone());
                 found.push(UnreadEntry { path, value, known, belongs_in });
             }
         }
         for (name, below) in key.keys() {
-            let is_it =
-                |place: &&ServiceKey| place.name.starts_with('<') || names_equal(place.name, name);
+            let matches = |sub: &&Self| sub.name.starts_with('<') || names_equal(sub.name, name);
             let path = path.child(name);
-            match self.keys.iter().find(is_it) {
-                Some(place) => place.walk(below, &path, whole, found),
+            match self.keys.iter().find(matches) {
+                Some(subkey) => subkey.walk(below, &path, root, found),
                 None if WINDOWS_SUBKEYS.iter().any(|known| names_equal(known, name)) => {}
                 None => {
-                    let known = self.keys.iter().map(|place| place.name).collect();
+                    let known = self.keys.iter().map(|subkey| subkey.name).collect();
                     found.push(UnreadEntry { path, value: None, known, belongs_in: None });
                 }
             }
@@ -97,16 +99,11 @@ impl ServiceKey {
     /// If several sibling keys match, the last is chosen. For WINS, this is the key of a
     /// replication partner.
     fn key_for_value(&self, value: &str, above: &str) -> Option<String> {
-        let here = self.values.iter().flat_map(|names| names.iter());
-        let below = self.keys.iter().rev();
-        let below = below.filter_map(|place| {
-            let path = match above {
-                "" => place.name.to_string(),
-                above => format!("{above}\\{}", place.name),
-            };
-            place.key_for_value(value, &path)
-        });
-        let here = here.copied().any(|known| names_equal(known, value)).then(|| above.to_string());
-        here.or_else(|| below.into_iter().next())
+        if self.values.concat().iter().any(|known| names_equal(known, value)) {
+            return Some(above.to_string());
+        }
+        let separator = if above.is_empty() { "" } else { "\\" };
+        let path_of = |subkey: &Self| format!("{above}{separator}{}", subkey.name);
+        self.keys.iter().rev().find_map(|subkey| subkey.key_for_value(value, &path_of(subkey)))
     }
 }

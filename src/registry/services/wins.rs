@@ -4,12 +4,12 @@
 //! A clustered WINS server checkpoints these two keys. The keys that its resource type registers
 //! are not published; these are the ones that hold its configuration.
 
-use super::super::error::RegistryError;
-use super::super::path::KeyPath;
-use super::super::tree::Registry;
-use super::unread::{ANY, ServiceKey};
-use super::{ADDRESS_KEY, Parameter, ParsedSettings, SettingsReader, TimeOfDay, parameters, put};
-use crate::Value;
+use super::unread::{ANY, ServiceKey, key};
+use super::{
+    ADDRESS_KEY, Parameter, ParsedSettings, SettingsReader, TimeOfDay, constant_path, parameters,
+    put, subkeys,
+};
+use crate::{KeyPath, Registry, RegistryError};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
@@ -190,47 +190,19 @@ parameters! {
 }
 
 /// The keys and values that a WINS server reads.
-pub const READS: ServiceKey = ServiceKey {
-    name: SERVICE,
-    values: &[ANY],
-    keys: &[
-        ServiceKey {
-            name: "Parameters",
-            values: &[WinsParameters::NAMES, &[ConsistencyCheck::USE_PARTNERS]],
-            keys: &[
-                ServiceKey {
-                    name: CONSISTENCY_CHECK,
-                    values: &[ConsistencyCheck::NAMES],
-                    keys: &[],
-                },
-                ServiceKey { name: DATAFILES, values: &[ANY], keys: &[] },
-            ],
-        },
-        ServiceKey {
-            name: "Partners",
-            values: &[PartnerRules::NAMES],
-            keys: &[
-                ServiceKey {
-                    name: PULL,
-                    values: &[PullRules::NAMES],
-                    keys: &[ServiceKey {
-                        name: "<address>",
-                        values: &[PullPartner::NAMES],
-                        keys: &[],
-                    }],
-                },
-                ServiceKey {
-                    name: PUSH,
-                    values: &[PushRules::NAMES],
-                    keys: &[ServiceKey {
-                        name: "<address>",
-                        values: &[PushPartner::NAMES],
-                        keys: &[],
-                    }],
-                },
-            ],
-        },
-    ],
+pub const READS: ServiceKey = {
+    const BELOW_PARAMETERS: &[ServiceKey] =
+        &[key(CONSISTENCY_CHECK, &[ConsistencyCheck::NAMES], &[]), key(DATAFILES, &[ANY], &[])];
+    const BELOW_PARTNERS: &[ServiceKey] = &[
+        key(PULL, &[PullRules::NAMES], &[key("<address>", &[PullPartner::NAMES], &[])]),
+        key(PUSH, &[PushRules::NAMES], &[key("<address>", &[PushPartner::NAMES], &[])]),
+    ];
+    const VALUES: &[&[&str]] = &[WinsParameters::NAMES, &[ConsistencyCheck::USE_PARTNERS]];
+    const SUBKEYS: &[ServiceKey] = &[
+        key("Parameters", VALUES, BELOW_PARAMETERS),
+        key("Partners", &[PartnerRules::NAMES], BELOW_PARTNERS),
+    ];
+    key(SERVICE, &[ANY], SUBKEYS)
 };
 
 /// The complete registry configuration of a WINS server.
@@ -254,52 +226,29 @@ pub struct WinsSettings {
     pub push_to: BTreeMap<Ipv4Addr, PushPartner>,
 }
 
-/// The parsed paths of the WINS server's registry keys.
-struct Paths {
-    parameters: KeyPath,
-    consistency_check: KeyPath,
-    datafiles: KeyPath,
-    partners: KeyPath,
-    pull: KeyPath,
-    push: KeyPath,
-}
-
-impl Paths {
-    fn new() -> Paths {
-        let path = |text: &str| KeyPath::parse(text).expect("a constant of this file");
-        let (parameters, partners) = (path(PARAMETERS), path(PARTNERS));
-        Paths {
-            consistency_check: parameters.child(CONSISTENCY_CHECK),
-            datafiles: parameters.child(DATAFILES),
-            pull: partners.child(PULL),
-            push: partners.child(PUSH),
-            parameters,
-            partners,
-        }
-    }
-}
-
 impl WinsSettings {
     /// Reads the server's configuration. Missing values are `None` or empty.
     pub fn read(registry: &Registry) -> ParsedSettings<WinsSettings> {
-        let paths = Paths::new();
+        let (parameters_key, partners_key) = (constant_path(PARAMETERS), constant_path(PARTNERS));
+        let (pull_key, push_key) = (partners_key.child(PULL), partners_key.child(PUSH));
+        let check_key = parameters_key.child(CONSISTENCY_CHECK);
         let mut reader = SettingsReader::new(registry);
-        let parameters = WinsParameters::read_with(&mut reader, &paths.parameters);
-        let consistency_check = registry.exists(&paths.consistency_check).then(|| {
-            let mut check = ConsistencyCheck::read_with(&mut reader, &paths.consistency_check);
-            let elsewhere = || reader.get(&paths.parameters, ConsistencyCheck::USE_PARTNERS);
+        let parameters = WinsParameters::read_with(&mut reader, &parameters_key);
+        let consistency_check = registry.exists(&check_key).then(|| {
+            let mut check = ConsistencyCheck::read_with(&mut reader, &check_key);
+            let elsewhere = || reader.get(&parameters_key, ConsistencyCheck::USE_PARTNERS);
             check.use_partners = check.use_partners.or_else(elsewhere);
             check
         });
         let settings = WinsSettings {
             parameters,
             consistency_check,
-            datafiles: read_datafiles(&mut reader, &paths.datafiles),
-            partners: PartnerRules::read_with(&mut reader, &paths.partners),
-            pull: PullRules::read_with(&mut reader, &paths.pull),
-            pull_from: read_partners(&mut reader, &paths.pull, PullPartner::read_with),
-            push: PushRules::read_with(&mut reader, &paths.push),
-            push_to: read_partners(&mut reader, &paths.push, PushPartner::read_with),
+            datafiles: read_datafiles(&mut reader, &parameters_key.child(DATAFILES)),
+            partners: PartnerRules::read_with(&mut reader, &partners_key),
+            pull: PullRules::read_with(&mut reader, &pull_key),
+            pull_from: read_partners(&mut reader, &pull_key, PullPartner::read_with),
+            push: PushRules::read_with(&mut reader, &push_key),
+            push_to: read_partners(&mut reader, &push_key, PushPartner::read_with),
         };
         reader.finish(settings)
     }
@@ -310,32 +259,21 @@ impl WinsSettings {
     ///
     /// Fails if the registry rejects a value.
     pub fn write(&self, registry: &mut Registry) -> Result<(), RegistryError> {
-        let paths = Paths::new();
-        self.parameters.write(registry, &paths.parameters)?;
+        let (parameters_key, partners_key) = (constant_path(PARAMETERS), constant_path(PARTNERS));
+        let (pull_key, push_key) = (partners_key.child(PULL), partners_key.child(PUSH));
+        let check_key = parameters_key.child(CONSISTENCY_CHECK);
+        self.parameters.write(registry, &parameters_key)?;
         match &self.consistency_check {
-            Some(check) => check.write(registry, &paths.consistency_check)?,
-            None if registry.exists(&paths.consistency_check) => {
-                registry.delete_tree(&paths.consistency_check)?;
-            }
+            Some(check) => check.write(registry, &check_key)?,
+            None if registry.exists(&check_key) => registry.delete_tree(&check_key)?,
             None => {}
         }
-        write_datafiles(registry, &paths.datafiles, &self.datafiles)?;
-        self.partners.write(registry, &paths.partners)?;
-        self.pull.write(registry, &paths.pull)?;
-        delete_other_partners(registry, &paths.pull, |address| {
-            self.pull_from.contains_key(&address)
-        })?;
-        for (address, partner) in &self.pull_from {
-            partner.write(registry, &paths.pull.child(&address.to_string()))?;
-        }
-        self.push.write(registry, &paths.push)?;
-        delete_other_partners(registry, &paths.push, |address| {
-            self.push_to.contains_key(&address)
-        })?;
-        for (address, partner) in &self.push_to {
-            partner.write(registry, &paths.push.child(&address.to_string()))?;
-        }
-        Ok(())
+        write_datafiles(registry, &parameters_key.child(DATAFILES), &self.datafiles)?;
+        self.partners.write(registry, &partners_key)?;
+        self.pull.write(registry, &pull_key)?;
+        write_partners(registry, &pull_key, &self.pull_from, PullPartner::write)?;
+        self.push.write(registry, &push_key)?;
+        write_partners(registry, &push_key, &self.push_to, PushPartner::write)
     }
 }
 
@@ -347,31 +285,28 @@ fn read_partners<T>(
     read: impl Fn(&mut SettingsReader<'_>, &KeyPath) -> T,
 ) -> BTreeMap<Ipv4Addr, T> {
     let mut partners = BTreeMap::new();
-    let registry = reader.registry;
-    for (name, _) in registry.key(path).into_iter().flat_map(|key| key.keys()) {
-        match name.parse() {
-            Ok(address) => {
-                let partner = read(reader, &path.child(name));
-                partners.insert(address, partner);
-            }
-            Err(_) => {
-                reader.report(path, name, ADDRESS_KEY, "no address".into());
-            }
+    for subkey in subkeys(reader.registry, path) {
+        match subkey.name().parse() {
+            Ok(address) => _ = partners.insert(address, read(reader, &subkey)),
+            Err(_) => reader.report(path, subkey.name(), ADDRESS_KEY, "no address".into()),
         }
     }
     partners
 }
 
-/// Deletes the subkeys of `path` that are named after addresses for which `wanted` returns `false`.
-fn delete_other_partners(
+/// Writes one subkey of `path` for each partner, and deletes the subkeys of all other addresses.
+fn write_partners<T>(
     registry: &mut Registry,
     path: &KeyPath,
-    wanted: impl Fn(Ipv4Addr) -> bool,
+    partners: &BTreeMap<Ipv4Addr, T>,
+    write: impl Fn(&T, &mut Registry, &KeyPath) -> Result<(), RegistryError>,
 ) -> Result<(), RegistryError> {
-    let keys = registry.key(path).into_iter().flat_map(|key| key.keys());
-    let gone = keys.filter(|(name, _)| name.parse().is_ok_and(|address| !wanted(address)));
-    let gone: Vec<KeyPath> = gone.map(|(name, _)| path.child(name)).collect();
-    gone.iter().try_for_each(|path| registry.delete_tree(path))
+    for subkey in subkeys(registry, path) {
+        if subkey.name().parse().is_ok_and(|address: Ipv4Addr| !partners.contains_key(&address)) {
+            registry.delete_tree(&subkey)?;
+        }
+    }
+    partners.iter().try_for_each(|(at, it)| write(it, registry, &path.child(&at.to_string())))
 }
 
 fn read_datafiles(reader: &mut SettingsReader<'_>, path: &KeyPath) -> Vec<String> {
@@ -386,10 +321,8 @@ fn write_datafiles(
     path: &KeyPath,
     files: &[String],
 ) -> Result<(), RegistryError> {
-    let there = registry.key(path).map(|key| key.values());
-    let texts = there.into_iter().flatten().map(|(_, value)| value.clone());
-    let wanted: Vec<Value> = files.iter().map(String::to_value).collect();
-    if texts.eq(wanted) {
+    let stored = registry.key(path).into_iter().flat_map(|key| key.values());
+    if stored.map(|(_, value)| value.clone()).eq(files.iter().map(String::to_value)) {
         return Ok(());
     }
     if registry.exists(path) {

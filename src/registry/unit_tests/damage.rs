@@ -4,35 +4,24 @@
 use super::*;
 use proptest::prelude::*;
 
-const APP: &str = r"Software\App";
-
 fn saved() -> Vec<u8> {
     sample().save(&path(APP), CLUSTER).expect("save")
 }
 
-fn unchecked() -> RestoreOptions<'static> {
-    RestoreOptions { checks: Checks::None, ..RestoreOptions::new(CLUSTER) }
-}
+const UNCHECKED: RestoreOptions<'static> = RestoreOptions { checks: Checks::None, ..CHECKED };
 
 /// Restores over existing content, and checks that a failed restore leaves that content unchanged.
-fn restore(
-    bytes: &[u8],
-    how: &RestoreOptions<'_>,
-) -> Result<(RestoreOutcome, Registry), RegistryError> {
+fn restore(bytes: &[u8], how: &RestoreOptions) -> Result<(LoadOutcome, Registry), RegistryError> {
     let mut registry = Registry::with_hives();
-    registry.set(&path(r"Software\App\Old"), "x", Value::Dword(1)).expect("set");
+    set_x(&mut registry, r"Software\App\Old", 1);
     let before = registry.clone();
-    match registry.restore(&path(APP), bytes, how) {
-        Ok(restored) => Ok((restored, registry)),
-        Err(error) => {
-            assert_eq!(registry, before);
-            Err(error)
-        }
-    }
+    let outcome = registry.restore(&path(APP), bytes, how);
+    let outcome = outcome.inspect_err(|_| assert_eq!(registry, before))?;
+    Ok((outcome, registry))
 }
 
 fn error(bytes: &[u8]) -> ImageError {
-    match restore(bytes, &RestoreOptions::new(CLUSTER)) {
+    match restore(bytes, &CHECKED) {
         Err(RegistryError::Image(error)) => error,
         other => panic!("{other:?}"),
     }
@@ -48,8 +37,7 @@ fn kinds_of_corruption_are_distinguished() {
     assert_eq!(error(&whole[..23]), ImageError::Cut { expected: 24, actual: 23 });
     let cut = ImageError::Cut { expected: length, actual: length - 1 };
     assert_eq!(error(&whole[..length - 1]), cut);
-    let mut long = whole.clone();
-    long.push(0);
+    let long = [&whole[..], &[0]].concat();
     let trailing = ImageError::Trailing { expected: length, actual: length + 1 };
     assert_eq!(error(&long), trailing);
     let mut later = whole.clone();
@@ -80,7 +68,7 @@ fn without_checks_a_cut_file_gives_what_came_before_the_cut() {
     let key = full.key(&path(APP)).expect("the key");
     let mut sizes = Vec::new();
     for cut in 24..whole.len() {
-        let (restored, registry) = restore(&whole[..cut], &unchecked()).expect("restored");
+        let (restored, registry) = restore(&whole[..cut], &UNCHECKED).expect("restored");
         assert!(!restored.complete);
         let torn = registry.key(&path(APP)).expect("the key");
         assert!(!registry.exists(&path(r"Software\App\Old")));
@@ -92,7 +80,7 @@ fn without_checks_a_cut_file_gives_what_came_before_the_cut() {
     assert!(sizes.is_sorted());
     assert_eq!(sizes[0], 1);
     assert_eq!(sizes[sizes.len() - 1], key.values().len() + key.count());
-    let (restored, registry) = restore(&whole, &unchecked()).expect("restored");
+    let (restored, registry) = restore(&whole, &UNCHECKED).expect("restored");
     assert!(restored.complete);
     assert_eq!(registry.digest(&path(APP)), full.digest(&path(APP)));
 }
@@ -112,7 +100,7 @@ fn without_checks_a_torn_file_gives_a_mixture() {
     let middle = new.len() / 2;
     let torn = [&new[..middle], &old[middle..]].concat();
     assert!(matches!(error(&torn), ImageError::Checksum { .. }));
-    let (restored, registry) = restore(&torn, &unchecked()).expect("restored");
+    let (restored, registry) = restore(&torn, &UNCHECKED).expect("restored");
     assert!(restored.complete);
     assert_eq!(registry.get(&path(APP), "a").and_then(Value::as_text), Some("new"));
     assert_eq!(registry.get(&path(APP), "d").and_then(Value::as_text), Some("old"));
@@ -123,15 +111,14 @@ fn a_hive_is_checked_as_a_saved_key_is() {
     let whole = sample().save(&path("Software"), CLUSTER).expect("save");
     let mut registry = Registry::with_hives();
     let hive = registry.hive("Software").expect("mounted");
-    registry.set(&path("Software"), "x", Value::Dword(1)).expect("set");
+    set_x(&mut registry, "Software", 1);
     let before = registry.clone();
     for bytes in [&whole[..whole.len() - 1], b"", b"something else"] {
-        let refused = registry.load(hive, bytes, Checks::All);
-        assert!(matches!(refused, Err(RegistryError::Image(_))));
+        assert!(matches!(registry.load(hive, bytes, Checks::All), Err(RegistryError::Image(_))));
         assert_eq!(registry, before);
     }
     let loaded = registry.load(hive, &whole[..whole.len() - 1], Checks::None);
-    assert_eq!(loaded, Ok(LoadedHive { complete: false }));
+    assert_eq!(loaded, Ok(LoadOutcome { complete: false }));
     assert!(registry.exists(&path(APP)));
 }
 
@@ -148,9 +135,7 @@ fn sealed(mut bytes: Vec<u8>) -> Vec<u8> {
 
 /// Builds an image from a header without flags and `records`, with the correct length and checksum.
 fn forged(records: &[&[u8]]) -> Vec<u8> {
-    let mut bytes = saved()[..24].to_vec();
-    records.iter().for_each(|record| bytes.extend_from_slice(record));
-    sealed(bytes)
+    sealed([&saved()[..24], &records.concat()[..]].concat())
 }
 
 #[test]
@@ -158,7 +143,7 @@ fn bytes_with_the_right_checksum_must_keep_the_rules_too() {
     const ROOT: &[u8] = b"K\0\0\x01\0A";
     const ONE: &[u8] = b"E\x01\0\0\0";
     const VALUE: &[u8] = b"V\x03\0\0\0\x01\0x\0\0\0\0";
-    assert!(restore(&forged(&[ROOT, VALUE, ONE]), &RestoreOptions::new(CLUSTER)).is_ok());
+    assert!(restore(&forged(&[ROOT, VALUE, ONE]), &CHECKED).is_ok());
     let cases: [(&[&[u8]], &str); 18] = [
         (&[], "a record that goes beyond the end"),
         (&[b"x"], "no record begins so"),
@@ -206,10 +191,9 @@ proptest! {
             bytes[at.max(24)] = byte;
         }
         let bytes = sealed(bytes);
-        if let Ok((_, registry)) = restore(&bytes, &RestoreOptions::new(CLUSTER)) {
+        if let Ok((_, registry)) = restore(&bytes, &CHECKED) {
             let everybody = Caller { process: "x", account: "x" };
-            let saved = registry.save(&path(APP), everybody);
-            if let Ok(saved) = saved {
+            if let Ok(saved) = registry.save(&path(APP), everybody) {
                 // The saved key's own name is not preserved.
                 prop_assert_eq!(&saved[24..29], &bytes[24..29]);
                 prop_assert_eq!(&saved[32..], &bytes[32..]);
@@ -228,16 +212,14 @@ proptest! {
         let start = start.min(damaged.len());
         let end = (start + bytes.len()).min(damaged.len());
         damaged.splice(start..end, bytes.iter().copied());
-        let _ = restore(&damaged, &RestoreOptions::new(CLUSTER));
-        let torn = restore(&damaged, &unchecked());
-        if let Ok((restored, registry)) = torn {
+        let _ = restore(&damaged, &CHECKED);
+        if let Ok((_, registry)) = restore(&damaged, &UNCHECKED) {
             // A partial tree can be saved and restored like any other.
             let everybody = Caller { process: "x", account: EVERYONE };
             if let Ok(again) = registry.save(&path(APP), everybody) {
-                prop_assert!(restore(&again, &RestoreOptions::new(CLUSTER)).is_ok());
+                prop_assert!(restore(&again, &CHECKED).is_ok());
             }
-            let _ = restored.complete;
         }
-        let _ = restore(&bytes, &unchecked());
+        let _ = restore(&bytes, &UNCHECKED);
     }
 }

@@ -5,8 +5,7 @@ use super::*;
 #[test]
 fn the_first_change_makes_a_hive_dirty() {
     let mut registry = Registry::with_hives();
-    let (system, software) =
-        (registry.hive("system").expect("mounted"), registry.hive("Software").expect("mounted"));
+    let [system, software] = ["system", "Software"].map(|it| registry.hive(it).expect("mounted"));
     assert_eq!(registry.mounted().collect::<Vec<_>>(), [system, software]);
     assert!(!registry.has_dirtied());
     let key = path(r"System\CurrentControlSet\Services\Wins");
@@ -32,21 +31,19 @@ fn the_first_change_makes_a_hive_dirty() {
 
 #[test]
 fn every_kind_of_change_makes_a_hive_dirty() {
-    let saved = sample().save(&path(r"Software\App"), CLUSTER).expect("save");
+    let saved = sample().save(&path(APP), CLUSTER).expect("save");
     let changes: [fn(&mut Registry, &[u8]); 7] = [
         |r, _| assert_eq!(r.create(&path(r"Software\New")), Ok(true)),
-        |r, _| assert_eq!(r.set(&path(r"Software\App"), "x", Value::Dword(1)), Ok(())),
-        |r, _| assert!(r.delete_value(&path(r"Software\App"), "Text").is_ok()),
+        |r, _| assert_eq!(r.set(&path(APP), "x", Value::Dword(1)), Ok(())),
+        |r, _| assert!(r.delete_value(&path(APP), "Text").is_ok()),
         |r, _| assert_eq!(r.delete_tree(&path(r"Software\App\Empty")), Ok(())),
-        |r, _| assert_eq!(r.delete_tree(&path(r"Software\App")), Ok(())),
+        |r, _| assert_eq!(r.delete_tree(&path(APP)), Ok(())),
         |r, _| assert_eq!(r.set_security(&path(r"Software\App\Empty"), None), Ok(())),
-        |r, s| assert!(r.restore(&path(r"Software\B"), s, &RestoreOptions::new(CLUSTER)).is_ok()),
+        |r, s| assert!(r.restore(&path(r"Software\B"), s, &CHECKED).is_ok()),
     ];
     for (n, change) in changes.iter().enumerate() {
         let mut registry = Registry::with_hives();
-        registry
-            .restore(&path(r"Software\App"), &saved, &RestoreOptions::new(CLUSTER))
-            .expect("restore");
+        registry.restore(&path(APP), &saved, &CHECKED).expect("restore");
         let hive = registry.hive("Software").expect("mounted");
         registry.flush(hive).expect("flush");
         change(&mut registry, &saved);
@@ -60,13 +57,13 @@ fn a_crash_loses_what_was_not_flushed() {
     let system = registry.hive("System").expect("mounted");
     let key = path(r"System\Select");
     registry.set(&key, "Current", Value::Dword(1)).expect("set");
-    registry.set(&path(r"Hardware\Devices"), "x", Value::Dword(1)).expect("set");
+    set_x(&mut registry, r"Hardware\Devices", 1);
     let on_disk = registry.flush(system).expect("flush");
     registry.set(&key, "Current", Value::Dword(2)).expect("set");
     let handle = registry.open(&key, "services").expect("open");
     drop(registry);
     let mut next = Registry::with_hives();
-    assert_eq!(next.load(system, &on_disk, Checks::All), Ok(LoadedHive { complete: true }));
+    assert_eq!(next.load(system, &on_disk, Checks::All), Ok(LoadOutcome { complete: true }));
     assert_eq!(next.get(&key, "Current").and_then(Value::as_dword), Some(1));
     assert!(!next.exists(&path("Hardware")));
     assert!(!next.is_dirty(system) && !next.has_dirtied());
@@ -75,7 +72,7 @@ fn a_crash_loses_what_was_not_flushed() {
 }
 
 #[test]
-fn a_hive_comes_and_goes() {
+fn a_hive_can_be_mounted_unloaded_and_mounted_again() {
     let mut registry = Registry::with_hives();
     let cluster = registry.mount("Cluster").expect("mount");
     let twice = registry.mount("CLUSTER");
@@ -95,19 +92,16 @@ fn a_hive_comes_and_goes() {
     assert_eq!(registry.hive("Cluster"), None);
     assert!(matches!(registry.flush(cluster), Err(RegistryError::NoSuchHive(_))));
     // While the hive is unloaded, keys under its name belong to no hive.
-    registry.set(&path("Cluster"), "x", Value::Dword(1)).expect("set");
+    set_x(&mut registry, "Cluster", 1);
     assert!(!registry.has_dirtied());
     registry.delete_tree(&path("Cluster")).expect("delete");
     assert_eq!(registry.mount("Cluster"), Ok(cluster));
     registry.load(cluster, &image, Checks::All).expect("load");
-    assert_eq!(
-        registry.get(&path(r"Cluster\Nodes\1"), "NodeName").and_then(Value::as_text),
-        Some("A")
-    );
+    assert_eq!(registry.get(&path(r"Cluster\Nodes\1"), "NodeName"), Some(&Value::sz("A")));
 }
 
 #[test]
-fn keys_that_are_there_belong_to_the_hive_mounted_over_them() {
+fn existing_keys_become_part_of_a_hive_that_is_mounted_over_them() {
     let mut registry = sample();
     let hive = registry.mount("Software").expect("mount");
     assert_eq!(registry.take_dirtied(), [hive]);
@@ -125,7 +119,7 @@ fn a_copy_of_a_hive_is_a_saved_key_and_the_other_way_round() {
     let saved = registry.save(&path("Software"), CLUSTER).expect("save");
     let hive = registry.mount("Software").expect("mount");
     assert_eq!(registry.flush(hive).as_deref(), Ok(&*saved));
-    registry.delete_tree(&path(r"Software\App")).expect("delete");
+    registry.delete_tree(&path(APP)).expect("delete");
     registry.load(hive, &saved, Checks::All).expect("load");
     assert_eq!(registry.key(&KeyPath::root()), sample().key(&KeyPath::root()));
 }
@@ -134,7 +128,7 @@ fn a_copy_of_a_hive_is_a_saved_key_and_the_other_way_round() {
 fn a_hive_whose_key_was_deleted_is_empty() {
     let mut registry = Registry::with_hives();
     let hive = registry.hive("System").expect("mounted");
-    registry.set(&path("System"), "x", Value::Dword(1)).expect("set");
+    set_x(&mut registry, "System", 1);
     registry.flush(hive).expect("flush");
     registry.delete_tree(&path("System")).expect("delete");
     assert_eq!(registry.take_dirtied(), [hive]);

@@ -10,11 +10,19 @@ mod watches;
 
 use super::*;
 
-fn path(text: &str) -> KeyPath {
+pub(super) fn path(text: &str) -> KeyPath {
     KeyPath::parse(text).expect("a path")
 }
 
 const CLUSTER: Caller<'static> = Caller { process: "ClusSvc", account: r"CORP\cluster" };
+
+const CHECKED: RestoreOptions<'static> = RestoreOptions::new(CLUSTER);
+const APP: &str = r"Software\App";
+
+/// Sets the value `x` of `key` to `number`.
+fn set_x(registry: &mut Registry, key: &str, number: u32) {
+    registry.set(&path(key), "x", Value::Dword(number)).expect("set");
+}
 
 /// Returns a registry with a service key that holds a value of every type.
 fn sample() -> Registry {
@@ -40,10 +48,8 @@ fn sample() -> Registry {
     }
     registry.set(&path(r"Software\App\Sub [1]\Deep"), "x", Value::Dword(1)).expect("set");
     registry.create(&path(r"Software\App\Empty")).expect("create");
-    let security = SecurityDescriptor::from_grants([
-        (r"CORP\cluster", Rights::FULL),
-        (EVERYONE, Rights::READ),
-    ]);
+    let grants = [(CLUSTER.account, Rights::FULL), (EVERYONE, Rights::READ)];
+    let security = SecurityDescriptor::from_grants(grants);
     registry.set_security(&path(r"Software\App\Empty"), Some(security)).expect("set");
     registry
 }
@@ -84,17 +90,15 @@ fn the_root_is_fixed_and_limits_hold() {
     assert_eq!(registry.delete_tree(&root), Err(RegistryError::RootIsFixed));
     assert_eq!(registry.set_security(&root, None), Err(RegistryError::RootIsFixed));
     assert_eq!(registry.save(&root, CLUSTER), Err(RegistryError::RootIsFixed));
-    let restored = registry.restore(&root, &[], &RestoreOptions::new(CLUSTER));
-    assert_eq!(restored, Err(RegistryError::RootIsFixed));
+    assert_eq!(registry.restore(&root, &[], &CHECKED), Err(RegistryError::RootIsFixed));
     assert!(registry.key(&root).is_some());
     let key = path(r"Software\New");
     let bad = registry.set(&key, "x", Value::multi_sz([""]));
-    assert!(matches!(bad, Err(RegistryError::Value { mistake: ValueError::BadListString, .. })));
+    assert!(matches!(bad, Err(RegistryError::Value { error: ValueError::BadListString, .. })));
     let bad = registry.set(&key, "a\nb", Value::Dword(1));
-    assert!(matches!(bad, Err(RegistryError::Value { mistake: ValueError::ControlInName, .. })));
+    assert!(matches!(bad, Err(RegistryError::Value { error: ValueError::ControlInName, .. })));
     let many: Vec<String> = (0..=GRANTS_MAX).map(|n| format!("account {n}")).collect();
-    let many =
-        SecurityDescriptor::from_grants(many.iter().map(|account| (&**account, Rights::READ)));
+    let many = SecurityDescriptor::from_grants(many.iter().map(|name| (&**name, Rights::READ)));
     let bad = registry.set_security(&path("Software"), Some(many));
     assert!(matches!(bad, Err(RegistryError::BadSecurity(_))));
     assert_eq!(registry, before);

@@ -22,7 +22,7 @@ struct ModelWatch {
     subtree: bool,
     filter: WatchFilter,
     armed: bool,
-    told: bool,
+    signalled: bool,
 }
 
 #[derive(Clone, Default, Debug)]
@@ -41,7 +41,7 @@ impl Model {
             let inside = at.starts_with(&watch.path) && (watch.subtree || at == watch.path);
             if watch.armed && inside && watch.filter.matches(kind) {
                 watch.armed = false;
-                watch.told = true;
+                watch.signalled = true;
             }
         }
     }
@@ -50,9 +50,8 @@ impl Model {
         for end in 1..=names.len() {
             let path = upper(&names[..end]);
             if !self.keys.contains_key(&path) {
-                let writing = names[end - 1].clone();
-                self.keys
-                    .insert(path.clone(), ModelKey { spelling: writing, values: BTreeMap::new() });
+                let spelling = names[end - 1].clone();
+                self.keys.insert(path.clone(), ModelKey { spelling, values: BTreeMap::new() });
                 self.change(&path[..end - 1], WatchFilter::NAME);
             }
         }
@@ -83,7 +82,7 @@ impl Model {
         }
         self.keys.retain(|other, _| !other.starts_with(&path));
         for watch in self.watches.iter_mut().filter(|watch| watch.path.starts_with(&path)) {
-            watch.told |= watch.armed;
+            watch.signalled |= watch.armed;
             watch.armed = false;
         }
         self.change(&path[..path.len() - 1], WatchFilter::NAME);
@@ -97,12 +96,12 @@ impl Model {
         let source: Vec<_> = source.map(|(path, key)| (path.clone(), key.clone())).collect();
         let armed: Vec<_> = self.watches.clone();
         self.create(to);
-        let writing = self.keys[&target].spelling.clone();
+        let spelling = self.keys[&target].spelling.clone();
         self.keys.retain(|path, _| !path.starts_with(&target));
         for (path, key) in source {
             self.keys.insert([&target[..], &path[from.len()..]].concat(), key);
         }
-        self.keys.get_mut(&target).expect("just copied").spelling = writing;
+        self.keys.get_mut(&target).expect("just copied").spelling = spelling;
         self.watches = armed;
     }
 }
@@ -111,9 +110,8 @@ impl Model {
 fn flat(key: &RegKey, path: &[String], out: &mut BTreeMap<Vec<String>, ModelKey>) {
     for (name, key) in key.keys() {
         let path = [path, &[name.to_uppercase()]].concat();
-        let values = key
-            .values()
-            .map(|(name, value)| (name.to_uppercase(), (name.to_string(), value.clone())));
+        let entry = |(name, it): (&str, &Value)| (name.to_uppercase(), (name.into(), it.clone()));
+        let values = key.values().map(entry);
         let model = ModelKey { spelling: name.to_string(), values: values.collect() };
         let twice = out.insert(path.clone(), model);
         assert_eq!(twice, None, "two keys of one name");
@@ -172,6 +170,8 @@ fn filter(bits: u8) -> WatchFilter {
     chosen.map(|(_, filter)| filter).reduce(|a, b| a | b).expect("one bit at least")
 }
 
+/// A registry and the model that it must match.
+#[derive(Default)]
 struct Pair {
     registry: Registry,
     model: Model,
@@ -203,7 +203,7 @@ impl Pair {
                     assert!(!model.keys.contains_key(&upper(&from)));
                     return;
                 };
-                registry.restore(&at(&to), &bytes, &RestoreOptions::new(CLUSTER)).expect("restore");
+                registry.restore(&at(&to), &bytes, &CHECKED).expect("restore");
                 model.copy(&from, &to);
             }
             Op::Watch(key, subtree, bits) => {
@@ -213,7 +213,7 @@ impl Pair {
                 };
                 self.ids.push(id);
                 let (path, filter) = (upper(&key), filter(bits));
-                let watch = ModelWatch { path, subtree, filter, armed: true, told: false };
+                let watch = ModelWatch { path, subtree, filter, armed: true, signalled: false };
                 model.watches.push(watch);
             }
             Op::Rearm(n) if n < self.ids.len() => {
@@ -233,9 +233,10 @@ impl Pair {
     fn take(&mut self) {
         let mut signals = self.registry.take_signals();
         signals.sort();
-        let told = self.ids.iter().zip(&self.model.watches).filter(|(_, watch)| watch.told);
-        assert_eq!(signals, told.map(|(id, _)| *id).collect::<Vec<_>>());
-        self.model.watches.iter_mut().for_each(|watch| watch.told = false);
+        let signalled =
+            self.ids.iter().zip(&self.model.watches).filter(|(_, watch)| watch.signalled);
+        assert_eq!(signals, signalled.map(|(id, _)| *id).collect::<Vec<_>>());
+        self.model.watches.iter_mut().for_each(|watch| watch.signalled = false);
     }
 
     fn compare(&self) {
@@ -256,7 +257,7 @@ fn through_bytes(registry: &Registry) {
     let root = KeyPath::root();
     for (name, key) in registry.key(&root).expect("the root").keys() {
         let bytes = registry.save(&path(name), CLUSTER).expect("save");
-        other.restore(&path(name), &bytes, &RestoreOptions::new(CLUSTER)).expect("restore");
+        other.restore(&path(name), &bytes, &CHECKED).expect("restore");
         assert_eq!(other.key(&path(name)), Some(key));
     }
     assert_eq!(registry.digest(&root), other.digest(&root));
@@ -281,8 +282,7 @@ proptest! {
 
     #[test]
     fn the_registry_matches_the_model(ops in proptest::collection::vec(op(), 1..40)) {
-        let mut pair =
-            Pair { registry: Registry::new(), model: Model::default(), ids: Vec::new() };
+        let mut pair = Pair::default();
         ops.into_iter().for_each(|op| pair.step(op));
         pair.step(Op::Take);
         pair.step(Op::ThroughBytes);

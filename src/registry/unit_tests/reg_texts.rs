@@ -3,13 +3,8 @@
 use super::*;
 use proptest::prelude::*;
 
-const APP: &str = r"Software\App";
-
 fn messages(text: &str) -> Vec<String> {
-    match RegFile::parse(text) {
-        Ok(_) => Vec::new(),
-        Err(errors) => errors.iter().map(|error| error.to_string()).collect(),
-    }
+    RegFile::parse(text).err().iter().flatten().map(|error| error.to_string()).collect()
 }
 
 #[test]
@@ -36,9 +31,7 @@ fn regedit4_writes_strings_in_the_code_page() {
     let text = one.export(&path(APP), RegDialect::Regedit4).expect("export");
     assert!(text.starts_with("REGEDIT4\r\n\r\n[HKEY_LOCAL_MACHINE\\Software\\App]\r\n"));
     assert!(text.contains("\"List\"=hex(7):6f,6e,65,00,74,77,6f,00,00\r\n"), "{text}");
-    let mut two = Registry::new();
-    two.import(&reg_file_text(&RegDialect::Regedit4.file_bytes(&text))).expect("import");
-    assert_eq!(one, two);
+    assert_eq!(one, read(&RegDialect::Regedit4.file_bytes(&text)));
     // Characters outside the code page are rejected, not garbled.
     let key = path(APP);
     for value in [Value::sz("\u{3B1}"), Value::multi_sz(["\u{3B1}"])] {
@@ -163,12 +156,7 @@ line 39: a byte in 1 or 2 hexadecimal digits is expected, not ``
 line 40: `"` is expected at the end of a text
 line 41: `\\` or `\"` is expected in a text, not `\u`
 "#;
-    let found = messages(text);
-    let expected: Vec<&str> = expected.lines().skip(1).collect();
-    for (found, expected) in found.iter().zip(&expected) {
-        assert_eq!(found, expected);
-    }
-    assert_eq!(found.len(), expected.len());
+    assert_eq!(messages(text), Vec::from_iter(expected.lines().skip(1)));
     // A file with errors changes nothing.
     let mut registry = sample();
     assert!(registry.import(text).is_err());
@@ -280,15 +268,15 @@ fn keys_without_a_hive_yield_one_error() {
     // The output of `hivexregedit --export` without `--prefix`.
     let text = "Windows Registry Editor Version 5.00\n\n[\\ControlSet001\\Services]\n\n\
         [\\ControlSet001\\Services\\Wins]\n\"a\"=dword:00000001\n\n[\\ControlSet001\\Enum]\n";
-    let said = messages(text);
-    assert_eq!(said.len(), 1, "{said:?}");
-    assert!(said[0].starts_with("line 3: ") && said[0].contains("--prefix"), "{said:?}");
-    let said = messages("REGEDIT4\n[SYSTEM\\a]\n[SYSTEM\\b]\n[SOFTWARE]\n");
-    assert_eq!(said.len(), 2, "one for each of them: {said:?}");
+    let errors = messages(text);
+    assert_eq!(errors.len(), 1, "{errors:?}");
+    assert!(errors[0].starts_with("line 3: ") && errors[0].contains("--prefix"), "{errors:?}");
+    let errors = messages("REGEDIT4\n[SYSTEM\\a]\n[SYSTEM\\b]\n[SOFTWARE]\n");
+    assert_eq!(errors.len(), 2, "one for each of them: {errors:?}");
 }
 
 #[test]
-fn the_first_line_is_one_of_two() {
+fn the_first_line_must_be_a_known_header() {
     let header = "the first line is `REGEDIT4` or `Windows Registry Editor Version 5.00`";
     assert_eq!(messages(""), [format!("line 1: {header}, not ``")]);
     assert_eq!(messages("regedit4\nx"), [format!("line 1: {header}, not `regedit4`")]);

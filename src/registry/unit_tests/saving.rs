@@ -2,8 +2,6 @@
 
 use super::*;
 
-const APP: &str = r"Software\App";
-
 // cluster rule: checkpoint/whole-tree
 #[test]
 fn a_restore_replaces_everything() {
@@ -12,15 +10,13 @@ fn a_restore_replaces_everything() {
     let before = registry.clone();
     let saved = registry.save(&key, CLUSTER).expect("save");
     registry.set(&key, "Restore in Progress", Value::Dword(1)).expect("set");
-    registry.set(&path(r"Software\App\Restore in Progress"), "x", Value::Dword(1)).expect("set");
+    set_x(&mut registry, r"Software\App\Restore in Progress", 1);
     registry.delete_tree(&path(r"Software\App\Sub [1]")).expect("delete");
     registry.set_security(&path(r"Software\App\Empty"), None).expect("set");
-    registry
-        .set_security(&key, Some(SecurityDescriptor::from_grants([(EVERYONE, Rights::FULL)])))
-        .expect("set");
+    let open_to_all = SecurityDescriptor::from_grants([(EVERYONE, Rights::FULL)]);
+    registry.set_security(&key, Some(open_to_all)).expect("set");
     assert_ne!(registry.digest(&key), before.digest(&key));
-    let restored = registry.restore(&key, &saved, &RestoreOptions::new(CLUSTER));
-    assert_eq!(restored, Ok(RestoreOutcome { complete: true }));
+    assert_eq!(registry.restore(&key, &saved, &CHECKED), Ok(LoadOutcome { complete: true }));
     assert_eq!(registry, before);
     assert_eq!(registry.save(&key, CLUSTER), Ok(saved));
 }
@@ -30,7 +26,7 @@ fn a_subtree_goes_to_another_host() {
     let (one, mut two) = (sample(), Registry::with_hives());
     let key = path(APP);
     let saved = one.save(&key, CLUSTER).expect("save");
-    two.restore(&key, &saved, &RestoreOptions::new(CLUSTER)).expect("restore");
+    two.restore(&key, &saved, &CHECKED).expect("restore");
     assert_eq!(one.key(&key), two.key(&key));
     assert_eq!(one.digest(&key), two.digest(&key));
     assert_eq!(two.take_dirtied(), [two.hive("software").expect("a hive")]);
@@ -69,14 +65,14 @@ fn another_process_handle_blocks_a_restore() {
     let own = registry.open(&key, "ClusSvc").expect("open");
     let leak = registry.open(&deep, "Winlogon").expect("open");
     let before = registry.clone();
-    let refused = registry.restore(&key, &saved, &RestoreOptions::new(CLUSTER));
+    let refused = registry.restore(&key, &saved, &CHECKED);
     let error = RegistryError::HandleOpen { path: deep.clone(), process: "Winlogon".into() };
     assert_eq!(refused, Err(error));
     // The old local content remains (Q316772), and saving still works.
     assert_eq!(registry, before);
     assert!(registry.save(&key, CLUSTER).is_ok());
     registry.close(leak).expect("close");
-    assert!(registry.restore(&key, &saved, &RestoreOptions::new(CLUSTER)).is_ok());
+    assert!(registry.restore(&key, &saved, &CHECKED).is_ok());
     assert!(registry.handle_path(own).is_ok() && registry.handle_path(above).is_ok());
 }
 
@@ -87,7 +83,7 @@ fn a_handle_to_a_deleted_key_blocks_nothing() {
     let saved = registry.save(&key, CLUSTER).expect("save");
     let handle = registry.open(&path(r"Software\App\Empty"), "app").expect("open");
     registry.delete_tree(&path(r"Software\App\Empty")).expect("delete");
-    registry.restore(&key, &saved, &RestoreOptions::new(CLUSTER)).expect("restore");
+    registry.restore(&key, &saved, &CHECKED).expect("restore");
     // Recreating the key does not make the handle valid again.
     assert!(matches!(registry.handle_path(handle), Err(RegistryError::KeyDeleted(_))));
 }
@@ -119,13 +115,12 @@ fn an_account_without_rights_neither_saves_nor_restores() {
             Ok(_) => assert!(may_save),
             Err(error) => assert!(!may_save && error == denied, "{error}"),
         }
-        let refused = registry.restore(&key, &saved, &RestoreOptions::new(CLUSTER));
-        assert_eq!(refused, Err(denied));
+        assert_eq!(registry.restore(&key, &saved, &CHECKED), Err(denied));
         assert_eq!(registry, before);
     }
     // A key that does not exist yet is protected by its parent's descriptor.
     registry.set_security(&path("Software"), Some(SecurityDescriptor::default())).expect("set");
-    let refused = registry.restore(&path(r"Software\New"), &saved, &RestoreOptions::new(CLUSTER));
+    let refused = registry.restore(&path(r"Software\New"), &saved, &CHECKED);
     assert!(matches!(refused, Err(RegistryError::AccessDenied { .. })));
     assert!(!registry.exists(&path(r"Software\New")));
 }
@@ -140,9 +135,9 @@ fn a_saved_subtree_carries_the_descriptor_that_locks_it() {
     one.set_security(&key, Some(only_system.clone())).expect("set");
     let system = Caller { process: "services", account: "SYSTEM" };
     let saved = one.save(&key, system).expect("save");
-    two.restore(&key, &saved, &RestoreOptions::new(CLUSTER)).expect("nothing locks it yet");
+    two.restore(&key, &saved, &CHECKED).expect("nothing locks it yet");
     assert_eq!(two.security(&key), Some(&only_system));
-    let again = two.restore(&key, &saved, &RestoreOptions::new(CLUSTER));
+    let again = two.restore(&key, &saved, &CHECKED);
     assert!(matches!(again, Err(RegistryError::AccessDenied { .. })));
 }
 
@@ -155,18 +150,17 @@ fn storage_lost_by_restores_corrupts_the_hive() {
     let (long, short) = (path(r"Software\A long name"), path(r"Software\Short"));
     registry.set(&long, "x", Value::binary(&[0; 1000])).expect("set");
     let saved = registry.save(&long, CLUSTER).expect("save");
-    let trap = RestoreOptions { storage_lost_max: Some(10_000), ..RestoreOptions::new(CLUSTER) };
+    let leaking = RestoreOptions { storage_lost_max: Some(10_000), ..CHECKED };
     for _ in 0..100 {
-        registry.restore(&long, &saved, &trap).expect("the same name loses nothing");
-        registry
-            .restore(&short, &saved, &RestoreOptions::new(CLUSTER))
-            .expect("mended from SP4 on");
+        registry.restore(&long, &saved, &leaking).expect("the same name loses nothing");
+        registry.restore(&short, &saved, &CHECKED).expect("fixed from SP4 on");
     }
-    let survived = (0..100).take_while(|_| registry.restore(&short, &saved, &trap).is_ok()).count();
+    let survived =
+        (0..100).take_while(|_| registry.restore(&short, &saved, &leaking).is_ok()).count();
     assert_eq!(survived, 9);
     let corrupt = RegistryError::HiveCorrupt("Software".into());
     assert_eq!(registry.save(&long, CLUSTER), Err(corrupt.clone()));
-    assert_eq!(registry.restore(&long, &saved, &trap), Err(corrupt.clone()));
+    assert_eq!(registry.restore(&long, &saved, &leaking), Err(corrupt.clone()));
     // A host that boots with this hive fails to load it.
     let image = registry.flush(hive).expect("flush");
     let mut next = Registry::with_hives();
@@ -180,13 +174,13 @@ fn what_was_lost_is_remembered_by_the_hive() {
     let mut registry = Registry::with_hives();
     let hive = registry.hive("Software").expect("a hive");
     let saved = sample().save(&path(APP), CLUSTER).expect("save");
-    let trap = RestoreOptions { storage_lost_max: Some(u64::MAX), ..RestoreOptions::new(CLUSTER) };
-    registry.restore(&path(r"Software\Longer"), &saved, &trap).expect("restore");
+    let leaking = RestoreOptions { storage_lost_max: Some(u64::MAX), ..CHECKED };
+    registry.restore(&path(r"Software\Longer"), &saved, &leaking).expect("restore");
     let image = registry.flush(hive).expect("flush");
     let mut next = Registry::with_hives();
     next.load(hive, &image, Checks::All).expect("load");
     assert_eq!(next.image(hive), Ok(image));
-    let over = RestoreOptions { storage_lost_max: Some(saved.len() as u64), ..trap };
+    let over = RestoreOptions { storage_lost_max: Some(saved.len() as u64), ..leaking };
     let refused = next.restore(&path(r"Software\Longer"), &saved, &over);
     assert_eq!(refused, Err(RegistryError::HiveCorrupt("Software".into())));
 }
@@ -197,9 +191,8 @@ fn a_tree_too_deep_for_its_new_place_is_refused() {
     let deep = vec!["a"; DEPTH_MAX].join("\\");
     registry.create(&path(&deep)).expect("create");
     let saved = registry.save(&path("a"), CLUSTER).expect("save");
-    let same = registry.restore(&path("b"), &saved, &RestoreOptions::new(CLUSTER));
-    assert!(same.is_ok());
-    let refused = registry.restore(&path(r"b\c"), &saved, &RestoreOptions::new(CLUSTER));
+    assert!(registry.restore(&path("b"), &saved, &CHECKED).is_ok());
+    let refused = registry.restore(&path(r"b\c"), &saved, &CHECKED);
     let error = PathError::TooDeep { actual: DEPTH_MAX + 1 };
     assert_eq!(refused, Err(RegistryError::Path(error)));
     assert!(!registry.exists(&path(r"b\c")));

@@ -52,8 +52,8 @@ fn address(last: u8) -> Ipv4Addr {
 fn wins_reads_what_an_administrator_wrote() {
     let mut registry = Registry::with_hives();
     registry.import(WINS_TEXT).expect("import");
-    let reading = WinsSettings::read(&registry);
-    let is = reading.settings;
+    let parsed = WinsSettings::read(&registry);
+    let settings = parsed.settings;
     let parameters = WinsParameters {
         refresh_interval: Some(518_400),
         tombstone_interval: Some(518_400),
@@ -62,45 +62,37 @@ fn wins_reads_what_an_administrator_wrote() {
         burst_queue_size: Some(500),
         ..WinsParameters::default()
     };
-    assert_eq!(is.parameters, parameters);
+    assert_eq!(settings.parameters, parameters);
     let check = ConsistencyCheck {
         time_interval: Some(86_400),
         start_time: TimeOfDay::from_seconds(7_200),
         records_max: None,
         use_partners: Some(true),
     };
-    assert_eq!(is.consistency_check, Some(check));
-    assert_eq!(is.datafiles, [r"c:\one", "%A%"]);
-    assert_eq!(is.partners.persona_non_grata, Some(vec!["1".to_string()]));
+    assert_eq!(settings.consistency_check, Some(check));
+    assert_eq!(settings.datafiles, [r"c:\one", "%A%"]);
+    assert_eq!(settings.partners.persona_non_grata, Some(vec!["1".to_string()]));
     let pull = PullRules { init_time_replication: Some(true), ..PullRules::default() };
-    assert_eq!(is.pull, pull);
+    assert_eq!(settings.pull, pull);
     let partner = PullPartner { time_interval: Some(1_800), ..PullPartner::default() };
-    assert_eq!(is.pull_from.into_iter().collect::<Vec<_>>(), [(address(2), partner)]);
+    assert_eq!(settings.pull_from.into_iter().collect::<Vec<_>>(), [(address(2), partner)]);
     let partner = PushPartner {
         update_count: Some(20),
         only_dynamic_records: Some(true),
         ..PushPartner::default()
     };
-    assert_eq!(is.push_to.into_iter().collect::<Vec<_>>(), [(address(2), partner)]);
-    let errors: Vec<String> = reading.diagnostics.iter().map(|m| m.to_string()).collect();
+    assert_eq!(settings.push_to.into_iter().collect::<Vec<_>>(), [(address(2), partner)]);
     let key = r"System\CurrentControlSet\Services\Wins";
-    assert_eq!(
-        errors,
-        [
-            format!(
-                "`VerifyInterval` of key `{key}\\Parameters` is the text `soon`, where a \
-                 REG_DWORD is expected"
-            ),
-            format!(
-                "`SpTime` of key `{key}\\Partners\\Pull\\10.1.0.2` is the text `25:00:00`, where \
-                 a time of day such as 02:00:00 is expected"
-            ),
-            format!(
-                "`wins-2` of key `{key}\\Partners\\Pull` is no address, where a key named after \
-                 an address is expected"
-            ),
-        ]
-    );
+    let errors = parsed.diagnostics.iter().map(|it| it.to_string().replace(key, "KEY"));
+    let expected = [
+        "`VerifyInterval` of key `KEY\\Parameters` is the text `soon`, where a REG_DWORD is \
+         expected",
+        "`SpTime` of key `KEY\\Partners\\Pull\\10.1.0.2` is the text `25:00:00`, where a time of \
+         day such as 02:00:00 is expected",
+        "`wins-2` of key `KEY\\Partners\\Pull` is no address, where a key named after an address \
+         is expected",
+    ];
+    assert_eq!(Vec::from_iter(errors), expected);
 }
 
 #[test]
@@ -115,8 +107,8 @@ fn wins_settings_round_trip() {
     settings.pull_from.insert(address(3), PullPartner::default());
     settings.datafiles = vec!["b".into(), "a".into()];
     settings.write(&mut registry).expect("write");
-    let reading = WinsSettings::read(&registry);
-    assert_eq!(reading.settings, settings);
+    let parsed = WinsSettings::read(&registry);
+    assert_eq!(parsed.settings, settings);
     // Unknown values are preserved.
     let key = path(wins::PARAMETERS);
     assert_eq!(registry.get(&key, "SomethingElse").and_then(Value::as_dword), Some(7));
@@ -139,9 +131,9 @@ fn wins_settings_round_trip() {
 #[test]
 fn an_empty_registry_yields_no_settings() {
     let registry = Registry::new();
-    let reading = WinsSettings::read(&registry);
-    assert_eq!(reading.settings, WinsSettings::default());
-    assert_eq!(reading.diagnostics, []);
+    let parsed = WinsSettings::read(&registry);
+    assert_eq!(parsed.settings, WinsSettings::default());
+    assert_eq!(parsed.diagnostics, []);
 }
 
 #[test]
@@ -159,9 +151,9 @@ fn a_service_has_a_start_type_and_a_program() {
     assert_eq!(registry.get(&key, "Start").and_then(Value::as_dword), Some(3));
     assert_eq!(ServiceEntry::read(&registry, &key).settings, entry);
     registry.set(&key, ServiceEntry::START, Value::Dword(9)).expect("set");
-    let reading = ServiceEntry::read(&registry, &key);
-    assert_eq!(reading.settings.start, None);
-    assert_eq!(reading.diagnostics[0].expected, "a REG_DWORD from 0 to 4");
+    let parsed = ServiceEntry::read(&registry, &key);
+    assert_eq!(parsed.settings.start, None);
+    assert_eq!(parsed.diagnostics[0].expected, "a REG_DWORD from 0 to 4");
     assert!(service_key("").is_err());
     assert!(service_key(r"\x").is_err());
 }

@@ -4,7 +4,7 @@ use super::*;
 
 fn watched(subtree: bool, filter: WatchFilter) -> (Registry, WatchId) {
     let mut registry = sample();
-    let id = registry.watch(&path(r"Software\App"), subtree, filter).expect("watch");
+    let id = registry.watch(&path(APP), subtree, filter).expect("watch");
     (registry, id)
 }
 
@@ -33,7 +33,7 @@ fn a_watch_signals_once() {
 fn a_pending_signal_is_not_duplicated() {
     let (mut registry, id) = watched(true, WatchFilter::ALL);
     for n in 0..3 {
-        registry.set(&path(r"Software\App"), "x", Value::Dword(n)).expect("set");
+        set_x(&mut registry, APP, n);
         registry.rearm(id).expect("arm");
     }
     assert_eq!(registry.take_signals(), [id]);
@@ -43,7 +43,7 @@ fn a_pending_signal_is_not_duplicated() {
 #[test]
 fn setting_an_unchanged_value_signals() {
     let (mut registry, id) = watched(false, WatchFilter::VALUE);
-    registry.set(&path(r"Software\App"), "Number", Value::Dword(0xDEAD_BEEF)).expect("set");
+    registry.set(&path(APP), "Number", Value::Dword(0xDEAD_BEEF)).expect("set");
     assert_eq!(registry.take_signals(), [id]);
 }
 
@@ -52,43 +52,28 @@ type Change = fn(&mut Registry);
 
 #[test]
 fn filter_and_subtree_decide() {
-    let changes: [(&str, bool, WatchFilter, Change); 8] = [
-        ("a value here", true, WatchFilter::VALUE, |r| {
-            r.set(&path(r"Software\App"), "x", Value::Dword(1)).expect("set");
-        }),
-        ("a value gone here", true, WatchFilter::VALUE, |r| {
-            r.delete_value(&path(r"Software\App"), "Text").expect("delete");
-        }),
-        ("a value below", false, WatchFilter::VALUE, |r| {
-            r.set(&path(r"Software\App\Empty"), "x", Value::Dword(1)).expect("set");
-        }),
-        ("a key made here", true, WatchFilter::NAME, |r| {
-            r.create(&path(r"Software\App\New")).expect("create");
-        }),
-        ("a key made below", false, WatchFilter::NAME, |r| {
-            r.create(&path(r"Software\App\Empty\New")).expect("create");
-        }),
-        ("a key gone here", true, WatchFilter::NAME, |r| {
-            r.delete_tree(&path(r"Software\App\Sub [1]")).expect("delete");
-        }),
-        ("a descriptor here", true, WatchFilter::SECURITY | WatchFilter::ATTRIBUTES, |r| {
-            r.set_security(&path(r"Software\App"), Some(SecurityDescriptor::default()))
-                .expect("set");
-        }),
-        ("a descriptor below", false, WatchFilter::SECURITY | WatchFilter::ATTRIBUTES, |r| {
-            r.set_security(&path(r"Software\App\Empty"), None).expect("set");
-        }),
+    const EMPTY: &str = r"Software\App\Empty";
+    let (value, name) = (WatchFilter::VALUE, WatchFilter::NAME);
+    let security = WatchFilter::SECURITY | WatchFilter::ATTRIBUTES;
+    // Each case says whether the change is in the watched key itself, and which filters match it.
+    let changes: [(bool, WatchFilter, Change); 8] = [
+        (true, value, |r| set_x(r, APP, 1)),
+        (true, value, |r| _ = r.delete_value(&path(APP), "Text").unwrap()),
+        (false, value, |r| set_x(r, EMPTY, 1)),
+        (true, name, |r| _ = r.create(&path(r"Software\App\New")).unwrap()),
+        (false, name, |r| _ = r.create(&path(r"Software\App\Empty\New")).unwrap()),
+        (true, name, |r| r.delete_tree(&path(r"Software\App\Sub [1]")).unwrap()),
+        (true, security, |r| r.set_security(&path(APP), Some(Default::default())).unwrap()),
+        (false, security, |r| r.set_security(&path(EMPTY), None).unwrap()),
     ];
-    let filters =
-        [WatchFilter::NAME, WatchFilter::ATTRIBUTES, WatchFilter::VALUE, WatchFilter::SECURITY];
-    for (what, is_here, kinds, change) in changes {
-        for filter in filters {
+    for (case, (is_here, kinds, change)) in changes.into_iter().enumerate() {
+        for filter in [name, WatchFilter::ATTRIBUTES, value, WatchFilter::SECURITY] {
             for subtree in [false, true] {
                 let (mut registry, id) = watched(subtree, filter);
                 change(&mut registry);
-                let told = registry.take_signals() == [id];
+                let signalled = registry.take_signals() == [id];
                 let expected = filter.matches(kinds) && (is_here || subtree);
-                assert_eq!(told, expected, "{what}, {filter:?}, subtree {subtree}");
+                assert_eq!(signalled, expected, "case {case}, {filter:?}, subtree {subtree}");
             }
         }
     }
@@ -111,9 +96,9 @@ fn creating_a_deep_key_signals_its_existing_ancestor() {
 #[test]
 fn sibling_and_ancestor_changes_do_not_signal() {
     let (mut registry, _) = watched(true, WatchFilter::ALL);
-    registry.set(&path("Software"), "x", Value::Dword(1)).expect("set");
-    registry.set(&path(r"Software\Apple"), "x", Value::Dword(1)).expect("set");
-    registry.set(&path(r"Software\App!"), "x", Value::Dword(1)).expect("set");
+    set_x(&mut registry, "Software", 1);
+    set_x(&mut registry, r"Software\Apple", 1);
+    set_x(&mut registry, r"Software\App!", 1);
     assert_eq!(registry.take_signals(), []);
 }
 
@@ -124,11 +109,11 @@ fn a_deleted_key_signals_its_watches() {
     let below = registry.watch(&inside, false, WatchFilter::VALUE).expect("watch");
     registry.create(&path(r"Software\Apple")).expect("create");
     let beside = registry.watch(&path(r"Software\Apple"), true, WatchFilter::ALL).expect("watch");
-    registry.delete_tree(&path(r"Software\App")).expect("delete");
+    registry.delete_tree(&path(APP)).expect("delete");
     assert_eq!(registry.take_signals(), [id, below]);
     assert!(registry.is_armed(beside));
     assert!(matches!(registry.rearm(id), Err(RegistryError::KeyNotFound(_))));
-    registry.create(&path(r"Software\App")).expect("create");
+    registry.create(&path(APP)).expect("create");
     registry.rearm(id).expect("arm");
     assert!(registry.is_armed(id));
 }
@@ -136,12 +121,12 @@ fn a_deleted_key_signals_its_watches() {
 #[test]
 fn a_restore_does_not_signal_and_the_watch_stays_armed() {
     let (mut registry, id) = watched(true, WatchFilter::ALL);
-    let key = path(r"Software\App");
+    let key = path(APP);
     let saved = registry.save(&key, CLUSTER).expect("save");
     registry.set(&key, "Text", Value::sz("changed")).expect("set");
     assert_eq!(registry.take_signals(), [id]);
     registry.rearm(id).expect("arm");
-    registry.restore(&key, &saved, &RestoreOptions::new(CLUSTER)).expect("restore");
+    registry.restore(&key, &saved, &CHECKED).expect("restore");
     assert_eq!(registry.take_signals(), []);
     assert!(registry.is_armed(id));
     registry.set(&key, "Text", Value::sz("changed")).expect("set");
@@ -151,7 +136,7 @@ fn a_restore_does_not_signal_and_the_watch_stays_armed() {
 #[test]
 fn a_removed_watch_does_not_signal() {
     let (mut registry, id) = watched(true, WatchFilter::ALL);
-    registry.set(&path(r"Software\App"), "x", Value::Dword(1)).expect("set");
+    set_x(&mut registry, APP, 1);
     assert_eq!(registry.unwatch(id), Ok(()));
     assert_eq!(registry.take_signals(), []);
     assert_eq!(registry.unwatch(id), Err(RegistryError::NoSuchWatch(id)));
@@ -164,7 +149,7 @@ fn a_removed_watch_does_not_signal() {
 #[test]
 fn watches_on_one_key_are_independent() {
     let (mut registry, first) = watched(true, WatchFilter::ALL);
-    let key = path(r"Software\App");
+    let key = path(APP);
     let second = registry.watch(&key, true, WatchFilter::VALUE).expect("watch");
     let above = registry.watch(&path("Software"), true, WatchFilter::VALUE).expect("watch");
     registry.set(&key, "x", Value::Dword(1)).expect("set");
