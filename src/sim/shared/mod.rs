@@ -32,17 +32,15 @@ mod files;
 mod nodes;
 mod params;
 mod reserve;
-mod snapshot;
 mod types;
 mod volume;
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 pub use faults::{BusFault, MediaError};
 pub(crate) use params::CACHE_BYTES_MAX;
 pub use params::{BusParams, BusQuirks, EVENTS_MAX};
-pub use snapshot::{BusNodeSnapshot, BusSnapshot, DiskSnapshot};
 pub use types::{
     BootReport, BusAnswer, BusEvent, BusEventKind, BusViolation, Chkdsk, FileError, Flush,
     Initiator, MountError, MountPhase, MountRule, Mounted, NodeCounters, ResetScope, ScsiError,
@@ -53,11 +51,14 @@ use super::disk::{Disk, DiskParams};
 use volume::{Mount, Volume};
 use winstorm_base::{SimTime, earliest};
 
+/// The result of a file or volume operation, and the time at which the program receives it.
+type FileAnswer<T = ()> = BusAnswer<T, FileError>;
+
 /// A SCSI bus with its attached nodes and disks.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct SharedBus {
     params: BusParams,
-    nodes: Vec<BusHost>,
+    nodes: Vec<BusNode>,
     disks: Vec<SharedDisk>,
     /// The time until which a reset keeps the bus unresponsive.
     busy_until: SimTime,
@@ -85,13 +86,25 @@ pub struct SharedDiskSpec {
     pub raw: bool,
 }
 
-/// The error returned when another disk on the bus already has the given signature.
+/// The reason why a fault or a change to the hardware of a bus cannot be applied.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("two disks have the signature {0}")]
-pub struct SignatureTaken(pub Signature);
+pub enum BusChangeError {
+    /// Another disk on the bus already has this signature.
+    #[error("two disks have the signature {0}")]
+    SignatureTaken(Signature),
+    /// The disk to be changed is not on the bus.
+    #[error("no disk with this signature")]
+    NoSuchDisk,
+    /// The node to be changed is not attached to the bus.
+    #[error("no such node")]
+    NoSuchNode,
+    /// The file to be damaged does not exist, or ends before the sector.
+    #[error("no such sector")]
+    NoSuchSector,
+}
 
 #[derive(Debug)]
-struct BusHost {
+struct BusNode {
     state: BusNodeState,
     powered: bool,
     /// Whether the node's adapter provides the bus's electrical termination. Such termination works
@@ -152,17 +165,7 @@ impl SharedDiskSpec {
 impl SharedBus {
     /// Creates a bus with no nodes or disks.
     pub fn new(params: BusParams) -> SharedBus {
-        SharedBus {
-            params,
-            nodes: Vec::new(),
-            disks: Vec::new(),
-            busy_until: SimTime::ZERO,
-            resets: 0,
-            unterminated: false,
-            next_due: SimTime::MAX,
-            events: Vec::new(),
-            events_missed: 0,
-        }
+        SharedBus { params, ..SharedBus::default() }
     }
 
     /// Attaches a powered-on node.
@@ -170,7 +173,7 @@ impl SharedBus {
     /// If `terminates` is `true`, the node's adapter terminates the bus, but only while it has
     /// power (Q169414). Pass `false` if the bus has separate terminators.
     pub fn add_node(&mut self, terminates: bool) -> Initiator {
-        self.nodes.push(BusHost {
+        self.nodes.push(BusNode {
             state: BusNodeState::Up,
             powered: true,
             terminates,
@@ -186,13 +189,12 @@ impl SharedBus {
     ///
     /// # Errors
     ///
-    /// Returns [`SignatureTaken`] if another disk has the same signature.
-    pub fn add_disk(&mut self, spec: SharedDiskSpec) -> Result<(), SignatureTaken> {
+    /// Returns [`BusChangeError::SignatureTaken`] if another disk has the same signature.
+    pub fn add_disk(&mut self, spec: SharedDiskSpec) -> Result<(), BusChangeError> {
         if self.index(spec.signature).is_some() {
-            return Err(SignatureTaken(spec.signature));
+            return Err(BusChangeError::SignatureTaken(spec.signature));
         }
-        let disk = SharedDisk::new(spec, self.nodes.len());
-        self.disks.push(disk);
+        self.disks.push(SharedDisk::new(spec, self.nodes.len()));
         Ok(())
     }
 
@@ -239,6 +241,7 @@ impl SharedBus {
             if self.disks[i].slots[n].due == Some(at) {
                 self.renew(i, node, at);
             } else {
+                // No program waits for the result; lost data is reported as an event.
                 let _ = self.write_cache(i, node, at);
             }
         }
@@ -266,13 +269,18 @@ impl SharedBus {
         self.disks.iter().position(|disk| disk.signature == signature)
     }
 
-    fn emit(&mut self, at: SimTime, disk: Option<usize>, what: BusEventKind) {
+    fn emit(&mut self, at: SimTime, disk: Option<usize>, kind: BusEventKind) {
         let disk = disk.map(|i| self.disks[i].signature);
         if self.events.len() < EVENTS_MAX {
-            self.events.push(BusEvent { at, disk, kind: what });
+            self.events.push(BusEvent { at, disk, kind });
         } else {
             self.events_missed += 1;
         }
+    }
+
+    /// Returns the mount of a node that has just been granted access to the disk at index `i`.
+    fn mount_mut(&mut self, i: usize, node: Initiator) -> &mut Mount {
+        self.slot(i, node).mount.as_mut().expect("a node keeps its mount while it has access")
     }
 
     fn slot(&mut self, i: usize, node: Initiator) -> &mut NodeDiskState {
