@@ -440,8 +440,8 @@ within = "4min"
 fn what_a_step_deletes_no_longer_counts_from_the_next_boot() {
     let services = r"System\CurrentControlSet\Services";
     let text = format!(
-        "REGEDIT4\n[HKLM\\{services}\\NetBT\\Parameters]\n\"NameSrvQueryTimeout\"=dword:2710\\
-         n[HKLM\\{services}\\Wins\\Parameters]\n\"RefreshInterval\"=dword:960\n"
+        "REGEDIT4\n[HKLM\\{services}\\NetBT\\Parameters]\n\"NameSrvQueryTimeout\"=dword:2710\n\
+         [HKLM\\{services}\\Wins\\Parameters]\n\"RefreshInterval\"=dword:960\n"
     );
     let more = r#"
 [host.desk]
