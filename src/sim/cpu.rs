@@ -80,11 +80,10 @@ impl<T> Cpu<T> {
     /// Returns `item` if its queue is full.
     #[inline]
     pub fn submit(&mut self, work: CpuWork, bytes: usize, item: T) -> Result<(), T> {
+        let config = &self.config;
         let (queue, limit) = match work {
-            CpuWork::Registration | CpuWork::Release => {
-                (NAME_CHANGES, self.config.name_changes_max)
-            }
-            CpuWork::Query => (QUERIES, self.config.queries_max),
+            CpuWork::Registration | CpuWork::Release => (NAME_CHANGES, config.name_changes_max),
+            CpuWork::Query => (QUERIES, config.queries_max),
             CpuWork::Replication => (REPLICATION, REPLICATION_MAX),
         };
         if self.queues[queue].len() >= limit {
@@ -135,14 +134,14 @@ impl<T> Cpu<T> {
 
     /// Removes and returns every running or queued item that matches the predicate, for example
     /// when a process exits.
-    pub fn remove_matching(&mut self, falls: impl Fn(&T) -> bool) -> Vec<T> {
-        let mut fallen = Vec::from_iter(self.busy.take_if(|item| falls(item)));
+    pub fn remove_matching(&mut self, matches: impl Fn(&T) -> bool) -> Vec<T> {
+        let mut removed = Vec::from_iter(self.busy.take_if(|item| matches(item)));
         for queue in &mut self.queues {
-            let (gone, kept) = queue.drain(..).partition(|(_, item)| falls(item));
+            let (matching, kept) = queue.drain(..).partition(|(_, item)| matches(item));
             *queue = kept;
-            fallen.extend(gone.into_iter().map(|(_, item)| item));
+            removed.extend(matching.into_iter().map(|(_, item)| item));
         }
-        fallen
+        removed
     }
 }
 
@@ -166,18 +165,14 @@ mod tests {
         let mut cpu = cpu();
         assert_eq!(cpu.submit(CpuWork::Registration, 68, 1), Ok(()));
         assert_eq!(cpu.submit(CpuWork::Registration, 68, 2), Ok(()));
-        assert_eq!(
-            cpu.submit(CpuWork::Registration, 68, 3),
-            Err(3),
-            "the third finds the queue full"
-        );
+        assert_eq!(cpu.submit(CpuWork::Registration, 68, 3), Err(3), "the queue is full");
         assert_eq!(cpu.submit(CpuWork::Query, 68, 4), Ok(()));
         let mut order = Vec::new();
         while let Some(cost) = cpu.start() {
             assert_eq!(cpu.start(), None, "one thing at a time");
             order.push((cpu.finish().unwrap(), cost.0 / 1_000_000));
         }
-        assert_eq!(order, [(1, 40), (4, 2), (2, 40),]);
+        assert_eq!(order, [(1, 40), (4, 2), (2, 40)]);
     }
 
     #[test]

@@ -65,8 +65,7 @@ pub enum DiskLoss {
     Wipe,
 }
 
-/// Counts of what a disk fault did to the writes that were not yet durable. The counts appear in
-/// the trace.
+/// Counts of what a disk fault did to the writes that were not yet durable.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct DiskLossReport {
     /// Writes that survived whole.
@@ -111,15 +110,17 @@ pub struct DiskFile {
     lease: Option<u32>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct DiskState {
     params: DiskParams,
     slow_factor: u64,
     full: bool,
     failed: bool,
     generation: u32,
-    /// The IDs of the valid leases, and the number of leases granted so far.
-    leases: (Vec<u32>, u32),
+    /// The IDs of the valid leases.
+    leases: Vec<u32>,
+    /// The ID of the most recently granted lease.
+    last_lease: u32,
     /// Whether the bus between the lease holder and the disk is broken.
     unreachable: bool,
     /// Test hook: the number of writes and syncs still allowed, or `None` for no limit.
@@ -134,6 +135,7 @@ struct DiskState {
     counters: DiskCounters,
 }
 
+#[derive(Clone)]
 struct DiskOperation {
     file: usize,
     change: DiskChange,
@@ -143,17 +145,21 @@ struct DiskOperation {
     times: Option<(SimTime, SimTime)>,
 }
 
+#[derive(Clone)]
 enum DiskChange {
+    /// The bytes `old` at `offset` were overwritten with `new`.
     Write {
         offset: u64,
         old: Arc<[u8]>,
         new: Arc<[u8]>,
     },
+    /// The length of the file changed. `cut` holds the bytes that a truncation removed.
     SetLen {
         old: u64,
         new: u64,
         cut: Box<[u8]>,
     },
+    /// The whole file was replaced atomically.
     Replace {
         old: FileImage,
         new: FileImage,
@@ -210,11 +216,9 @@ impl Disk {
         let mut state = self.state();
         state.check_operational()?;
         let Some(&file) = state.names.get(name) else { return Ok(None) };
-        let len = state.files[file].len;
-        let mut bytes = vec![0; len as usize];
-        state.files[file].read(0, &mut bytes);
+        let bytes = state.files[file].to_vec();
         state.count_reads(1, bytes.len());
-        Ok((len > 0).then_some(bytes))
+        Ok((!bytes.is_empty()).then_some(bytes))
     }
 
     /// Atomically replaces the contents of a small file. After any fault, the file has either the
@@ -338,8 +342,7 @@ impl Disk {
     /// Invalidates all open handles after a program has exited. The program's cached writes still
     /// reach the disk.
     pub fn program_stopped(&self) {
-        let mut state = self.state();
-        state.generation += 1;
+        self.state().generation += 1;
     }
 
     /// Sets whether writes that need more space fail with "disk full".
@@ -384,9 +387,8 @@ impl Disk {
     /// Returns the memory held by the files and the journal, in bytes.
     pub fn memory(&self) -> usize {
         let state = self.state();
-        let pages =
-            state.files.iter().map(|image| image.pages().iter().flatten().count()).sum::<usize>();
-        let slots = state.files.iter().map(|image| image.pages().len()).sum::<usize>();
+        let slots = || state.files.iter().flat_map(FileImage::pages);
+        let (pages, slots) = (slots().flatten().count(), slots().count());
         pages * PAGE_BYTES + slots * size_of::<usize>() + state.journal.len() * PAGE_BYTES
     }
 
@@ -458,12 +460,8 @@ impl DiskState {
             DiskChange::Sync => self.counters.syncs += 1,
             _ => self.counters.writes += 1,
         }
-        self.journal.push_back(DiskOperation {
-            file,
-            change,
-            cost: cost * self.slow_factor,
-            times: None,
-        });
+        let cost = cost * self.slow_factor;
+        self.journal.push_back(DiskOperation { file, change, cost, times: None });
     }
 
     fn write(&mut self, file: usize, offset: u64, bytes: &[u8]) -> io::Result<()> {
@@ -474,11 +472,8 @@ impl DiskState {
         if end > image.len {
             let old = image.len;
             image.set_len(end);
-            self.append_to_journal(
-                file,
-                DiskChange::SetLen { old, new: end, cut: [].into() },
-                SimDuration::ZERO,
-            );
+            let growth = DiskChange::SetLen { old, new: end, cut: [].into() };
+            self.append_to_journal(file, growth, SimDuration::ZERO);
         }
         let new = bytes.into();
         let old = self.files[file].exchange(offset, &new);
@@ -496,15 +491,13 @@ impl DiskState {
         let mut cut = vec![0; image.written_len().saturating_sub(new) as usize].into_boxed_slice();
         image.read(new.min(old), &mut cut);
         image.set_len(new);
-        let cost = self.write_cost(0);
-        self.append_to_journal(file, DiskChange::SetLen { old, new, cut }, cost);
+        self.append_to_journal(file, DiskChange::SetLen { old, new, cut }, self.write_cost(0));
         Ok(())
     }
 
     fn sync(&mut self, file: usize) -> io::Result<()> {
         self.take_operation()?;
-        let cost = self.params.sync;
-        self.append_to_journal(file, DiskChange::Sync, cost);
+        self.append_to_journal(file, DiskChange::Sync, self.params.sync);
         Ok(())
     }
 
@@ -540,15 +533,14 @@ impl DiskState {
             for op in segment {
                 let issued = op.times.is_none_or(|(begin, _)| begin <= now);
                 let fate = match how {
-                    _ if !reached || !issued => WriteFate::Dropped,
-                    _ if synced => WriteFate::Kept,
-                    DiskLoss::Crash => [WriteFate::Kept, WriteFate::Dropped][rng.below(2) as usize],
-                    _ => [WriteFate::Kept, WriteFate::Dropped, WriteFate::Torn]
-                        [rng.below(3) as usize],
+                    _ if !reached || !issued => Fate::Dropped,
+                    _ if synced => Fate::Kept,
+                    DiskLoss::Crash => [Fate::Kept, Fate::Dropped][rng.below(2) as usize],
+                    _ => [Fate::Kept, Fate::Dropped, Fate::Torn][rng.below(3) as usize],
                 };
                 if let DiskChange::Rename { from, .. } = op.change {
                     // A rename changes a single directory entry, so it cannot be torn.
-                    if fate == WriteFate::Kept {
+                    if fate == Fate::Kept {
                         self.files[op.file] = std::mem::take(&mut self.files[from]);
                     }
                     continue;
@@ -561,8 +553,9 @@ impl DiskState {
     }
 }
 
+/// What a fault does to an operation that is not yet durable.
 #[derive(Copy, Clone, PartialEq, Eq)]
-enum WriteFate {
+enum Fate {
     Kept,
     Dropped,
     Torn,
@@ -585,17 +578,18 @@ impl DiskOperation {
         }
     }
 
+    /// Applies the part of the operation that survives a fault, and counts its fate in `report`.
     fn redo(
         &self,
-        fate: WriteFate,
+        fate: Fate,
         image: &mut FileImage,
         rng: &mut RngStream,
         report: &mut DiskLossReport,
     ) {
-        let mut kept_whole = fate == WriteFate::Kept;
+        let mut kept_whole = fate == Fate::Kept;
         match &self.change {
             DiskChange::Write { offset, new, .. } => {
-                if fate == WriteFate::Torn && new.len() > SECTOR_BYTES {
+                if fate == Fate::Torn && new.len() > SECTOR_BYTES {
                     let sectors = new.len().div_ceil(SECTOR_BYTES) as u64;
                     let cut = rng.between(1, sectors - 1) as usize * SECTOR_BYTES;
                     report.torn += 1;
@@ -606,7 +600,7 @@ impl DiskOperation {
                     return;
                 }
                 // A write inside one sector cannot be torn.
-                kept_whole |= fate == WriteFate::Torn && rng.below(2) == 0;
+                kept_whole |= fate == Fate::Torn && rng.below(2) == 0;
                 if kept_whole {
                     image.write(*offset, new);
                 }

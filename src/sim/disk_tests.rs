@@ -1,10 +1,8 @@
 //! Tests of the disk: what is durable when, what each fault leaves, and what operations cost.
 
 use super::*;
+use crate::shared::tests::{rng, t};
 use redb::StorageBackend;
-use winstorm_base::RngFactory;
-
-const T: fn(u64) -> SimTime = |millis| SimTime::ZERO + SimDuration::from_millis(millis);
 
 fn content(disk: &Disk, name: &str) -> Vec<u8> {
     disk.read_file(name).expect("disk works").unwrap_or_default()
@@ -16,8 +14,8 @@ fn a_write_is_durable_when_its_sync_is_done() {
     let file = disk.open("a");
     file.write(0, b"old").unwrap();
     file.sync_data().unwrap();
-    let done = disk.submit(T(0)).unwrap();
-    assert!(done > T(10) && done < T(20), "{done}");
+    let done = disk.submit(t(0)).unwrap();
+    assert!(done > t(10) && done < t(20), "{done}");
     assert_eq!(disk.pending(done), 0);
     assert_eq!(disk.submit(done), None);
     file.write(0, b"new").unwrap();
@@ -28,19 +26,20 @@ fn a_write_is_durable_when_its_sync_is_done() {
         let file = disk.open("a");
         file.write(0, b"old").unwrap();
         file.sync_data().unwrap();
-        disk.submit(T(0));
+        disk.submit(t(0));
         file.write(0, b"new").unwrap();
-        disk.submit(T(50));
-        disk.apply_loss(DiskLoss::PowerCut, T(60), &mut RngFactory::new(seed).stream("disk"));
+        disk.submit(t(50));
+        disk.apply_loss(DiskLoss::PowerCut, t(60), &mut rng(seed));
         seen.insert(content(&disk, "a"));
         assert!(file.write(0, b"x").is_err(), "the handle is dead");
     }
     assert_eq!(seen.into_iter().collect::<Vec<_>>(), [b"new".to_vec(), b"old".to_vec()]);
 }
 
-/// Writes four pages, filled with the letters `a`, `b`, `c` and `d`. The file is synced after page
-/// `a` and after page `c`.
-fn abcd(disk: &Disk) {
+/// Returns a disk with four pending page writes, filled with the letters `a`, `b`, `c` and `d`. The
+/// file is synced after page `a` and after page `c`.
+fn disk_with_four_pages() -> Disk {
+    let disk = Disk::new(DiskParams::default());
     let file = disk.open("f");
     let page = |letter: u8| vec![letter; PAGE_BYTES];
     file.set_len(4 * PAGE_BYTES as u64).unwrap();
@@ -50,6 +49,7 @@ fn abcd(disk: &Disk) {
     file.write(2 * PAGE_BYTES as u64, &page(b'c')).unwrap();
     file.sync_data().unwrap();
     file.write(3 * PAGE_BYTES as u64, &page(b'd')).unwrap();
+    disk
 }
 
 fn survived(bytes: &[u8], page: usize) -> usize {
@@ -60,9 +60,8 @@ fn survived(bytes: &[u8], page: usize) -> usize {
 fn a_power_cut_drops_keeps_and_tears_but_never_passes_a_barrier() {
     let (mut torn, mut dropped_before_kept, mut all) = (0, 0, 0);
     for seed in 0..300 {
-        let disk = Disk::new(DiskParams::default());
-        abcd(&disk);
-        disk.apply_loss(DiskLoss::PowerCut, T(0), &mut RngFactory::new(seed).stream("disk"));
+        let disk = disk_with_four_pages();
+        disk.apply_loss(DiskLoss::PowerCut, t(0), &mut rng(seed));
         let bytes = content(&disk, "f");
         let [a, b, c, d] = [0, 1, 2, 3].map(|page| survived(&bytes, page));
         for n in [a, b, c, d] {
@@ -81,9 +80,8 @@ fn a_power_cut_drops_keeps_and_tears_but_never_passes_a_barrier() {
 fn a_crash_keeps_or_drops_whole_writes() {
     let mut fates = [0; 2];
     for seed in 0..100 {
-        let disk = Disk::new(DiskParams::default());
-        abcd(&disk);
-        disk.apply_loss(DiskLoss::Crash, T(0), &mut RngFactory::new(seed).stream("disk"));
+        let disk = disk_with_four_pages();
+        disk.apply_loss(DiskLoss::Crash, t(0), &mut rng(seed));
         let bytes = content(&disk, "f");
         for page in 0..4 {
             match survived(&bytes, page) {
@@ -99,17 +97,15 @@ fn a_crash_keeps_or_drops_whole_writes() {
 #[test]
 fn unstarted_writes_are_never_kept() {
     for seed in 0..50 {
-        let disk = Disk::new(DiskParams::default());
-        abcd(&disk);
-        disk.submit(T(0));
+        let disk = disk_with_four_pages();
+        disk.submit(t(0));
         // 1 ms for the length, 2 ms for page a, 10 ms for the first sync.
-        disk.apply_loss(DiskLoss::PowerCut, T(5), &mut RngFactory::new(seed).stream("disk"));
+        disk.apply_loss(DiskLoss::PowerCut, t(5), &mut rng(seed));
         let bytes = content(&disk, "f");
         assert_eq!([1, 2, 3].map(|page| survived(&bytes, page)), [0; 3]);
-        let disk = Disk::new(DiskParams::default());
-        abcd(&disk);
-        let done = disk.submit(T(0)).unwrap();
-        disk.apply_loss(DiskLoss::PowerCut, done, &mut RngFactory::new(seed).stream("disk"));
+        let disk = disk_with_four_pages();
+        let done = disk.submit(t(0)).unwrap();
+        disk.apply_loss(DiskLoss::PowerCut, done, &mut rng(seed));
         let bytes = content(&disk, "f");
         assert_eq!([0, 1, 2].map(|page| survived(&bytes, page)), [PAGE_BYTES; 3]);
     }
@@ -117,10 +113,9 @@ fn unstarted_writes_are_never_kept() {
 
 #[test]
 fn losing_nothing_restores_exactly_the_durable_bytes() {
-    let disk = Disk::new(DiskParams::default());
-    abcd(&disk);
+    let disk = disk_with_four_pages();
     disk.open("f").sync_data().unwrap();
-    let done = disk.submit(T(0)).unwrap();
+    let done = disk.submit(t(0)).unwrap();
     assert_eq!(disk.pending(done), 0);
     let before = content(&disk, "f");
     let file = disk.open("f");
@@ -131,54 +126,15 @@ fn losing_nothing_restores_exactly_the_durable_bytes() {
     file.write(5 * PAGE_BYTES as u64, b"far").unwrap();
     let mut restored = 0;
     for seed in 0..400 {
-        let mut rng = RngFactory::new(seed).stream("disk");
         // Every combination of outcomes for the four operations occurs, including all being
         // dropped.
-        let report = disk.state().roll_back_copy(done, &mut rng);
-        restored += u32::from(report.0.dropped == 4 && report.1 == before);
-        assert!(report.0.dropped != 4 || report.1 == before);
+        let mut copy = disk.state().clone();
+        if copy.roll_back(DiskLoss::PowerCut, done, &mut rng(seed)).dropped == 4 {
+            assert_eq!(copy.files[0].to_vec(), before);
+            restored += 1;
+        }
     }
     assert!(restored > 0);
-}
-
-impl DiskState {
-    /// Simulates a power cut on a copy of the disk, and returns the report and the remaining bytes
-    /// of file 0.
-    fn roll_back_copy(&mut self, now: SimTime, rng: &mut RngStream) -> (DiskLossReport, Vec<u8>) {
-        let journal = self
-            .journal
-            .iter()
-            .map(|op| DiskOperation {
-                file: op.file,
-                cost: op.cost,
-                times: op.times,
-                change: match &op.change {
-                    DiskChange::Write { offset, old, new } => {
-                        DiskChange::Write { offset: *offset, old: old.clone(), new: new.clone() }
-                    }
-                    DiskChange::SetLen { old, new, cut } => {
-                        DiskChange::SetLen { old: *old, new: *new, cut: cut.clone() }
-                    }
-                    DiskChange::Pages => DiskChange::Pages,
-                    DiskChange::Replace { old, new } => {
-                        DiskChange::Replace { old: old.clone(), new: new.clone() }
-                    }
-                    DiskChange::Rename { from, old } => {
-                        DiskChange::Rename { from: *from, old: old.clone() }
-                    }
-                    DiskChange::Sync => DiskChange::Sync,
-                },
-            })
-            .collect();
-        let files = self.files.clone();
-        let kept = std::mem::replace(&mut self.journal, journal);
-        let report = self.roll_back(DiskLoss::PowerCut, now, rng);
-        let mut bytes = vec![0; self.files[0].len as usize];
-        self.files[0].read(0, &mut bytes);
-        self.files = files;
-        self.journal = kept;
-        (report, bytes)
-    }
 }
 
 #[test]
@@ -188,10 +144,10 @@ fn a_replaced_file_is_the_old_one_or_the_new_one() {
         let disk = Disk::new(DiskParams::default());
         let (old, new) = (vec![b'o'; 3000], vec![b'n'; 5000]);
         disk.replace_file("cfg", &old).unwrap();
-        let done = disk.submit(T(0)).unwrap();
+        let done = disk.submit(t(0)).unwrap();
         disk.replace_file("cfg", &new).unwrap();
         disk.submit(done);
-        disk.apply_loss(DiskLoss::PowerCut, done, &mut RngFactory::new(seed).stream("disk"));
+        disk.apply_loss(DiskLoss::PowerCut, done, &mut rng(seed));
         let now = content(&disk, "cfg");
         assert!(now == old || now == new);
         seen.insert(now.len());
@@ -205,7 +161,7 @@ fn full_failed_and_slow_faults_take_effect() {
     let file = disk.open("a");
     file.write(0, b"12345678").unwrap();
     file.sync_data().unwrap();
-    let normal = disk.submit(T(0)).unwrap().since(T(0));
+    let normal = disk.submit(t(0)).unwrap().since(t(0));
     disk.set_full(true);
     let error = file.write(8, b"9").unwrap_err();
     assert_eq!(error.kind(), io::ErrorKind::StorageFull);
@@ -214,7 +170,7 @@ fn full_failed_and_slow_faults_take_effect() {
     disk.set_full(false);
     file.write(8, b"9").unwrap();
     disk.set_slow(8);
-    let start = T(1000);
+    let start = t(1000);
     disk.submit(start);
     file.write(0, b"12345678").unwrap();
     file.sync_data().unwrap();
@@ -234,7 +190,7 @@ fn the_disk_stops_after_exactly_n_operations_and_a_wipe_leaves_nothing() {
     file.set_len(10).unwrap();
     file.write(0, b"x").unwrap();
     assert!(file.sync_data().is_err() && file.write(0, b"y").is_err());
-    disk.apply_loss(DiskLoss::Wipe, T(0), &mut RngFactory::new(1).stream("disk"));
+    disk.apply_loss(DiskLoss::Wipe, t(0), &mut rng(1));
     assert!(!disk.exists("a"));
     disk.open("a").write(0, b"again").unwrap();
     assert_eq!(content(&disk, "a"), b"again");

@@ -12,7 +12,7 @@ use super::system::SystemPart;
 use crate::net::{InterfaceId, PacketHandle, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;
-use winstorm_base::{Machine, SimTime, TimerId, WallTime};
+use winstorm_base::{SimTime, TimerId, WallTime};
 
 /// Maximum number of datagrams buffered for a paused host. Further ones are dropped, as by a full
 /// socket buffer.
@@ -80,12 +80,19 @@ impl Host {
         matches!(self.state, HostState::On | HostState::Paused | HostState::ShuttingDown)
     }
 
+    /// Returns `true` if the host's services process packets and deadlines.
+    #[inline]
+    pub(super) fn is_running(&self) -> bool {
+        matches!(self.state, HostState::On | HostState::ShuttingDown)
+    }
+
     /// Returns the host's power state.
     pub fn state(&self) -> HostState {
         self.state
     }
 
     /// Returns the reading of the host's clock at simulation time `at`.
+    #[inline]
     pub fn wall(&self, at: SimTime) -> WallTime {
         self.clock.wall(at)
     }
@@ -102,7 +109,7 @@ impl Host {
 
     /// Returns the installed services, except one whose callback is running.
     pub(super) fn services(&self) -> impl Iterator<Item = &dyn Service> {
-        self.services.iter().filter_map(|seat| seat.service.as_deref())
+        self.services.iter().filter_map(|slot| slot.service.as_deref())
     }
 
     /// Returns the service of type `T`, if one is installed.
@@ -121,8 +128,8 @@ impl Host {
     }
 
     #[inline]
-    fn slot_with(&self, is_it: impl Fn(&dyn Service) -> bool) -> Option<usize> {
-        self.services.iter().position(|seat| seat.service.as_deref().is_some_and(&is_it))
+    fn slot_with(&self, matches: impl Fn(&dyn Service) -> bool) -> Option<usize> {
+        self.services.iter().position(|slot| slot.service.as_deref().is_some_and(&matches))
     }
 
     /// Returns the processor and disk, or `None` if the host is not a server.
@@ -140,8 +147,8 @@ impl Host {
     #[inline]
     pub(super) fn next_deadline(&self) -> SimTime {
         let mut next = self.system.as_ref().map_or(SimTime::MAX, |system| system.hives.flush_at);
-        for seat in &self.services {
-            next = next.min(seat.next);
+        for slot in &self.services {
+            next = next.min(slot.next);
         }
         next.min(self.next_tcp_deadline())
     }

@@ -6,7 +6,7 @@ use super::hardware::Hardware;
 use super::host_event::{HostEventKind, ProtocolEvent};
 use super::host_state::{HostId, HostState};
 use super::kernel::Kernel;
-use super::ports::{Subscription, Topic};
+use super::ports::{Sniffer, Subscription, Topic};
 use super::service::{Received, ServicePlacement};
 use super::system::SystemPart;
 use super::world::{PendingNotification, World};
@@ -33,7 +33,8 @@ impl HostContext<'_> {
     /// Returns the simulation time together with the reading of the host's clock.
     #[inline]
     pub fn now(&self) -> Now {
-        self.world.now(self.h, self.sched)
+        let time = self.time();
+        Now { time, wall: self.world.hosts[self.h].wall(time) }
     }
 
     /// Returns the simulation time, which is unaffected by the host's clock drift.
@@ -225,12 +226,12 @@ impl HostContext<'_> {
 
     /// Returns the network mask of `subnet`.
     pub fn netmask_of(&self, subnet: SubnetId) -> Ipv4Addr {
-        self.world.net.subnet(subnet).1.netmask()
+        self.world.net.prefix(subnet).netmask()
     }
 
     /// Returns the directed broadcast address of `subnet`.
     pub fn broadcast_of(&self, subnet: SubnetId) -> Ipv4Addr {
-        self.world.net.subnet(subnet).1.broadcast()
+        self.world.net.prefix(subnet).broadcast()
     }
 
     /// Sends a datagram from the interface `from`.
@@ -300,7 +301,7 @@ impl HostContext<'_> {
         let more = host.system.iter().flat_map(|system| &system.bound).copied();
         std::iter::once(host.interface)
             .chain(more)
-            .any(|card| net.receives_broadcast(received.packet, card, now))
+            .any(|interface| net.receives_broadcast(received.packet, interface, now))
     }
 
     /// Starts (`wants` is `true`) or stops sniffing the broadcasts to `port` on the subnet `on`.
@@ -310,12 +311,12 @@ impl HostContext<'_> {
     /// or the host has not subscribed to the broadcast's topic. Use this sparingly, because every
     /// broadcast wakes the service.
     pub fn sniff(&mut self, on: SubnetId, port: u16, wants: bool) {
-        self.world.ports.sniff((on, port), (self.h, self.slot), wants);
+        self.world.ports.sniff(on, port, Sniffer { host: self.h, slot: self.slot }, wants);
     }
 
     /// Sets the host's subscription to broadcasts about `topic` on a subnet and port.
     pub fn listen(&mut self, on: SubnetId, port: u16, topic: Topic, how: Subscription) {
-        self.world.ports.listen(on, (port, topic), self.h as u32, how);
+        self.world.ports.listen(on, port, topic, self.h as u32, how);
     }
 }
 

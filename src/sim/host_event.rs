@@ -141,8 +141,8 @@ pub struct LogEntry {
 
 impl LogEntry {
     /// Creates an entry that concerns the host as a whole, with no name or peer.
-    pub const fn new(id: u16, words: &'static str) -> LogEntry {
-        LogEntry { id, message: words, name: None, peer: None, is_rare: false, is_reported: false }
+    pub const fn new(id: u16, message: &'static str) -> LogEntry {
+        LogEntry { id, message, name: None, peer: None, is_rare: false, is_reported: false }
     }
 }
 
@@ -161,51 +161,52 @@ pub struct HostEvents {
 #[derive(Debug)]
 enum BufferedEvent {
     Plain(HostEventKind<'static>),
-    Stored { shelf: usize, place: usize },
+    Stored { store: usize, index: usize },
 }
 
 trait EventStore: Any + Debug + Send {
-    fn at(&self, place: usize) -> &dyn ProtocolEvent;
-    fn empty(&mut self);
+    fn at(&self, index: usize) -> &dyn ProtocolEvent;
+    fn clear(&mut self);
 }
 
 impl<T: ProtocolEvent> EventStore for Vec<T> {
-    fn at(&self, place: usize) -> &dyn ProtocolEvent {
-        &self[place]
+    fn at(&self, index: usize) -> &dyn ProtocolEvent {
+        &self[index]
     }
 
-    fn empty(&mut self) {
-        self.clear();
+    fn clear(&mut self) {
+        Vec::clear(self);
     }
 }
 
 impl HostEvents {
-    pub(super) fn push(&mut self, at: SimTime, host: HostId, what: HostEventKind<'static>) {
-        self.list.push((at, host, BufferedEvent::Plain(what)));
+    pub(super) fn push(&mut self, at: SimTime, host: HostId, kind: HostEventKind<'static>) {
+        self.list.push((at, host, BufferedEvent::Plain(kind)));
     }
 
     /// Appends a protocol-specific event.
     #[inline]
     pub fn emit<T: ProtocolEvent>(&mut self, at: SimTime, host: HostId, event: T) {
-        let shelf = self.stores.iter().position(|(of, _)| *of == TypeId::of::<T>());
-        let shelf = shelf.unwrap_or_else(|| {
+        let store = self.stores.iter().position(|(of, _)| *of == TypeId::of::<T>());
+        let store = store.unwrap_or_else(|| {
             self.stores.push((TypeId::of::<T>(), Box::<Vec<T>>::default()));
             self.stores.len() - 1
         });
-        let all: &mut dyn Any = &mut *self.stores[shelf].1;
-        let all: &mut Vec<T> = all.downcast_mut().expect("it was found, or made, for these");
-        self.list.push((at, host, BufferedEvent::Stored { shelf, place: all.len() }));
+        let all: &mut dyn Any = &mut *self.stores[store].1;
+        let all: &mut Vec<T> =
+            all.downcast_mut().expect("each store is filed under the ID of its type");
+        self.list.push((at, host, BufferedEvent::Stored { store, index: all.len() }));
         all.push(event);
     }
 
     /// Appends a copy of an event.
     #[inline]
-    pub fn push_copy(&mut self, &HostEvent { at, host, kind: what }: &HostEvent<'_>) {
-        let plain = match what {
+    pub fn push_copy(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>) {
+        let plain = match kind {
             HostEventKind::Protocol(_, event) => return event.copy_into(at, host, self),
             HostEventKind::Up => HostEventKind::Up,
             HostEventKind::Down(how) => HostEventKind::Down(how),
-            HostEventKind::Paused(stands) => HostEventKind::Paused(stands),
+            HostEventKind::Paused(paused) => HostEventKind::Paused(paused),
             HostEventKind::Moved => HostEventKind::Moved,
             HostEventKind::Logged(entry) => HostEventKind::Logged(entry),
             HostEventKind::QueueFull => HostEventKind::QueueFull,
@@ -224,11 +225,11 @@ impl HostEvents {
     /// Returns the events in the order in which they were emitted.
     #[inline]
     pub fn iter(&self) -> impl ExactSizeIterator<Item = HostEvent<'_>> {
-        self.list.iter().map(|&(at, host, ref entered)| match *entered {
-            BufferedEvent::Plain(what) => HostEvent { at, host, kind: what },
-            BufferedEvent::Stored { shelf, place } => {
-                let (of, shelf) = &self.stores[shelf];
-                HostEvent { at, host, kind: HostEventKind::Protocol(*of, shelf.at(place)) }
+        self.list.iter().map(|&(at, host, ref buffered)| match *buffered {
+            BufferedEvent::Plain(kind) => HostEvent { at, host, kind },
+            BufferedEvent::Stored { store, index } => {
+                let (of, store) = &self.stores[store];
+                HostEvent { at, host, kind: HostEventKind::Protocol(*of, store.at(index)) }
             }
         })
     }
@@ -243,6 +244,6 @@ impl HostEvents {
     pub fn clear(&mut self) {
         self.list.clear();
         self.addresses.clear();
-        self.stores.iter_mut().for_each(|(_, shelf)| shelf.empty());
+        self.stores.iter_mut().for_each(|(_, store)| store.clear());
     }
 }

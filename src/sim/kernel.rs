@@ -26,25 +26,25 @@ pub trait Actors<K = Kernel> {
     /// Handles an event. `kernel.now()` is the event's time.
     fn dispatch(&mut self, event: Event, kernel: &mut K);
 
-    /// Hints that `upcoming` will probably be dispatched soon.
+    /// Hints that an event will probably be dispatched soon.
     ///
     /// Implementations can prefetch the target's state with [`winstorm_base::prefetch`] so that
     /// cache misses overlap. This method must have no observable effect, and is not called for
     /// every event.
-    fn prefetch(&self, upcoming: &Event) {
-        let _ = upcoming;
-    }
+    fn prefetch(&self, _upcoming: &Event) {}
 }
 
 /// An event loop that keeps its pending events in a queue of type `Q`.
 ///
 /// `DIGEST` controls whether dispatched events are hashed into the run's digest. Only the benchmark
 /// that measures the cost of this hashing sets it to `false`.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Engine<Q, const DIGEST: bool = true> {
     queue: Q,
     now: SimTime,
+    /// The actor that causes the events which are scheduled now.
     lane: u32,
+    /// The value of `lane` while no event is being dispatched.
     outside: u32,
     events: u64,
     digest: Digest,
@@ -67,20 +67,6 @@ pub struct EngineMemory {
 struct Lane {
     next: EventId,
     digest: Digest,
-}
-
-impl<Q: Queue, const DIGEST: bool> Default for Engine<Q, DIGEST> {
-    fn default() -> Self {
-        Engine {
-            queue: Q::default(),
-            now: SimTime::ZERO,
-            lane: 0,
-            outside: 0,
-            events: 0,
-            digest: Digest::default(),
-            lanes: Vec::new(),
-        }
-    }
 }
 
 impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
@@ -142,14 +128,6 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
     /// `count` is reached, the clock stays at the time of the last event.
     pub fn run_some<W: Actors<Self>>(&mut self, end: SimTime, count: u64, world: &mut W) -> u64 {
         self.run(end, count, world, &mut ())
-    }
-
-    /// Dispatches the next event and returns it, or `None` when nothing is pending.
-    pub fn step<W: Actors<Self>>(&mut self, world: &mut W) -> Option<Event> {
-        let event = self.queue.pop(SimTime::MAX, |_| ())?;
-        self.dispatch(event, world, &mut ());
-        self.lane = self.outside;
-        Some(event)
     }
 
     fn run<W: Actors<Self>, O: Observer>(

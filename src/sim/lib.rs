@@ -65,7 +65,7 @@ pub use ports::{Addressees, Subscription, Topic, TopicReader};
 pub use service::{HostNotice, Received, Service, ServicePlacement};
 pub use sharing::{BusSpec, LOST_DELAYED_WRITE};
 pub use system::{
-    AdapterSpec, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, StoredRegistry, SystemPart,
-    SystemSpec, same_program,
+    AdapterSpec, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, SystemPart, SystemSpec,
+    same_program,
 };
 pub use world::{HostSpec, World};

@@ -9,6 +9,7 @@
 use super::host_event::{DiskWiped, HostEventKind};
 use super::host_state::{HostId, HostState, StopKind};
 use super::kernel::Kernel;
+use super::service::Service;
 use super::shared::SharedBus;
 use super::world::World;
 use crate::net::{PacketHeader, SubnetId, TopologyError};
@@ -64,11 +65,11 @@ impl World {
         while self.hosts[h].started < self.hosts[h].services.len() {
             let slot = self.hosts[h].started;
             self.hosts[h].started += 1;
-            let brings = self.call(h, slot, sched, |service, cx| {
+            let supplies_address = self.call(h, slot, sched, |service, cx| {
                 service.boot(cx);
                 service.supplies_address()
             });
-            if brings == Some(true) && self.hosts[h].address.is_unspecified() {
+            if supplies_address == Some(true) && self.hosts[h].address.is_unspecified() {
                 return;
             }
         }
@@ -80,19 +81,19 @@ impl World {
     /// are affected. If the address was removed, they stop until the host has an address again.
     pub(super) fn address_changed(&mut self, h: usize, by: usize, sched: &mut Kernel) {
         let host = &self.hosts[h];
-        if !matches!(host.state, HostState::On | HostState::ShuttingDown) {
+        if !host.is_running() {
             return;
         }
-        let (subnet, is_gone, behind) = (host.subnet, host.address.is_unspecified(), by + 1);
+        let (subnet, is_gone) = (host.subnet, host.address.is_unspecified());
         self.emit(h, HostEventKind::Moved, sched);
-        for slot in behind..self.hosts[h].started {
+        for slot in by + 1..self.hosts[h].started {
             self.call(h, slot, sched, |service, cx| match is_gone {
                 true => service.on_host_down(StopKind::ShutDown, cx),
                 false => service.moved(subnet, cx),
             });
         }
         if is_gone {
-            self.hosts[h].started = self.hosts[h].started.min(behind);
+            self.hosts[h].started = self.hosts[h].started.min(by + 1);
         } else if self.hosts[h].state == HostState::On {
             self.start_next(h, sched);
         }
@@ -219,12 +220,11 @@ impl World {
     ) -> Result<(), TopologyError> {
         let h = id.0 as usize;
         let from = self.hosts[h].subnet;
-        let is_brought =
-            self.hosts[h].services().next().is_some_and(|service| service.supplies_address());
-        let address = if is_brought { Ipv4Addr::UNSPECIFIED } else { address };
+        let is_supplied = self.hosts[h].services().next().is_some_and(Service::supplies_address);
+        let address = if is_supplied { Ipv4Addr::UNSPECIFIED } else { address };
         self.net.move_interface(self.hosts[h].interface, subnet, address)?;
         self.hosts[h].subnet = subnet;
-        if !is_brought {
+        if !is_supplied {
             self.hosts[h].address = address;
         }
         self.emit(h, HostEventKind::Moved, sched);

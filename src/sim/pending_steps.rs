@@ -20,7 +20,7 @@ pub(super) enum ProgramStep {
     /// The program finishes starting.
     Started {
         /// Whether the start succeeded.
-        well: bool,
+        succeeds: bool,
     },
     /// The program exits after a stop request.
     Stopped,
@@ -49,12 +49,12 @@ impl PendingProgramSteps {
     const NUMBERS: u32 = 1 << 24;
 
     /// Adds a step and returns the number to put in its event payload.
-    pub(super) fn add(&mut self, what: PendingProgramStep) -> u32 {
+    pub(super) fn add(&mut self, step: PendingProgramStep) -> u32 {
         loop {
             let number = self.next;
             self.next = (self.next + 1) % PendingProgramSteps::NUMBERS;
             if let Entry::Vacant(free) = self.list.entry(number) {
-                free.insert(what);
+                free.insert(step);
                 return number;
             }
         }

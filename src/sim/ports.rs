@@ -51,11 +51,16 @@ struct Listeners {
 pub(super) struct Ports {
     readers: Vec<(u16, TopicReader)>,
     listeners: BTreeMap<(SubnetId, u16), Listeners>,
-    /// The services that receive every broadcast on a port, regardless of topic.
-    ///
-    /// The first pair of each entry is the subnet and port. The second pair is the index of the
-    /// host and the index of the service on that host.
-    sniffers: BTreeSet<((SubnetId, u16), (usize, usize))>,
+    /// The services that receive every broadcast on a subnet and port, regardless of topic.
+    sniffers: BTreeMap<(SubnetId, u16), BTreeSet<Sniffer>>,
+}
+
+/// A service that receives every broadcast on a subnet and port.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Sniffer {
+    pub host: usize,
+    /// The index of the service on its host.
+    pub slot: usize,
 }
 
 impl Ports {
@@ -71,51 +76,41 @@ impl Ports {
     pub(super) fn listen(
         &mut self,
         on: SubnetId,
-        (port, topic): (u16, Topic),
+        port: u16,
+        topic: Topic,
         host: u32,
         how: Subscription,
     ) {
-        let there = self.listeners.entry((on, port)).or_default();
-        let topic = there.topics.intern(&topic);
-        if topic == there.first.len() {
-            there.first.push((host, how));
-            there.has_others.push(false);
+        let listeners = self.listeners.entry((on, port)).or_default();
+        let topic = listeners.topics.intern(&topic);
+        if topic == listeners.first.len() {
+            listeners.first.push((host, how));
+            listeners.has_others.push(false);
         }
-        if there.first[topic].0 == host {
-            there.first[topic].1 = how;
+        if listeners.first[topic].0 == host {
+            listeners.first[topic].1 = how;
             return;
         }
-        there.has_others[topic] = true;
-        for (member, subscription) in
-            [(false, Subscription::Exclusive), (true, Subscription::Member)]
-        {
+        listeners.has_others[topic] = true;
+        for (member, kind) in [(false, Subscription::Exclusive), (true, Subscription::Member)] {
             let (row, bit) = ((topic as u32, member, host / 64), 1 << (host % 64));
-            if how == subscription {
-                *there.others.entry(row).or_default() |= bit;
-            } else if let Some(bits) = there.others.get_mut(&row) {
+            if how == kind {
+                *listeners.others.entry(row).or_default() |= bit;
+            } else if let Some(bits) = listeners.others.get_mut(&row) {
                 *bits &= !bit;
             }
         }
     }
 
-    /// Sets whether a service receives every broadcast to a port.
-    ///
-    /// `at` is the subnet and port. `who` is the index of the host and the index of the service on
-    /// that host. `wants` is `true` to start delivery and `false` to stop it.
-    pub(super) fn sniff(&mut self, at: (SubnetId, u16), who: (usize, usize), wants: bool) {
-        match wants {
-            true => self.sniffers.insert((at, who)),
-            false => self.sniffers.remove(&(at, who)),
-        };
+    /// Sets whether `sniffer` receives every broadcast to `port` on the subnet `on`.
+    pub(super) fn sniff(&mut self, on: SubnetId, port: u16, sniffer: Sniffer, wants: bool) {
+        let sniffers = self.sniffers.entry((on, port)).or_default();
+        _ = if wants { sniffers.insert(sniffer) } else { sniffers.remove(&sniffer) };
     }
 
-    /// Returns the services that receive every broadcast on the subnet and port in `at`.
-    ///
-    /// Each service is identified by the index of its host and its own index on that host. The list
-    /// is sorted.
-    pub(super) fn sniffers(&self, at: (SubnetId, u16)) -> Vec<(usize, usize)> {
-        let there = self.sniffers.range((at, (0, 0))..(at, (usize::MAX, 0)));
-        there.map(|(_, who)| *who).collect()
+    /// Returns the services that receive every broadcast to `port` on the subnet `on`, in order.
+    pub(super) fn sniffers(&self, on: SubnetId, port: u16) -> Vec<Sniffer> {
+        self.sniffers.get(&(on, port)).map_or(Vec::new(), |all| all.iter().copied().collect())
     }
 
     /// Appends the hosts that should receive a broadcast to `hosts`, in ascending order.
@@ -127,26 +122,25 @@ impl Ports {
         hosts: &mut Vec<u32>,
     ) {
         let Some((_, read)) = self.readers.iter().find(|(known, _)| *known == port) else { return };
-        let (topic, alone) = match read(payload) {
+        let (topic, exclusive_only) = match read(payload) {
             Addressees::All(topic) => (topic, false),
             Addressees::Exclusive(topic) => (topic, true),
             Addressees::NoHosts => return,
         };
-        let Some(there) = self.listeners.get(&(on, port)) else { return };
-        let Some(topic) = there.topics.find(&topic) else { return };
-        let (first, (host, how)) = (hosts.len(), there.first[topic]);
-        hosts.extend(
-            (how == Subscription::Exclusive || how == Subscription::Member && !alone)
-                .then_some(host),
-        );
-        if there.has_others[topic] {
-            let others = (topic as u32, false, 0)..=(topic as u32, !alone, u32::MAX);
-            for (&(.., row), &bits) in there.others.range(others) {
-                let left =
-                    std::iter::successors(Some(bits), |bits| Some(bits & bits.wrapping_sub(1)));
-                hosts.extend(
-                    left.take_while(|&bits| bits != 0).map(|bits| row * 64 + bits.trailing_zeros()),
-                );
+        let Some(listeners) = self.listeners.get(&(on, port)) else { return };
+        let Some(topic) = listeners.topics.find(&topic) else { return };
+        let (first, (host, how)) = (hosts.len(), listeners.first[topic]);
+        if how == Subscription::Exclusive || how == Subscription::Member && !exclusive_only {
+            hosts.push(host);
+        }
+        if listeners.has_others[topic] {
+            let others = (topic as u32, false, 0)..=(topic as u32, !exclusive_only, u32::MAX);
+            for (&(.., row), &bits) in listeners.others.range(others) {
+                let mut left = bits;
+                while left != 0 {
+                    hosts.push(row * 64 + left.trailing_zeros());
+                    left &= left - 1;
+                }
             }
         }
         hosts[first..].sort_unstable();
@@ -167,6 +161,7 @@ pub enum Subscription {
 
 #[cfg(test)]
 mod tests {
+    use super::Subscription::{Exclusive, Member};
     use super::*;
 
     fn first_byte(payload: &[u8]) -> Addressees {
@@ -182,10 +177,8 @@ mod tests {
         let mut ports = Ports::default();
         ports.open(137, first_byte);
         ports.open(67, first_byte);
-        for (host, how) in
-            [(7, Subscription::Exclusive), (3, Subscription::Member), (5, Subscription::Member)]
-        {
-            ports.listen(SubnetId(2), (137, [1; 16]), host, how);
+        for (host, how) in [(7, Exclusive), (3, Member), (5, Member)] {
+            ports.listen(SubnetId(2), 137, [1; 16], host, how);
         }
         let woken = |ports: &Ports, on, port, payload: &[u8]| {
             let mut hosts = Vec::new();
@@ -197,11 +190,9 @@ mod tests {
         for (on, port, payload) in [(1, 137, b"a"), (2, 67, b"a"), (2, 137, b"b"), (2, 138, b"a")] {
             assert_eq!(woken(&ports, on, port, payload), [0; 0]);
         }
-        ports.listen(SubnetId(2), (137, [1; 16]), 5, Subscription::Unsubscribed);
-        ports.listen(SubnetId(2), (137, [1; 16]), 7, Subscription::Member);
-        assert_eq!(
-            (woken(&ports, 2, 137, b"a"), woken(&ports, 2, 137, b"a!")),
-            (vec![3, 7], vec![])
-        );
+        ports.listen(SubnetId(2), 137, [1; 16], 5, Subscription::Unsubscribed);
+        ports.listen(SubnetId(2), 137, [1; 16], 7, Member);
+        assert_eq!(woken(&ports, 2, 137, b"a"), [3, 7]);
+        assert_eq!(woken(&ports, 2, 137, b"a!"), [0; 0]);
     }
 }

@@ -20,6 +20,8 @@ pub(super) struct ProgramContext<'a> {
     p: usize,
 }
 
+type ProgramAction = fn(&mut ProgramContext);
+
 impl World {
     /// Crashes the program `name` on a host. Does nothing if the program is not running.
     pub fn crash_program(&mut self, id: HostId, name: &str, sched: &mut Kernel) {
@@ -29,14 +31,9 @@ impl World {
         self.rearm(h, sched);
     }
 
-    pub(super) fn each_program(
-        &mut self,
-        h: usize,
-        sched: &mut Kernel,
-        f: fn(&mut ProgramContext),
-    ) {
+    pub(super) fn each_program(&mut self, h: usize, sched: &mut Kernel, act: ProgramAction) {
         for p in 0..self.hosts[h].system().map_or(0, |system| system.programs.len()) {
-            f(&mut ProgramContext { world: self, sched, h, p });
+            act(&mut ProgramContext { world: self, sched, h, p });
         }
     }
 
@@ -45,7 +42,7 @@ impl World {
     ///
     /// Called after all services on the host have received the notice.
     pub(super) fn apply_notice(&mut self, h: usize, notice: &HostNotice, sched: &mut Kernel) {
-        let (name, act): (_, fn(&mut ProgramContext)) = match notice {
+        let (name, act): (_, ProgramAction) = match notice {
             HostNotice::Run(name, _) => (name, |program| program.start()),
             HostNotice::Halt(name, StopKind::ShutDown) => (name, |program| program.stop()),
             HostNotice::Halt(name, _) => (name, |program| program.end(true)),
@@ -57,12 +54,14 @@ impl World {
         }
     }
 
+    /// Carries out the program step `number` of host `h`, or defers it while the host is paused.
     pub(super) fn on_waiting(&mut self, h: usize, number: u32, sched: &mut Kernel) {
         let host = &mut self.hosts[h];
         let system = host.system.as_mut().expect("only programs schedule steps");
         if host.state == HostState::Paused {
             return system.waiting.overdue.push(number);
         }
+        // Stopping the host removes its steps, but not their events.
         let Some(due) = system.waiting.list.remove(&number) else { return };
         if system.programs[due.program].generation == due.generation {
             ProgramContext { world: self, sched, h, p: due.program }.step(due.step);
@@ -86,8 +85,8 @@ impl ProgramContext<'_> {
             ProgramState::Stopped => {
                 let spec = &self.transition_to(ProgramState::Starting).spec;
                 let ((low, high), odds) = (spec.starts_in, spec.start_fails);
-                let (takes, well) = self.draw(|s| (s.duration(low, high), !s.bernoulli(odds)));
-                self.schedule_step(takes, ProgramStep::Started { well });
+                let (takes, succeeds) = self.draw(|s| (s.duration(low, high), !s.bernoulli(odds)));
+                self.schedule_step(takes, ProgramStep::Started { succeeds });
             }
             ProgramState::Running => self.notify(HostNotice::Running),
             ProgramState::Starting | ProgramState::Stopping => {}
@@ -122,11 +121,7 @@ impl ProgramContext<'_> {
         if closes_keys {
             self.system().hives.registry.close_all(&name);
         }
-        self.world.emit(
-            self.h,
-            HostEventKind::Program { program: self.p as u16, runs: false },
-            self.sched,
-        );
+        self.emit_state(false);
     }
 
     fn crash(&mut self) {
@@ -138,7 +133,7 @@ impl ProgramContext<'_> {
 
     fn step(&mut self, step: ProgramStep) {
         match step {
-            ProgramStep::Started { well } => self.started(well),
+            ProgramStep::Started { succeeds } => self.started(succeeds),
             ProgramStep::Stopped => {
                 let leaks = self.program().spec.leaks_handles;
                 self.end(!leaks);
@@ -154,16 +149,16 @@ impl ProgramContext<'_> {
 
     /// Ends the program's start-up phase.
     ///
-    /// The program begins to run if `well` is `true` and the registry contains the values that the
-    /// program requires. Otherwise the start fails and the program stops.
-    fn started(&mut self, well: bool) {
+    /// The program begins to run if `succeeds` is `true` and the registry contains the values that
+    /// the program requires. Otherwise the start fails and the program stops.
+    fn started(&mut self, succeeds: bool) {
         let spec = self.program().spec.clone();
         let registry = &mut self.system().hives.registry;
         let found = spec.needs.iter().all(|(key, name, data)| {
-            let there = registry.get(key, name);
-            there.is_some_and(|there| data.as_ref().is_none_or(|data| data == there))
+            let stored = registry.get(key, name);
+            stored.is_some_and(|stored| data.as_ref().is_none_or(|data| data == stored))
         });
-        if !well || !found {
+        if !succeeds || !found {
             self.transition_to(ProgramState::Stopped);
             return self.notify(HostNotice::NotRunning);
         }
@@ -172,11 +167,7 @@ impl ProgramContext<'_> {
             let _ = registry.open(key, &spec.name);
         }
         self.transition_to(ProgramState::Running);
-        self.world.emit(
-            self.h,
-            HostEventKind::Program { program: self.p as u16, runs: true },
-            self.sched,
-        );
+        self.emit_state(true);
         (0..spec.writes.len() + spec.files.len()).for_each(|write| self.schedule_write(write));
         if let Some(mean) = spec.crashes_every {
             let after = self.draw(|s| s.exponential(mean));
@@ -207,6 +198,7 @@ impl ProgramContext<'_> {
             Some(hive) => KeyPath::parse(hive).and_then(|hive| hive.join(write.key.as_str())),
             None => Ok(write.key),
         };
+        // The key from the scenario may be too deep once it is placed below the hive.
         let (Ok(key), name) = (key, write.value) else { return };
         let registry = &mut self.system().hives.registry;
         let found = registry.get(&key, &name).and_then(Value::as_dword);
@@ -224,6 +216,11 @@ impl ProgramContext<'_> {
             PendingProgramStep { program: self.p, generation: self.program().generation, step };
         let payload = kind::WAITING | self.system().waiting.add(waiting);
         self.sched.schedule(self.sched.now() + after, ActorId(self.h as u32), payload);
+    }
+
+    fn emit_state(&mut self, runs: bool) {
+        let program = self.p as u16;
+        self.world.emit(self.h, HostEventKind::Program { program, runs }, self.sched);
     }
 
     /// Sends the host's services a notice that carries the program's name.
@@ -249,6 +246,6 @@ impl ProgramContext<'_> {
     }
 
     fn system(&mut self) -> &mut SystemPart {
-        self.world.hosts[self.h].system.as_mut().expect("the program was found in it")
+        self.world.hosts[self.h].system.as_mut().expect("a host with programs has a system")
     }
 }

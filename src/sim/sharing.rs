@@ -46,8 +46,8 @@ impl AttachedBus {
     /// Splits a path such as `F:\data\x` into the disk's signature and the path on that disk.
     fn file_of<'a>(&self, path: &'a str) -> Option<(Signature, &'a str)> {
         let (letter, file) = path.split_once(':')?;
-        let is_it = |own: &char| letter.eq_ignore_ascii_case(own.encode_utf8(&mut [0; 4]));
-        let (_, disk) = self.letters.iter().find(|(own, _)| is_it(own))?;
+        let matches = |own: &char| letter.eq_ignore_ascii_case(own.encode_utf8(&mut [0; 4]));
+        let (_, disk) = self.letters.iter().find(|(own, _)| matches(own))?;
         Some((*disk, file.trim_start_matches('\\')))
     }
 }
@@ -56,6 +56,10 @@ impl AttachedBus {
 impl World {
     /// Connects powered-off hosts by a shared bus and returns the bus's number. `actor` receives
     /// the bus's timer events.
+    ///
+    /// # Panics
+    ///
+    /// Panics if two disks have the same signature, or if a host has no system installed.
     pub fn add_bus(&mut self, spec: BusSpec, actor: ActorId, sched: &mut Kernel) -> usize {
         let number = self.buses.len();
         let timer = sched.new_timer(actor, kind::BUS | number as u32);
@@ -65,9 +69,8 @@ impl World {
         }
         for host in &spec.hosts {
             let me = bus.add_node(false);
-            if let Some(system) = &mut self.hosts[host.0 as usize].system {
-                system.bus = Some((number, me));
-            }
+            let system = self.hosts[host.0 as usize].system.as_mut();
+            system.expect("a host on a bus has a system").bus = Some((number, me));
         }
         let letters = spec.disks.iter().map(|(letter, disk)| (*letter, disk.signature)).collect();
         let rng = SuspendedRngStream::new(&spec.path);
@@ -95,6 +98,7 @@ impl World {
 
     /// Injects a bus reset that appears to come from the node `by`.
     pub fn reset_bus_by_fault(&mut self, number: usize, by: Initiator, sched: &mut Kernel) {
+        // The reset has no effect if the node is down or cut off from the bus.
         let _ = self.buses[number].bus.reset(by, ResetScope::Bus, sched.now());
         self.emit_bus_events(number, true, sched);
     }
@@ -129,27 +133,21 @@ impl World {
     /// Notifies the bus of host `h`, if any, that the host has stopped.
     pub(super) fn stop_bus_node(&mut self, h: usize, how: StopKind, sched: &mut Kernel) {
         let Some((number, me)) = self.bus_of(h) else { return };
-        let joined = &mut self.buses[number];
-        self.rng_factory.draw(&mut joined.rng, |rng| joined.bus.stop(me, how, sched.now(), rng));
+        let attached = &mut self.buses[number];
+        self.rng_factory
+            .draw(&mut attached.rng, |rng| attached.bus.stop(me, how, sched.now(), rng));
         self.emit_bus_events(number, false, sched);
-    }
-
-    /// Handles the expiry of a bus's timer.
-    pub(super) fn on_bus_deadline(&mut self, number: usize, sched: &mut Kernel) {
-        if number < self.buses.len() {
-            self.with_bus(number, SharedBus::on_deadline, sched);
-        }
     }
 
     /// Emits a bus's pending events as host events, and updates its timer.
     fn emit_bus_events(&mut self, number: usize, is_fault: bool, sched: &mut Kernel) {
-        let joined = &mut self.buses[number];
-        match joined.bus.next_deadline() {
-            Some(at) => sched.arm(joined.timer, at),
-            None => sched.cancel(joined.timer),
+        let attached = &mut self.buses[number];
+        match attached.bus.next_deadline() {
+            Some(at) => sched.arm(attached.timer, at),
+            None => sched.cancel(attached.timer),
         }
-        for event in joined.bus.take_events() {
-            let (whom, what) = match event.kind {
+        for event in attached.bus.take_events() {
+            let (node, what) = match event.kind {
                 BusEventKind::Reset { by, dropped } => {
                     (by, HostEventKind::BusReset { dropped, is_fault })
                 }
@@ -162,15 +160,11 @@ impl World {
                 BusEventKind::Checked { node, status } => {
                     (node, HostEventKind::VolumeChecked { status: status.code() })
                 }
-                BusEventKind::Violated(violation) => {
-                    let BusViolation::TwoWriters { nodes, .. } = violation;
+                BusEventKind::Violated(violation @ BusViolation::TwoWriters { nodes, .. }) => {
                     (nodes[1], HostEventKind::Violated(violation))
                 }
             };
-            let host = self.buses[number].hosts.get(usize::from(whom.0)).copied();
-            if let Some(host) = host {
-                self.emit(host.0 as usize, what, sched);
-            }
+            self.emit(self.buses[number].hosts[usize::from(node.0)].0 as usize, what, sched);
         }
     }
 
@@ -183,12 +177,15 @@ impl World {
         flush: Flush,
         sched: &mut Kernel,
     ) {
-        let Some((number, _)) = self.bus_of(h) else { return };
+        // A scenario may give a program a file on a drive that its host does not have.
+        let Some((number, me)) = self.bus_of(h) else { return };
         let Some((disk, file)) = self.buses[number].file_of(path) else { return };
-        let write = |bus: &mut SharedBus, me: Initiator, now| {
-            drop(bus.write_at(me, disk, file, (0, &[me.0; RECORD_BYTES]), flush, now));
-        };
-        self.with_host_bus(h, write, sched);
+        let record = (0, &[me.0; RECORD_BYTES][..]);
+        self.with_bus(
+            number,
+            |bus, now| drop(bus.write_at(me, disk, file, record, flush, now)),
+            sched,
+        );
     }
 }
 
@@ -202,7 +199,7 @@ impl World {
         now: SimTime,
     ) -> bool {
         let owner = self.net.interface(holder).2.0 as usize;
-        matches!(self.hosts[owner].state, HostState::On | HostState::ShuttingDown)
+        self.hosts[owner].is_running()
             && self.net.is_interface_up(holder)
             && self.net.is_interface_up(adapter)
             && self.net.broadcast_reaches(adapter, holder, now)

@@ -13,10 +13,9 @@ use std::any::Any;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Odds, SimDuration, SimTime, SuspendedRngStream};
-use winstorm_registry::{Checks, HiveFile, KeyPath, LAZY_FLUSH, Registry, Value, names_equal};
-
-/// The folder that holds the hive files.
-const HIVE_FOLDER: &str = "config/";
+use winstorm_registry::{
+    Checks, HiveFile, HiveId, KeyPath, LAZY_FLUSH, Registry, Value, names_equal,
+};
 
 /// The configuration of an additional adapter of a host.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -147,7 +146,7 @@ pub struct SystemPart {
 
 /// A registry together with its hive files on disk.
 #[derive(Debug)]
-pub struct StoredRegistry {
+pub(super) struct StoredRegistry {
     pub(super) registry: Registry,
     pub(super) disk: Disk,
     /// Names of the hives that have files.
@@ -226,6 +225,15 @@ pub fn same_program(a: &str, b: &str) -> bool {
     bare(a).eq_ignore_ascii_case(bare(b))
 }
 
+/// Returns the path of the file that stores the hive `name`.
+fn hive_file(name: &str) -> String {
+    format!("config/{name}")
+}
+
+fn hive_name(registry: &Registry, id: HiveId) -> String {
+    registry.mount_point(id).expect("the hive is mounted").as_str().to_owned()
+}
+
 impl LazyContent for HiveFile {
     fn size(&self) -> u64 {
         self.len()
@@ -238,17 +246,12 @@ impl LazyContent for HiveFile {
 
 impl StoredRegistry {
     fn new(registry: Registry, disk: Disk) -> StoredRegistry {
-        let hive_name = |id| registry.mount_point(id).map(|path| path.as_str().to_owned());
-        let names = registry.mounted().filter_map(|id| hive_name(id).ok()).collect();
-        let (kept_elsewhere, flush_at) = (Vec::new(), SimTime::MAX);
-        let installed = Vec::new();
-        let mut hives =
-            StoredRegistry { registry, disk, names, kept_elsewhere, installed, flush_at };
+        let names = registry.mounted().map(|id| hive_name(&registry, id)).collect();
+        let (kept_elsewhere, installed, flush_at) = (Vec::new(), Vec::new(), SimTime::MAX);
+        let mut hives = Self { registry, disk, names, kept_elsewhere, installed, flush_at };
         hives.mount_new_roots();
         for id in hives.registry.mounted().collect::<Vec<_>>() {
-            // Errors are ignored: a disk too small for the registry is treated as having no system
-            // installed.
-            let _ = hives.write(id);
+            hives.write(id);
         }
         hives.disk.submit(SimTime::ZERO);
         hives.registry.take_dirtied();
@@ -260,7 +263,7 @@ impl StoredRegistry {
     fn remember_installed(&mut self) {
         let file = |name: &String| {
             let file: Arc<dyn Any + Send + Sync> =
-                self.disk.read_content(&format!("{HIVE_FOLDER}{name}")).ok()??;
+                self.disk.read_content(&hive_file(name)).ok()??;
             Some((name.clone(), file.downcast().ok()?))
         };
         self.installed = self.names.iter().filter_map(file).collect();
@@ -273,7 +276,7 @@ impl StoredRegistry {
             if !self.kept_elsewhere.iter().any(|own| names_equal(own, name)) {
                 self.names.push(name.clone());
                 // Errors are ignored, as in the first installation.
-                let _ = self.disk.replace_content(&format!("{HIVE_FOLDER}{name}"), file.clone());
+                let _ = self.disk.replace_content(&hive_file(name), file.clone());
             }
         }
         self.disk.submit(now);
@@ -302,22 +305,22 @@ impl StoredRegistry {
     pub(super) fn hand_over_hive(&mut self, name: &str) {
         self.kept_elsewhere.push(name.to_string());
         if let Some(id) = self.registry.hive(name) {
-            // This cannot fail, because no key is open before the first boot.
+            // Unloading fails only if the service itself holds a key of the hive open.
             let _ = self.registry.unload(id);
             self.names.retain(|known| !names_equal(known, name));
         }
     }
 
-    fn write(&mut self, id: winstorm_registry::HiveId) -> Option<()> {
-        let name = self.registry.mount_point(id).ok()?.as_str().to_owned();
-        if !self.names.contains(&name) {
-            return None;
+    /// Writes a mounted hive to its file, if it has one. The hive stays dirty if it is too large
+    /// for the file format or for the disk.
+    fn write(&mut self, id: HiveId) {
+        let name = hive_name(&self.registry, id);
+        if self.names.contains(&name)
+            && let Ok(file) = self.registry.flush_file(id)
+            && self.disk.replace_content(&hive_file(&name), Arc::new(file)).is_err()
+        {
+            self.registry.mark_dirty(id).expect("the hive is mounted");
         }
-        let file = Arc::new(self.registry.flush_file(id).ok()?);
-        if self.disk.replace_content(&format!("{HIVE_FOLDER}{name}"), file).is_err() {
-            self.registry.mark_dirty(id).ok()?;
-        }
-        Some(())
     }
 
     /// Writes every dirty hive that has a file.
@@ -351,11 +354,13 @@ impl StoredRegistry {
     fn stored(&self) -> Registry {
         let mut registry = Registry::new();
         for name in &self.names {
+            // A name is listed twice if a service has unloaded the hive and created its key again.
             let Ok(id) = registry.mount(name) else { continue };
-            let path = format!("{HIVE_FOLDER}{name}");
+            let path = hive_file(name);
             if let Ok(Some(content)) = self.disk.read_content(&path)
                 && let Some(file) = (&*content as &dyn Any).downcast_ref::<HiveFile>()
             {
+                // A hive that is marked as corrupt stays empty.
                 let _ = registry.load_file(id, file);
             } else if let Ok(Some(bytes)) = self.disk.read_file(&path) {
                 // A damaged hive leaves its root key empty, so all its contents are missing.

@@ -1,7 +1,7 @@
 //! The `World` methods that manage a host's installed system.
 
 use super::host_event::HostEventKind;
-use super::host_state::{HostId, HostState, StopKind};
+use super::host_state::{HostId, StopKind};
 use super::kernel::Kernel;
 use super::system::{SystemPart, SystemSpec};
 use super::world::World;
@@ -45,7 +45,7 @@ impl World {
         sched: &mut Kernel,
     ) {
         let h = id.0 as usize;
-        if matches!(self.hosts[h].state, HostState::On | HostState::ShuttingDown)
+        if self.hosts[h].is_running()
             && let Some(system) = &mut self.hosts[h].system
         {
             edit(&mut system.hives.registry);
@@ -107,12 +107,12 @@ impl World {
         }
     }
 
-    pub(super) fn system_deadlines(&mut self, h: usize, sched: &mut Kernel) {
-        let now = sched.now();
+    /// Writes the dirty hives of host `h` if their lazy flush is due.
+    pub(super) fn flush_hives_if_due(&mut self, h: usize, sched: &mut Kernel) {
         if let Some(system) = &mut self.hosts[h].system
-            && system.hives.flush_at <= now
+            && system.hives.flush_at <= sched.now()
         {
-            system.hives.flush(now);
+            system.hives.flush(sched.now());
         }
     }
 }

@@ -5,9 +5,9 @@ use super::host_state::HostId;
 use super::kernel::Kernel;
 use super::sockets::StreamSockets;
 use super::world::{PendingNotification, World};
-use crate::net::{StreamOutput, TcpConfig, TcpStreamId};
+use crate::net::{StreamOutput, TcpConfig, TcpOutbox, TcpStreamId};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Outbox, Scheduler, SimTime};
+use winstorm_base::{Scheduler, SimTime};
 
 impl HostContext<'_> {
     /// Starts accepting TCP connections on `port`.
@@ -69,7 +69,7 @@ impl World {
         &mut self,
         h: usize,
         sched: &mut Kernel,
-        act: impl FnOnce(&mut StreamSockets, SimTime, &mut Outbox<StreamOutput>) -> R,
+        act: impl FnOnce(&mut StreamSockets, SimTime, &mut TcpOutbox) -> R,
     ) -> R {
         let Some(sockets) = &mut self.hosts[h].sockets else { return R::default() };
         let mut out = self.tcp_out.take();
@@ -82,7 +82,7 @@ impl World {
     pub(super) fn flush_tcp_output(
         &mut self,
         h: usize,
-        mut out: Box<Outbox<StreamOutput>>,
+        mut out: Box<TcpOutbox>,
         sched: &mut Kernel,
     ) {
         let mut items = std::mem::take(&mut out.items);

@@ -54,10 +54,9 @@ impl Dispatched {
 /// Each stored event takes 48 bytes. Once a limit is reached, further events are only counted.
 /// Comparing the digests of the runs still detects a difference beyond the limit, but cannot locate
 /// it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct RunTrace {
     dispatched: Vec<Dispatched>,
-    events_max: usize,
     seen: u64,
     digest: u64,
 }
@@ -85,62 +84,39 @@ pub struct TracedEvent {
     pub cause: Option<Dispatched>,
 }
 
-/// The default number of events that a [`RunTrace`] stores. 8 million events take less than 500 MB.
-pub(crate) const RECORDING_EVENTS_MAX: usize = 8_000_000;
-
-impl Default for RunTrace {
-    fn default() -> Self {
-        RunTrace::new(RECORDING_EVENTS_MAX)
-    }
-}
+/// The number of events that a [`RunTrace`] stores. 8 million events take less than 500 MB.
+const EVENTS_MAX: usize = 8_000_000;
 
 impl Observer for RunTrace {
     fn dispatched(&mut self, dispatched: &Dispatched) {
         self.seen += 1;
         self.digest = dispatched.digest;
-        if self.dispatched.len() < self.events_max {
+        if self.dispatched.len() < EVENTS_MAX {
             self.dispatched.push(*dispatched);
         }
     }
 }
 
 impl RunTrace {
-    /// Creates an empty trace that stores up to `events_max` events. A difference between two runs
-    /// can be located only within the stored events.
-    pub fn new(events_max: usize) -> RunTrace {
-        RunTrace { dispatched: Vec::new(), events_max, seen: 0, digest: 0 }
-    }
-
     /// Returns the stored events in dispatch order.
     pub fn events(&self) -> &[Dispatched] {
         &self.dispatched
-    }
-
-    /// Returns the dispatch that caused the event at index `ordinal`, or `None` if that event is
-    /// not stored or was scheduled from outside the loop.
-    pub fn cause(&self, ordinal: usize) -> Option<Dispatched> {
-        let id = self.dispatched.get(ordinal)?.event.id;
-        self.dispatched[..ordinal].iter().rev().find(|earlier| earlier.caused(id)).copied()
     }
 
     /// Returns the first difference between two runs, or `None` if they are identical.
     pub fn difference(&self, other: &RunTrace) -> Option<Difference> {
         let pairs = self.dispatched.iter().zip(&other.dispatched);
         let common = pairs.take_while(|(a, b)| a == b).count();
-        let shorter = self.dispatched.len().min(other.dispatched.len());
-        let same_end = self.seen == other.seen && self.digest == other.digest;
-        if common == shorter && same_end && self.dispatched.len() == other.dispatched.len() {
-            return None;
-        }
-        Some(Difference {
-            ordinal: common as u64,
-            first: self.traced_event(common),
-            second: other.traced_event(common),
-        })
+        let is_same = self.seen == other.seen
+            && self.digest == other.digest
+            && common == self.dispatched.len();
+        let (first, second) = (self.traced_event(common), other.traced_event(common));
+        (!is_same).then_some(Difference { ordinal: common as u64, first, second })
     }
 
     fn traced_event(&self, ordinal: usize) -> Option<TracedEvent> {
         let dispatched = *self.dispatched.get(ordinal)?;
-        Some(TracedEvent { dispatched, cause: self.cause(ordinal) })
+        let cause = self.dispatched[..ordinal].iter().rfind(|it| it.caused(dispatched.event.id));
+        Some(TracedEvent { dispatched, cause: cause.copied() })
     }
 }

@@ -13,18 +13,19 @@ use super::host_event::{HostEventKind, HostEvents};
 use super::host_state::{HostId, HostState};
 use super::kernel::Kernel;
 use super::kind;
-use super::ports::{Ports, TopicReader};
+use super::ports::{Ports, Sniffer, TopicReader};
 use super::service::{HostNotice, Received, Service};
+use super::shared::SharedBus;
 use crate::net::{
     Delivery, DropCause, InterfaceId, NETWORK_EVENT, Network, PacketHandle, PacketHeader,
     StreamEvent, StreamOutput, SubnetId, TcpSegment, TcpStreamId, TopologyError, Transport,
+    reset_for_unknown_stream,
 };
 use std::any::{Any, TypeId};
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{
-    ActorId, Event, Machine, Now, RngFactory, Scheduler, SimTime, SpareOutbox, prefetch,
-    reserve_in_large_pages,
+    ActorId, Event, RngFactory, Scheduler, SimTime, SpareOutbox, prefetch, reserve_in_large_pages,
 };
 
 /// A placeholder that is used as the sending service's index when a notice does not come from a
@@ -83,7 +84,7 @@ pub struct World {
     pub(super) rng_factory: RngFactory,
     pub(super) ports: Ports,
     pub(super) pending: VecDeque<(usize, PendingNotification)>,
-    settling: bool,
+    is_delivering: bool,
     /// State shared between services, with one value per type.
     shared: Vec<(TypeId, Box<dyn Any>)>,
     pub(super) tcp_out: SpareOutbox<StreamOutput>,
@@ -105,7 +106,7 @@ impl World {
             rng_factory: streams,
             ports: Ports::default(),
             pending: VecDeque::new(),
-            settling: false,
+            is_delivering: false,
             shared: Vec::new(),
             tcp_out: SpareOutbox::default(),
             woken: Vec::new(),
@@ -212,13 +213,7 @@ impl World {
             self.shared.push((kind, Box::<T>::default()));
             self.shared.len() - 1
         });
-        self.shared[place].1.downcast_mut().expect("it was found, or made, as one of these")
-    }
-
-    #[inline]
-    pub(super) fn now(&self, h: usize, sched: &Kernel) -> Now {
-        let time = sched.now();
-        Now { time, wall: self.hosts[h].clock.wall(time) }
+        self.shared[place].1.downcast_mut().expect("each value is filed under the ID of its type")
     }
 
     pub(super) fn emit(&mut self, h: usize, what: HostEventKind<'static>, sched: &Kernel) {
@@ -234,7 +229,7 @@ impl World {
         let host = &self.hosts[h];
         let first = (host.interface, host.subnet, host.address);
         let several = host.system.as_ref().is_some_and(|system| !system.bound.is_empty());
-        let Some(Some(there)) = several.then(|| self.net.subnet_of(to)) else { return first };
+        let Some(there) = several.then(|| self.net.subnet_of(to)).flatten() else { return first };
         let all = || self.adapters(HostId(h as u32));
         let routed = || all().find(|(_, on, _)| self.net.is_reachable(*on, there));
         all().find(|(_, on, _)| *on == there).or_else(routed).unwrap_or(first)
@@ -244,7 +239,7 @@ impl World {
 /// Services.
 impl World {
     /// Runs `act` on a service, then delivers the notifications that it queued. Returns `None` if
-    /// the slot does not exist or its service is already in a callback.
+    /// the service is already in a callback.
     #[inline]
     pub(super) fn call<R>(
         &mut self,
@@ -253,7 +248,7 @@ impl World {
         sched: &mut Kernel,
         act: impl FnOnce(&mut dyn Service, &mut HostContext<'_>) -> R,
     ) -> Option<R> {
-        let mut service = self.hosts[h].services.get_mut(slot)?.service.take()?;
+        let mut service = self.hosts[h].services[slot].service.take()?;
         let done = act(&mut *service, &mut HostContext { world: self, sched, h, slot });
         let next = service.next_deadline().unwrap_or(SimTime::MAX);
         self.hosts[h].services[slot] = ServiceSlot { service: Some(service), next };
@@ -324,10 +319,10 @@ impl World {
 
     fn deliver_pending(&mut self, sched: &mut Kernel) {
         // Callbacks can re-enter this method; the outermost call drains the queue.
-        if self.settling {
+        if self.is_delivering {
             return;
         }
-        self.settling = true;
+        self.is_delivering = true;
         while let Some((h, pending)) = self.pending.pop_front() {
             match pending {
                 PendingNotification::Notice(from, deliver) => deliver(self, h, from, sched),
@@ -348,7 +343,7 @@ impl World {
                 }
             }
         }
-        self.settling = false;
+        self.is_delivering = false;
     }
 }
 
@@ -368,12 +363,12 @@ impl World {
             }
             return None;
         }
-        let h = event.target.0 as usize;
+        let (h, index) = (event.target.0 as usize, event.payload & kind::INDEX);
         match event.payload & !kind::INDEX {
             kind::TIMER => self.on_timer(h, sched),
             kind::CPU => self.on_cpu(h, sched),
-            kind::WAITING => self.on_waiting(h, event.payload & kind::INDEX, sched),
-            kind::BUS => self.on_bus_deadline((event.payload & kind::INDEX) as usize, sched),
+            kind::WAITING => self.on_waiting(h, index, sched),
+            kind::BUS => self.with_bus(index as usize, SharedBus::on_deadline, sched),
             _ => return Some(event),
         }
         None
@@ -402,46 +397,31 @@ impl World {
         }
         for &h in &woken {
             let host = &self.hosts[h as usize];
-            if matches!(host.state, HostState::On | HostState::ShuttingDown)
+            if host.is_running()
                 && let Some(slot) = host.slot_for_datagram(port, self.net.packet(packet).payload)
             {
-                self.deliver_datagram(
-                    (h as usize, slot),
-                    packet,
-                    sched,
-                    |service, received, cx| {
-                        let received = &Received { broadcast: true, ..*received };
-                        // Broadcasts are served immediately and take no processor time.
-                        if service.on_datagram(received, cx).is_some() {
-                            service.on_served(received, cx);
-                        }
-                    },
-                );
+                self.deliver_datagram(h as usize, slot, packet, sched, |service, received, cx| {
+                    let received = &Received { broadcast: true, ..*received };
+                    // Broadcasts are served immediately and take no processor time.
+                    if service.on_datagram(received, cx).is_some() {
+                        service.on_served(received, cx);
+                    }
+                });
                 self.rearm(h as usize, sched);
             }
         }
         self.wake_ups += woken.len() as u64;
         self.woken = woken;
-        self.deliver_to_sniffers((subnet, port), packet, sched);
-        self.net.release(packet);
-    }
-
-    /// Delivers a broadcast to the services that sniff its subnet and port.
-    fn deliver_to_sniffers(
-        &mut self,
-        at: (SubnetId, u16),
-        packet: PacketHandle,
-        sched: &mut Kernel,
-    ) {
-        for (h, slot) in self.ports.sniffers(at) {
+        for Sniffer { host: h, slot } in self.ports.sniffers(subnet, port) {
             if self.hosts[h].state == HostState::On {
                 self.wake_ups += 1;
-                self.deliver_datagram((h, slot), packet, sched, |service, received, cx| {
+                self.deliver_datagram(h, slot, packet, sched, |service, received, cx| {
                     service.on_sniffed(&Received { broadcast: true, ..*received }, cx);
                 });
                 self.rearm(h, sched);
             }
         }
+        self.net.release(packet);
     }
 
     /// Delivers a packet to host `h`, which becomes responsible for releasing it.
@@ -460,9 +440,9 @@ impl World {
         match header.transport {
             Transport::Udp => {
                 let slot = host.slot_for_datagram(header.destination.port(), view.payload);
-                let asks =
-                    |slot| self.deliver_datagram((h, slot), packet, sched, Service::on_datagram)?;
-                match slot.and_then(asks) {
+                let deliver =
+                    |slot| self.deliver_datagram(h, slot, packet, sched, Service::on_datagram)?;
+                match slot.and_then(deliver) {
                     Some(work) => self.submit(h, work, QueuedPacket { packet, slot }, sched),
                     None => {
                         self.net.mark_taken(packet, ActorId(h as u32));
@@ -474,18 +454,14 @@ impl World {
                 let opens = segment.has(TcpSegment::SYN) && !segment.has(TcpSegment::ACK);
                 let (port, at) = (header.destination.port(), *header.destination.ip());
                 let host = &self.hosts[h];
-                let turns_away = |service: &dyn Service| service.refuses_connection(port, at, host);
-                if host.sockets.is_none() || opens && host.services().any(turns_away) {
+                let refuses = |service: &dyn Service| service.refuses_connection(port, at, host);
+                if host.sockets.is_none() || opens && host.services().any(refuses) {
                     self.net.mark_taken(packet, ActorId(h as u32));
                     self.refuse_stream(h, packet, sched);
                     self.net.release(packet);
                 } else {
-                    self.submit(
-                        h,
-                        CpuWork::Replication,
-                        QueuedPacket { packet, slot: None },
-                        sched,
-                    );
+                    let segment = QueuedPacket { packet, slot: None };
+                    self.submit(h, CpuWork::Replication, segment, sched);
                 }
             }
         }
@@ -502,10 +478,8 @@ impl World {
     /// port.
     fn refuse_stream(&mut self, h: usize, packet: PacketHandle, sched: &mut Kernel) {
         let view = self.net.packet(packet);
-        if let Some(header) = crate::net::reset_for_unknown_stream(&view.header, view.payload.len())
-        {
-            let interface = self.hosts[h].interface;
-            self.send(interface, &header, &[], sched);
+        if let Some(header) = reset_for_unknown_stream(&view.header, view.payload.len()) {
+            self.send(self.hosts[h].interface, &header, &[], sched);
         }
     }
 
@@ -513,7 +487,8 @@ impl World {
     #[inline]
     fn deliver_datagram<R>(
         &mut self,
-        (h, slot): (usize, usize),
+        h: usize,
+        slot: usize,
         packet: PacketHandle,
         sched: &mut Kernel,
         act: impl FnOnce(&mut dyn Service, &Received<'_>, &mut HostContext<'_>) -> R,
@@ -535,11 +510,8 @@ impl World {
         match self.hosts[h].state {
             HostState::Booting => self.start_services(h, sched),
             HostState::On | HostState::ShuttingDown => {
-                let now = self.now(h, sched);
-                if self.hosts[h].next_tcp_deadline() <= now.time {
-                    self.with_sockets(h, sched, |sockets, _, out| {
-                        sockets.tcp.on_deadline(now, out)
-                    });
+                if self.hosts[h].next_tcp_deadline() <= sched.now() {
+                    self.with_sockets(h, sched, |it, now, out| it.tcp.on_deadline(now, out));
                     self.deliver_pending(sched);
                 }
                 for slot in 0..self.hosts[h].services.len() {
@@ -547,17 +519,17 @@ impl World {
                         self.call(h, slot, sched, |service, cx| service.on_deadline(cx));
                     }
                 }
-                self.system_deadlines(h, sched);
+                self.flush_hives_if_due(h, sched);
             }
             HostState::Off | HostState::Paused => {}
         }
         self.rearm(h, sched);
     }
 
-    /// Sets the host's one timer to the earliest deadline of its services.
+    /// Sets the host's timer to the earliest deadline of its services, registry and TCP stack.
     pub(super) fn rearm(&mut self, h: usize, sched: &mut Kernel) {
         let host = &mut self.hosts[h];
-        if !matches!(host.state, HostState::On | HostState::ShuttingDown) {
+        if !host.is_running() {
             return;
         }
         let next = host.next_deadline();
@@ -578,7 +550,7 @@ impl World {
         sched: &mut Kernel,
     ) {
         let sent = self.net.send(from, header, payload, sched);
-        debug_assert!(sent.is_ok(), "a machine made a packet no network carries: {sent:?}");
+        debug_assert!(sent.is_ok(), "a service sent an oversized packet: {sent:?}");
     }
 }
 
@@ -618,7 +590,7 @@ impl World {
     fn serve(&mut self, h: usize, QueuedPacket { packet, slot }: QueuedPacket, sched: &mut Kernel) {
         self.net.mark_taken(packet, ActorId(h as u32));
         if let Some(slot) = slot {
-            self.deliver_datagram((h, slot), packet, sched, Service::on_served);
+            self.deliver_datagram(h, slot, packet, sched, Service::on_served);
         } else if let Some(sockets) = &mut self.hosts[h].sockets {
             let (view, mut out) = (self.net.packet(packet), self.tcp_out.take());
             sockets.tcp.handle_segment(&view.header, view.payload, sched.now(), &mut out);
@@ -638,10 +610,10 @@ impl World {
                 .retain(|(at, what)| *at != h || !matches!(what, PendingNotification::Stream(..)));
         }
         let Some(hardware) = &mut self.hosts[h].hardware else { return };
-        let falls = |queued: &QueuedPacket| {
+        let is_dropped = |queued: &QueuedPacket| {
             of.is_none() || no_streams && queued.slot.is_none() || queued.slot == of
         };
-        for queued in hardware.cpu.remove_matching(falls) {
+        for queued in hardware.cpu.remove_matching(is_dropped) {
             self.net.mark_lost(queued.packet, DropCause::InterfaceDown);
             self.net.release(queued.packet);
         }

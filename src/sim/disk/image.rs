@@ -27,8 +27,7 @@ pub(super) struct FileImage {
 
 impl FileImage {
     pub(super) fn from_bytes(bytes: &[u8]) -> FileImage {
-        let mut image = FileImage::default();
-        image.set_len(bytes.len() as u64);
+        let mut image = FileImage { len: bytes.len() as u64, ..FileImage::default() };
         image.write(0, bytes);
         image
     }
@@ -57,10 +56,16 @@ impl FileImage {
         if self.content.is_some() { self.len } else { self.len.min(pages) }
     }
 
+    /// Returns the whole content.
+    pub(super) fn to_vec(&self) -> Vec<u8> {
+        let mut bytes = vec![0; self.len as usize];
+        self.read(0, &mut bytes);
+        bytes
+    }
+
     /// Converts lazy content to pages.
     fn materialize(&mut self) {
         if let Some(content) = self.content.take() {
-            self.len = 0;
             *self = FileImage::from_bytes(&content.bytes());
         }
     }

@@ -19,9 +19,7 @@ impl DiskLease {
     /// Opens a file under this lease, creating it empty if it does not exist. Calls on the file
     /// fail once the lease has ended.
     pub fn open(&self, name: &str) -> DiskFile {
-        let mut file = self.disk.open(name);
-        file.lease = Some(self.number);
-        file
+        DiskFile { lease: Some(self.number), ..self.disk.open(name) }
     }
 
     /// Queues the disk's new operations on the device and returns their completion time; see
@@ -34,13 +32,13 @@ impl DiskLease {
 
     /// Returns `true` unless the lease has been released or the node has lost the disk.
     pub fn is_valid(&self) -> bool {
-        self.disk.state().leases.0.contains(&self.number)
+        self.disk.state().leases.contains(&self.number)
     }
 
     /// Releases the lease after its program has stopped. Open files become invalid, but written
     /// data is kept.
     pub fn release(&self) {
-        self.disk.state().leases.0.retain(|&lease| lease != self.number);
+        self.disk.state().leases.retain(|&lease| lease != self.number);
     }
 }
 
@@ -109,9 +107,9 @@ impl Disk {
     /// Grants a new lease on the disk.
     pub(crate) fn lease(&self) -> DiskLease {
         let mut state = self.state();
-        state.leases.1 += 1;
-        let number = state.leases.1;
-        state.leases.0.push(number);
+        state.last_lease += 1;
+        let number = state.last_lease;
+        state.leases.push(number);
         DiskLease { disk: self.clone(), number }
     }
 
@@ -119,7 +117,7 @@ impl Disk {
     /// of bytes discarded.
     pub(crate) fn end_leases(&self) -> usize {
         let mut state = self.state();
-        state.leases.0.clear();
+        state.leases.clear();
         state.drop_unsubmitted()
     }
 
@@ -172,10 +170,7 @@ impl Disk {
     /// is empty if the file does not exist.
     pub(crate) fn peek(&self, name: &str) -> Vec<u8> {
         let state = self.state();
-        let Some(&file) = state.names.get(name) else { return Vec::new() };
-        let mut bytes = vec![0; state.files[file].len as usize];
-        state.files[file].read(0, &mut bytes);
-        bytes
+        state.names.get(name).map_or(Vec::new(), |&file| state.files[file].to_vec())
     }
 
     /// Simulates a stray write by storing `bytes` directly on the disk. The write bypasses the
@@ -184,10 +179,7 @@ impl Disk {
         let mut state = self.state();
         let file = state.file(name);
         let image = &mut state.files[file];
-        let end = offset + bytes.len() as u64;
-        if end > image.len {
-            image.set_len(end);
-        }
+        image.set_len(image.len.max(offset + bytes.len() as u64));
         image.write(offset, bytes);
     }
 
@@ -204,7 +196,7 @@ impl DiskState {
     /// `lease` is `None` for a file on a local disk, and the check then always succeeds.
     pub(super) fn check_lease(&mut self, lease: Option<u32>) -> io::Result<()> {
         let Some(lease) = lease else { return Ok(()) };
-        if !self.leases.0.contains(&lease) {
+        if !self.leases.contains(&lease) {
             return self.refuse(io::ErrorKind::BrokenPipe, "the node has lost the shared disk");
         }
         if self.unreachable {

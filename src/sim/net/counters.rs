@@ -29,6 +29,7 @@ pub enum DropCause {
     /// The packet's time to live expired.
     TtlExpired,
     /// The router does not forward directed broadcasts to another subnet.
+    // This variant must stay last, because it determines the length of `MediumCounters::drops`.
     BroadcastRefused,
 }
 
@@ -48,25 +49,8 @@ pub struct MediumCounters {
     pub reordered: u64,
     /// The peak queue length in bytes.
     pub queue_bytes_peak: u64,
-    drops: [u64; DropCause::ALL.len()],
-}
-
-impl DropCause {
-    /// All drop causes, indexed by `cause as usize`.
-    pub const ALL: [DropCause; 12] = [
-        DropCause::Loss,
-        DropCause::RuleLoss,
-        DropCause::Corrupted,
-        DropCause::Partition,
-        DropCause::QueueFull,
-        DropCause::MediumDown,
-        DropCause::RouterDown,
-        DropCause::InterfaceDown,
-        DropCause::NoRoute,
-        DropCause::NoHost,
-        DropCause::TtlExpired,
-        DropCause::BroadcastRefused,
-    ];
+    /// The number of dropped packets, indexed by [`DropCause`].
+    drops: [u64; DropCause::BroadcastRefused as usize + 1],
 }
 
 impl fmt::Display for DropCause {

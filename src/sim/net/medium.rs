@@ -88,7 +88,7 @@ impl Medium {
         let odds = [config.loss, config.duplicate, config.reorder];
         let quiet = odds.iter().all(|o| o.is_never());
         let stream = |what: &str| streams.stream(&format!("{path}/{what}"));
-        let rng = (!quiet || !is_fixed).then(|| {
+        let rngs = (!quiet || !is_fixed).then(|| {
             Box::new(MediumRngs {
                 loss: stream("loss"),
                 duplicate: stream("duplicate"),
@@ -107,7 +107,7 @@ impl Medium {
             place,
             busy_until: SimTime::ZERO,
             last_arrival: SimTime::ZERO,
-            rngs: rng,
+            rngs,
         }
     }
 
@@ -131,17 +131,17 @@ impl Medium {
     /// Draws random loss, duplication and reordering for one packet.
     pub(super) fn draw_fate(&mut self) -> PacketFate {
         let Some(rng) = &mut self.rngs else { return PacketFate::PASS };
-        let mut verdict = PacketFate::PASS;
+        let mut fate = PacketFate::PASS;
         if rng.loss.bernoulli(self.config.loss) {
-            verdict.dropped = Some(DropCause::Loss);
-            return verdict;
+            fate.dropped = Some(DropCause::Loss);
+            return fate;
         }
-        verdict.duplicate = rng.duplicate.bernoulli(self.config.duplicate);
+        fate.duplicate = rng.duplicate.bernoulli(self.config.duplicate);
         if rng.reorder.bernoulli(self.config.reorder) {
-            verdict.extra_delay = self.config.reorder_extra;
+            fate.extra_delay = self.config.reorder_extra;
             self.counters.reordered += 1;
         }
-        verdict
+        fate
     }
 
     /// Queues a packet of `bytes` bytes sent at `now`, and returns its arrival time including the

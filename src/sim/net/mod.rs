@@ -37,10 +37,10 @@ pub use packet_event::PacketEvent;
 pub use rules::{
     Impairment, PacketFilter, Rule, RuleCounters, RuleEffect, RuleId, RuleScope, SideMembers,
 };
-pub(crate) use stream::reset_for_unknown_stream;
 pub use stream::{
     StreamError, StreamEvent, StreamOutput, TcpConfig, TcpSegment, TcpStack, TcpStreamId,
 };
+pub(crate) use stream::{TcpOutbox, reset_for_unknown_stream};
 pub use topology::{
     InterfaceId, LinkId, MediumConfig, RouterConfig, RouterId, SubnetId, TopologyError,
 };

@@ -102,11 +102,11 @@ impl Network {
     pub fn new(streams: RngFactory) -> Network {
         // The loopback's location is never read, because captures see only subnets and links.
         let nowhere = FrameLocation::Subnet(SubnetId(u32::MAX));
-        let still = MediumConfig::fixed(SimDuration::ZERO);
+        let instant = MediumConfig::fixed(SimDuration::ZERO);
         Network {
-            rng_factory: streams.clone(),
+            media: vec![Medium::new(instant, nowhere, &streams, "loopback")],
+            rng_factory: streams,
             packets: Packets::default(),
-            media: vec![Medium::new(still, nowhere, &streams, "loopback")],
             interfaces: Vec::new(),
             subnets: Vec::new(),
             prefixes: PrefixTable::default(),
@@ -153,7 +153,6 @@ impl Network {
             relayed: false,
             full_below: 0,
             addresses: Default::default(),
-            name: name.to_owned(),
         });
         self.reroute();
         Ok(id)
@@ -191,14 +190,8 @@ impl Network {
             on.routers.push(id);
             on.relayed |= config.forward_broadcasts;
         }
-        self.routers.push(Router {
-            actor,
-            up: true,
-            config,
-            attached: attached.to_vec(),
-            links: Vec::new(),
-            name: name.to_owned(),
-        });
+        let attached = attached.to_vec();
+        self.routers.push(Router { actor, up: true, config, attached, links: Vec::new() });
         self.reroute();
         Ok(id)
     }
@@ -231,7 +224,7 @@ impl Network {
             let path = format!("link/{name}/{way}");
             self.add_medium(config, FrameLocation::Link { link: id, forward }, &path)
         });
-        self.links.push(Link { ends: [from, to], media, name: name.to_owned() });
+        self.links.push(Link { ends: [from, to], media });
         self.routers[from.0 as usize].links.push(id);
         self.routers[to.0 as usize].links.push(id);
         self.reroute();
@@ -262,7 +255,7 @@ impl Network {
         let on = &mut self.subnets[subnet.0 as usize];
         match on.holder(u32::from(address)) {
             Some(holder) if holder & ROUTER_BIT != 0 => on.set_holder(address, Some(id.0)),
-            _ => on.assign_address(address, id.0)?,
+            _ => on.assign(address, id.0)?,
         }
         let address = u32::from(address);
         self.multihomed |= self.interfaces.last().is_some_and(|last| host <= last.host);
@@ -289,7 +282,7 @@ impl Network {
         if old.attached && old.subnet == subnet && old.address == u32::from(address) {
             return Ok(());
         }
-        self.subnets[subnet.0 as usize].assign_address(address, interface.0)?;
+        self.subnets[subnet.0 as usize].assign(address, interface.0)?;
         self.detach(interface);
         let moved = &mut self.interfaces[interface.0 as usize];
         (moved.subnet, moved.address, moved.attached) = (subnet, u32::from(address), true);
@@ -324,8 +317,8 @@ impl Network {
         self.started = true;
         // Skip the rarely used loopback, because each extra channel slows down the selection of the
         // next event.
-        let media = (0..).zip(&mut self.media);
-        for (_, medium) in media.filter(|(i, m)| *i != LOOPBACK && m.has_fixed_delay()) {
+        let media = self.media.iter_mut().skip(LOOPBACK as usize + 1);
+        for medium in media.filter(|medium| medium.has_fixed_delay()) {
             let delay = medium.config.delay.0;
             let channel = self.channels.entry(delay).or_insert_with(|| sched.new_channel(delay));
             medium.channel = Some(*channel);
@@ -375,13 +368,10 @@ impl Network {
             message = Some(self.packet_events.sent(interface.host, to, *header, payload));
         }
         if !interface.is_live() {
-            let lost = |message| PacketEvent::Lost {
-                message,
-                cause: DropCause::InterfaceDown,
-                missed_by: None,
-            };
+            let cause = DropCause::InterfaceDown;
+            let lost = |message| PacketEvent::Lost { message, cause, missed_by: None };
             self.packet_events.list.extend(message.map(lost));
-            self.media[medium as usize].counters.drop_one(DropCause::InterfaceDown);
+            self.media[medium as usize].counters.drop_one(cause);
             self.count_missed(interface.host);
             return Ok(());
         }
@@ -416,7 +406,7 @@ impl Network {
         debug_assert!(event.payload & NETWORK_EVENT != 0);
         let index = event.payload & !NETWORK_EVENT;
         let slot = self.packets.slot(index);
-        let (going, target) = (slot.target_kind, slot.target);
+        let (kind, target) = (slot.target_kind, slot.target);
         let medium = &mut self.media[slot.medium as usize];
         if medium.epoch != slot.epoch {
             self.drop_packet(index, DropCause::MediumDown);
@@ -424,12 +414,12 @@ impl Network {
         }
         // The outcome is unpredictable either way, and two comparisons resolve sooner than a jump
         // table.
-        if going == HopTarget::Router {
+        if kind == HopTarget::Router {
             medium.counters.delivered += 1;
             self.forward(index, target, sched);
             return None;
         }
-        if going == HopTarget::Interface {
+        if kind == HopTarget::Interface {
             let interface = &self.interfaces[target as usize];
             if interface.address != slot.destination || !interface.is_live() {
                 if !interface.is_live() {
@@ -445,33 +435,25 @@ impl Network {
             return Some(Delivery::Unicast { host, interface, packet });
         }
         medium.counters.delivered += 1;
-        self.on_broadcast(index, sched).map(|(subnet, from)| Delivery::Broadcast {
-            subnet,
-            from,
-            packet: PacketHandle(index),
-        })
+        self.on_broadcast(index, sched)
     }
 
     /// Handles the arrival of the broadcast in packet slot `index` at a subnet or at a router that
     /// forwards broadcasts.
     ///
-    /// For a subnet, returns that subnet and the interface that sent the broadcast. For a router,
-    /// forwards the broadcast and returns `None`.
+    /// For a subnet, returns the delivery. For a router, forwards the broadcast and returns `None`.
     #[inline(never)]
-    fn on_broadcast<S: Scheduler>(
-        &mut self,
-        index: u32,
-        sched: &mut S,
-    ) -> Option<(SubnetId, InterfaceId)> {
+    fn on_broadcast<S: Scheduler>(&mut self, index: u32, sched: &mut S) -> Option<Delivery> {
         let slot = self.packets.slot(index);
-        let (going, target, from) = (slot.target_kind, slot.target, slot.from);
-        match going {
+        let (kind, target, from) = (slot.target_kind, slot.target, slot.from);
+        match kind {
             HopTarget::Subnet | HopTarget::SubnetRelayed => {
-                if going == HopTarget::Subnet && self.subnets[target as usize].relayed {
+                if kind == HopTarget::Subnet && self.subnets[target as usize].relayed {
                     self.relay_from(index, target, sched);
                 }
                 sched.fold(self.packets.content_hash(index));
-                Some((SubnetId(target), from))
+                let (subnet, packet) = (SubnetId(target), PacketHandle(index));
+                Some(Delivery::Broadcast { subnet, from, packet })
             }
             HopTarget::Relay => {
                 self.relay_onto(index, target, None, sched);
@@ -553,12 +535,7 @@ impl Network {
             let between =
                 PacketAttributes::between(self.interfaces[slot.from.0 as usize], listener);
             if self.rules.blocks(&PacketAttributes { port, ..between }, now) {
-                let (cause, missed_by) = (DropCause::Partition, Some(listener.host));
-                self.packet_events.mark(handle.0, |message| PacketEvent::Lost {
-                    message,
-                    cause,
-                    missed_by,
-                });
+                self.packet_events.lost(handle.0, DropCause::Partition, Some(listener.host));
                 return false;
             }
         }
@@ -633,17 +610,11 @@ impl Network {
         self.transmit(medium, index, HopTarget::Interface, holder, actor, sched);
     }
 
-    fn broadcast<S: Scheduler>(
-        &mut self,
-        index: u32,
-        subnet: u32,
-        going: HopTarget,
-        sched: &mut S,
-    ) {
+    fn broadcast<S: Scheduler>(&mut self, index: u32, subnet: u32, kind: HopTarget, sched: &mut S) {
         let on = &self.subnets[subnet as usize];
         let (medium, actor) = (on.medium, on.actor);
         self.packets.slot_mut(index).subnet = subnet;
-        self.transmit(medium, index, going, subnet, actor, sched);
+        self.transmit(medium, index, kind, subnet, actor, sched);
     }
 
     /// Relays a broadcast through every router on `subnet` that forwards broadcasts.
@@ -658,8 +629,7 @@ impl Network {
             for l in 0..self.routers[router.0 as usize].links.len() {
                 let link = &self.links[self.routers[router.0 as usize].links[l].0 as usize];
                 let (medium, other) = link.leaving(router);
-                let copy = self.packets.duplicate(index);
-                self.packet_events.copied(index, copy);
+                let copy = self.duplicate(index);
                 self.packets.slot_mut(copy).ttl -= 1;
                 let actor = self.routers[other.0 as usize].actor;
                 self.transmit(medium, copy, HopTarget::Relay, other.0, actor, sched);
@@ -682,8 +652,7 @@ impl Network {
         for i in 0..at.attached.len() {
             let subnet = self.routers[router as usize].attached[i].0.0;
             if Some(subnet) != except {
-                let copy = self.packets.duplicate(index);
-                self.packet_events.copied(index, copy);
+                let copy = self.duplicate(index);
                 self.packets.slot_mut(copy).ttl -= 1;
                 self.broadcast(copy, subnet, HopTarget::SubnetRelayed, sched);
             }
@@ -696,15 +665,14 @@ impl Network {
         &mut self,
         medium: u32,
         index: u32,
-        going: HopTarget,
+        kind: HopTarget,
         target: u32,
         actor: ActorId,
         sched: &mut S,
     ) {
         let slot = self.packets.slot_mut(index);
         let on = &mut self.media[medium as usize];
-        (slot.medium, slot.epoch, slot.target_kind, slot.target) =
-            (medium, on.epoch, going, target);
+        (slot.medium, slot.epoch, slot.target_kind, slot.target) = (medium, on.epoch, kind, target);
         let now = sched.now();
         if on.plain && on.up && !self.rules.any_active(now) && self.capture.is_none() {
             on.counters.sent += 1;
@@ -733,16 +701,16 @@ impl Network {
         sched: &mut S,
     ) {
         let now = sched.now();
-        let mut verdict = self.packet_fate(medium, index, now);
+        let mut fate = self.packet_fate(medium, index, now);
         let bytes = self.packets.slot(index).wire_bytes();
         let on = &mut self.media[medium as usize];
         on.counters.sent += 1;
         on.counters.bytes += u64::from(bytes);
         let mut arrival = Arrival::Fixed;
-        if verdict.dropped.is_none() {
-            arrival = on.arrival(now, bytes, verdict.extra_delay);
+        if fate.dropped.is_none() {
+            arrival = on.arrival(now, bytes, fate.extra_delay);
             if arrival == Arrival::QueueFull {
-                verdict.dropped = Some(DropCause::QueueFull);
+                fate.dropped = Some(DropCause::QueueFull);
             }
         }
         if let Some(capture) = self.capture.as_mut().filter(|_| medium != LOOPBACK) {
@@ -751,10 +719,10 @@ impl Network {
                 place: on.place,
                 header: self.packets.header(index),
                 payload: self.packets.payload(index),
-                dropped: verdict.dropped,
+                dropped: fate.dropped,
             });
         }
-        if let Some(cause) = verdict.dropped {
+        if let Some(cause) = fate.dropped {
             return self.drop_packet(index, cause);
         }
         let payload = NETWORK_EVENT | index;
@@ -763,10 +731,9 @@ impl Network {
             (_, Some(channel)) => sched.schedule_on(channel, actor, payload),
             (_, None) => sched.schedule(now + on.config.delay.0, actor, payload),
         };
-        if verdict.duplicate && may_duplicate {
+        if fate.duplicate && may_duplicate {
             on.counters.duplicated += 1;
-            let copy = self.packets.duplicate(index);
-            self.packet_events.copied(index, copy);
+            let copy = self.duplicate(index);
             self.transmit_slow_path(medium, copy, actor, false, sched);
         }
     }
@@ -781,8 +748,8 @@ impl Network {
             return PacketFate { dropped: Some(DropCause::MediumDown), ..PacketFate::PASS };
         }
         let place = on.place;
-        let mut verdict = on.draw_fate();
-        if verdict.dropped.is_none() && self.rules.any_active(now) {
+        let mut fate = on.draw_fate();
+        if fate.dropped.is_none() && self.rules.any_active(now) {
             let slot = self.packets.slot(index);
             let sender = &self.interfaces[slot.from.0 as usize];
             let is_broadcast = matches!(
@@ -792,16 +759,24 @@ impl Network {
             let subnet = Some(SubnetId(slot.subnet));
             let holder = self.holder_anywhere(slot.destination).filter(|_| !is_broadcast);
             let host = holder.map(|holder| self.interfaces[holder as usize].host);
-            let source = (sender.subnet, sender.host);
-            // A broadcast within a subnet is evaluated separately for each listener, in `receives_broadcast`.
-            let concerned =
-                if is_broadcast && sender.subnet.0 == slot.subnet { None } else { subnet };
-            let port = Some((self.packets.header(index).destination.port(), is_broadcast));
-            let evaluated =
-                PacketAttributes { place, source, destination: (concerned, host), port };
-            self.rules.apply(&evaluated, now, &mut verdict);
+            // A broadcast within a subnet is checked for each listener, in `receives_broadcast`.
+            let is_local_broadcast = is_broadcast && sender.subnet.0 == slot.subnet;
+            let packet = PacketAttributes {
+                place,
+                source: (sender.subnet, sender.host),
+                destination: (subnet.filter(|_| !is_local_broadcast), host),
+                port: Some((self.packets.header(index).destination.port(), is_broadcast)),
+            };
+            self.rules.apply(&packet, now, &mut fate);
         }
-        verdict
+        fate
+    }
+
+    /// Copies a packet and returns the slot of the copy, which is tracked as the same message.
+    fn duplicate(&mut self, index: u32) -> u32 {
+        let copy = self.packets.duplicate(index);
+        self.packet_events.copied(index, copy);
+        copy
     }
 
     /// Counts a packet dropped because an interface of `host` is down.
@@ -935,11 +910,7 @@ impl Network {
 
     /// Records that no host will process the packet, for the given cause.
     pub fn mark_lost(&mut self, packet: PacketHandle, cause: DropCause) {
-        self.packet_events.mark(packet.0, |message| PacketEvent::Lost {
-            message,
-            cause,
-            missed_by: None,
-        });
+        self.packet_events.lost(packet.0, cause, None);
     }
 
     /// Returns a link's counters for the forward and the reverse direction.
@@ -980,22 +951,9 @@ impl Network {
         totals.dropped_total() - unwanted + self.rules.acted()
     }
 
-    /// Returns a subnet's name and address prefix.
-    pub fn subnet(&self, subnet: SubnetId) -> (&str, Prefix) {
-        let subnet = &self.subnets[subnet.0 as usize];
-        (&subnet.name, subnet.prefix)
-    }
-
-    /// Returns a link's name and the routers at its ends.
-    pub fn link(&self, link: LinkId) -> (&str, [RouterId; 2]) {
-        let link = &self.links[link.0 as usize];
-        (&link.name, link.ends)
-    }
-
-    /// Returns a router's name and whether it is up.
-    pub fn router(&self, router: RouterId) -> (&str, bool) {
-        let router = &self.routers[router.0 as usize];
-        (&router.name, router.up)
+    /// Returns the address range of a subnet.
+    pub fn prefix(&self, subnet: SubnetId) -> Prefix {
+        self.subnets[subnet.0 as usize].prefix
     }
 
     /// Returns the number of interfaces. Their ids are consecutive from zero.
@@ -1042,7 +1000,7 @@ impl Network {
         self.packets.live()
     }
 
-    /// Returns the memory that the network uses in bytes, excluding names.
+    /// Returns the memory that the network uses in bytes.
     pub fn memory_bytes(&self) -> usize {
         let tables: usize = self.subnets.iter().map(|s| s.addresses.memory_bytes()).sum();
         tables

@@ -55,16 +55,16 @@ impl Outages {
             return;
         }
         let is_up = |medium: u32| media[medium as usize].up;
-        for fallen in 0..=self.down.len() {
-            let is_down = |carrier: Carrier| self.down[..fallen].contains(&carrier);
-            let mut island = UnionFind::new(subnets.len() + routers.len());
+        for failures in 0..=self.down.len() {
+            let is_down = |carrier: Carrier| self.down[..failures].contains(&carrier);
+            let mut components = UnionFind::new(subnets.len() + routers.len());
             for (r, router) in routers.iter().enumerate() {
                 if is_down(Carrier::Router(RouterId(r as u32))) {
                     continue;
                 }
                 for (subnet, _) in &router.attached {
                     if is_up(subnets[subnet.0 as usize].medium) {
-                        island.union(subnets.len() + r, subnet.0 as usize);
+                        components.union(subnets.len() + r, subnet.0 as usize);
                     }
                 }
             }
@@ -73,10 +73,10 @@ impl Outages {
                 let mut parts = parts.into_iter().chain(link.ends.map(Carrier::Router));
                 if !parts.any(is_down) {
                     let [a, b] = link.ends.map(|end| subnets.len() + end.0 as usize);
-                    island.union(a, b);
+                    components.union(a, b);
                 }
             }
-            self.components.push(island.into_labeling());
+            self.components.push(components.into_labeling());
         }
     }
 
@@ -93,11 +93,11 @@ impl Outages {
     /// followed by routers.
     #[cold]
     pub(super) fn count_stranded(&mut self, here: usize, to: SubnetId) {
-        let parted = |island: &Vec<usize>| island[here] != island[to.0 as usize];
+        let is_split = |components: &Vec<usize>| components[here] != components[to.0 as usize];
         // The first entry assumes no outages, so nodes separated there were never connected and no
         // failure is to blame.
-        if let Some(last) = self.components.iter().position(parted).and_then(|n| n.checked_sub(1)) {
-            self.count(self.down[last]);
+        if let Some(failures @ 1..) = self.components.iter().position(is_split) {
+            self.count(self.down[failures - 1]);
         }
     }
 

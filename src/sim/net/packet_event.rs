@@ -73,14 +73,9 @@ impl PacketEventLog {
         payload: &[u8],
     ) -> u64 {
         self.sent += 1;
-        self.list.push(PacketEvent::Sent {
-            message: self.sent,
-            by,
-            to,
-            header,
-            payload: payload.to_vec(),
-        });
-        self.sent
+        let (message, payload) = (self.sent, payload.to_vec());
+        self.list.push(PacketEvent::Sent { message, by, to, header, payload });
+        message
     }
 
     pub(super) fn put(&mut self, slot: u32, message: u64) {
@@ -92,6 +87,11 @@ impl PacketEventLog {
         if self.is_on {
             self.put(copy, self.messages.get(slot as usize).copied().unwrap_or(0));
         }
+    }
+
+    /// Records that the message in packet slot `slot` was dropped; see [`PacketEvent::Lost`].
+    pub(super) fn lost(&mut self, slot: u32, cause: DropCause, missed_by: Option<ActorId>) {
+        self.mark(slot, |message| PacketEvent::Lost { message, cause, missed_by });
     }
 
     /// Records the event that `mark` creates for the message in packet slot `slot`. Does nothing if

@@ -109,8 +109,6 @@ pub enum Impairment {
 /// Statistics on the effects of a rule.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct RuleCounters {
-    /// The number of packets that matched the rule while it was active.
-    pub matched: u64,
     /// The number of packets that the rule dropped, delayed or duplicated.
     pub acted: u64,
     /// The time at which the rule first affected a packet, if it has.
@@ -159,24 +157,17 @@ impl PacketAttributes {
     /// Returns attributes that stand for any packet from interface `from` to interface `to`,
     /// regardless of port. The packet is taken to be on the subnet of `to`.
     pub(super) fn between(from: Interface, to: Interface) -> PacketAttributes {
-        let destination = (Some(to.subnet), Some(to.host));
-        PacketAttributes {
-            place: FrameLocation::Subnet(to.subnet),
-            source: (from.subnet, from.host),
-            destination,
-            port: None,
-        }
+        let (source, destination) = ((from.subnet, from.host), (Some(to.subnet), Some(to.host)));
+        let place = FrameLocation::Subnet(to.subnet);
+        PacketAttributes { place, source, destination, port: None }
     }
 }
 
 impl RuleCounters {
-    fn count(&mut self, has_acted: bool, now: SimTime) {
-        self.matched += 1;
-        if has_acted {
-            self.acted += 1;
-            self.first.get_or_insert(now);
-            self.last = Some(now);
-        }
+    fn count(&mut self, now: SimTime) {
+        self.acted += 1;
+        self.first.get_or_insert(now);
+        self.last = Some(now);
     }
 }
 
@@ -186,7 +177,7 @@ impl SideMembers {
         SideMembers { subnets: vec![subnet], hosts: Vec::new() }
     }
 
-    /// Creates one side of a network rule, such as a partition, that contains only `host`.
+    /// Creates a side that consists of `host` alone.
     pub fn host(host: ActorId) -> SideMembers {
         SideMembers { subnets: Vec::new(), hosts: vec![host] }
     }
@@ -248,19 +239,15 @@ impl Rules {
         }
     }
 
-    /// Applies every active rule that matches `packet`, and records the effects in `verdict`.
+    /// Applies every active rule that matches `packet`, and records the effects in `fate`.
     ///
-    /// On entry, `verdict` holds the random effects of the subnet or link itself.
-    pub(super) fn apply(
-        &mut self,
-        packet: &PacketAttributes,
-        now: SimTime,
-        verdict: &mut PacketFate,
-    ) {
+    /// On entry, `fate` holds the random effects of the subnet or link itself.
+    pub(super) fn apply(&mut self, packet: &PacketAttributes, now: SimTime, fate: &mut PacketFate) {
         for &i in &self.active {
-            let RuleEntry { rule, counters, rng: stream } = &mut self.entries[i as usize];
-            if verdict.dropped.is_none() && rule.effect.applies_to(packet) {
-                counters.count(rule.effect.act(stream, verdict), now);
+            let RuleEntry { rule, counters, rng } = &mut self.entries[i as usize];
+            let applies = fate.dropped.is_none() && rule.effect.applies_to(packet);
+            if applies && rule.effect.act(rng, fate) {
+                counters.count(now);
             }
         }
     }
@@ -268,8 +255,8 @@ impl Rules {
     /// Returns `true` if a partition or filter rule prevents a broadcast from reaching the host
     /// that is the destination of `packet`. If so, the drop is added to that rule's counters.
     pub(super) fn blocks(&mut self, packet: &PacketAttributes, now: SimTime) -> bool {
-        let parting = if self.any_active(now) { self.blocking_rule(packet, now) } else { None };
-        parting.inspect(|&i| self.entries[i].counters.count(true, now)).is_some()
+        let rule = if self.any_active(now) { self.blocking_rule(packet, now) } else { None };
+        rule.inspect(|&i| self.entries[i].counters.count(now)).is_some()
     }
 
     /// Returns the index of the first partition or filter rule that would drop `packet` at time
@@ -278,19 +265,14 @@ impl Rules {
     /// A `packet` without a port asks whether two hosts can communicate at all. Filters are ignored
     /// in that case, because a filter never separates hosts completely.
     pub(super) fn blocking_rule(&self, packet: &PacketAttributes, now: SimTime) -> Option<usize> {
-        let parts = |&i: &usize| match self.entries[i].rule.effect {
-            RuleEffect::Partition { .. } => true,
-            RuleEffect::Block(_) => packet.port.is_some(),
-            RuleEffect::Impair { .. } => false,
-        };
-        self.matching(packet, now).find(parts)
-    }
-
-    /// Returns the indices of the active rules that match `packet`.
-    fn matching(&self, packet: &PacketAttributes, now: SimTime) -> impl Iterator<Item = usize> {
-        self.unfinished.iter().map(|&i| i as usize).filter(move |&i| {
+        self.unfinished.iter().map(|&i| i as usize).find(|&i| {
             let rule = &self.entries[i].rule;
-            (rule.begin..rule.end).contains(&now) && rule.effect.applies_to(packet)
+            let can_block = match rule.effect {
+                RuleEffect::Partition { .. } => true,
+                RuleEffect::Block(_) => packet.port.is_some(),
+                RuleEffect::Impair { .. } => false,
+            };
+            can_block && (rule.begin..rule.end).contains(&now) && rule.effect.applies_to(packet)
         })
     }
 }
@@ -333,18 +315,18 @@ impl RuleEffect {
     }
 
     /// Applies the effect to a matching packet. Returns `true` if the packet was affected.
-    fn act(&self, stream: &mut RngStream, verdict: &mut PacketFate) -> bool {
+    fn act(&self, stream: &mut RngStream, fate: &mut PacketFate) -> bool {
         use Impairment::*;
         let RuleEffect::Impair { impairment: how, .. } = *self else {
-            verdict.dropped = Some(DropCause::Partition);
+            fate.dropped = Some(DropCause::Partition);
             return true;
         };
         match how {
-            Loss(odds) if stream.bernoulli(odds) => verdict.dropped = Some(DropCause::RuleLoss),
-            Corrupt(odds) if stream.bernoulli(odds) => verdict.dropped = Some(DropCause::Corrupted),
-            Duplicate(odds) if stream.bernoulli(odds) => verdict.duplicate = true,
-            Reorder(odds, extra) if stream.bernoulli(odds) => verdict.extra_delay += extra,
-            Delay(low, high) => verdict.extra_delay += stream.duration(low, high),
+            Loss(odds) if stream.bernoulli(odds) => fate.dropped = Some(DropCause::RuleLoss),
+            Corrupt(odds) if stream.bernoulli(odds) => fate.dropped = Some(DropCause::Corrupted),
+            Duplicate(odds) if stream.bernoulli(odds) => fate.duplicate = true,
+            Reorder(odds, extra) if stream.bernoulli(odds) => fate.extra_delay += extra,
+            Delay(low, high) => fate.extra_delay += stream.duration(low, high),
             Loss(_) | Corrupt(_) | Duplicate(_) | Reorder(..) => return false,
         }
         true
@@ -365,27 +347,21 @@ mod tests {
         rules.add(Rule { name: "wall".into(), begin, end, effect }, &RngFactory::new(1));
         let mut stops = |from, to, port| {
             let (source, destination) = ((here, ActorId(from)), (Some(here), Some(ActorId(to))));
-            rules.blocks(
-                &PacketAttributes { place: FrameLocation::Subnet(here), source, destination, port },
-                begin,
-            )
+            let place = FrameLocation::Subnet(here);
+            rules.blocks(&PacketAttributes { place, source, destination, port }, begin)
         };
         assert!(stops(0, 1, Some((7, true))));
         assert!(!stops(2, 1, Some((7, true))) && !stops(0, 2, Some((7, true))));
-        assert!(
-            !stops(0, 1, Some((8, true))) && !stops(0, 1, Some((7, false))) && !stops(0, 1, None)
-        );
+        assert!(!stops(0, 1, Some((8, true))) && !stops(0, 1, Some((7, false))));
+        assert!(!stops(0, 1, None));
     }
 
     #[test]
     fn expired_rules_are_not_checked_again() {
         let (mut rules, here) = (Rules::default(), SubnetId(0));
-        let packet = PacketAttributes {
-            place: FrameLocation::Subnet(here),
-            source: (here, ActorId(0)),
-            destination: (Some(here), None),
-            port: None,
-        };
+        let (place, source) = (FrameLocation::Subnet(here), (here, ActorId(0)));
+        let packet =
+            PacketAttributes { place, source, destination: (Some(here), None), port: None };
         for n in 0..5 {
             let (from, to) = (SideMembers::subnet(here), SideMembers::subnet(here));
             let effect = RuleEffect::Partition { from, to, both_ways: true };

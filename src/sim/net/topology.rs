@@ -155,7 +155,6 @@ pub(super) struct Subnet {
     /// An address, as a number, below which every address of the subnet is known to be taken. The
     /// search for a free address starts here.
     pub(super) full_below: u32,
-    pub(super) name: String,
 }
 
 /// The bit that marks a router's entry in a subnet's address table.
@@ -168,7 +167,6 @@ pub(super) struct Router {
     pub(super) config: RouterConfig,
     pub(super) attached: Vec<(SubnetId, Ipv4Addr)>,
     pub(super) links: Vec<LinkId>,
-    pub(super) name: String,
 }
 
 /// A link, which consists of one medium for each direction.
@@ -177,7 +175,6 @@ pub(super) struct Link {
     pub(super) ends: [RouterId; 2],
     /// The media that carry packets from `ends[0]` and from `ends[1]`, respectively.
     pub(super) media: [u32; 2],
-    pub(super) name: String,
 }
 
 #[derive(Copy, Clone, Debug)]
@@ -227,11 +224,7 @@ impl Subnet {
     }
 
     /// Assigns a free address to `holder`. Does nothing for 0.0.0.0, which means no address.
-    pub(super) fn assign_address(
-        &mut self,
-        address: Ipv4Addr,
-        holder: u32,
-    ) -> Result<(), TopologyError> {
+    pub(super) fn assign(&mut self, address: Ipv4Addr, holder: u32) -> Result<(), TopologyError> {
         if !address.is_unspecified() {
             self.check_free(address)?;
             self.set_holder(address, Some(holder));

@@ -170,11 +170,6 @@ impl Channels {
         }
     }
 
-    /// Returns the number of channels.
-    pub(super) fn count(&self) -> usize {
-        self.channels.len()
-    }
-
     /// Returns the total number of events in all channels.
     pub(super) fn events(&self) -> usize {
         self.events
@@ -183,12 +178,6 @@ impl Channels {
     /// Returns the bytes allocated for events.
     pub(super) fn event_bytes(&self) -> usize {
         self.channels.iter().map(|channel| channel.events.bytes()).sum()
-    }
-
-    /// Returns the bytes allocated for the channels, excluding their events.
-    pub(super) fn bytes(&self) -> usize {
-        self.channels.capacity() * size_of::<QueueChannel>()
-            + self.heads.capacity() * size_of::<(OrderKey, u32)>()
     }
 }
 

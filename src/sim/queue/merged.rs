@@ -81,6 +81,7 @@ pub struct Merged {
     chunks: Chunks,
     timers: TimerWheel,
     channels: Channels,
+    /// The events that were scheduled into an open bucket, as (time, ID, target, payload).
     late: BinaryHeap<Reverse<(u64, u64, u32, u32)>>,
     /// Newly scheduled events that have not yet been put into their buckets.
     ///
@@ -95,11 +96,12 @@ pub struct Merged {
     run_chunks: Vec<Range<u32>>,
     spill: Vec<BucketContents>,
     sorter: KeySorter,
+    /// The time of the most recently popped event, in nanoseconds.
     last: u64,
-    pace: ExecutionStats,
+    stats: ExecutionStats,
     /// The upper bound on the number of events per bucket that the queue aims for when it tunes the
     /// bucket width. The bound only decreases, so that the width does not oscillate.
-    wanted_most: u64,
+    wanted_max: u64,
     tuning: Tuning,
 }
 
@@ -150,6 +152,7 @@ struct ExecutionStats {
     /// The number of executed events that were late. An event is late if it was scheduled into a
     /// bucket after dispatch of that bucket had begun.
     late: u64,
+    /// The sum, over the late events executed, of the late entries that were pending at the time.
     late_together: u64,
     /// The number of events and timers that were scheduled into a bucket that had already been
     /// opened.
@@ -176,8 +179,8 @@ impl Default for Merged {
             spill: Vec::new(),
             sorter: KeySorter::default(),
             last: 0,
-            pace: ExecutionStats::default(),
-            wanted_most: WANTED_MAX,
+            stats: ExecutionStats::default(),
+            wanted_max: WANTED_MAX,
             tuning: Tuning::default(),
         }
     }
@@ -326,8 +329,6 @@ impl Queue for Merged {
             timers,
             timers_armed,
             timer_bytes: self.timers.bytes(),
-            channels: self.channels.count(),
-            channel_bytes: self.channels.bytes(),
             fixed_bytes: size_of::<Merged>()
                 + self.rings.bytes()
                 + self.run.capacity() * 8
@@ -437,16 +438,16 @@ impl Merged {
             }
         };
         self.refresh_side_head();
-        self.pace.late += 1;
-        self.pace.late_together += together as u64;
+        self.stats.late += 1;
+        self.stats.late_together += together as u64;
         self.executed(event.time.0);
         Some(event)
     }
 
     #[inline(always)]
     fn executed(&mut self, time: u64) {
-        self.pace.executed += 1;
-        self.pace.times += u64::from(time != self.last);
+        self.stats.executed += 1;
+        self.stats.times += u64::from(time != self.last);
         self.last = time;
     }
 
@@ -487,7 +488,7 @@ impl Merged {
     fn open_next(&mut self, end: SimTime) -> bool {
         self.close_run();
         self.place_fresh();
-        if self.pace.executed >= REVIEW_MIN {
+        if self.stats.executed >= REVIEW_MIN {
             self.review_width();
         }
         loop {
@@ -505,7 +506,7 @@ impl Merged {
                     }
                     self.horizon = self.rings.opened_up_to();
                     self.sort_run();
-                    self.pace.buckets += 1;
+                    self.stats.buckets += 1;
                     return true;
                 }
             }
@@ -609,24 +610,24 @@ impl Merged {
     /// The number is chosen so that most pending entries fit in the ring with the narrowest
     /// buckets. Entries in any other ring have to be moved again later.
     fn target_bucket_len(&self) -> u64 {
-        (self.pending_in_rings() / (BUCKETS / 2)).clamp(WANTED_MIN, self.wanted_most)
+        (self.pending_in_rings() / (BUCKETS / 2)).clamp(WANTED_MIN, self.wanted_max)
     }
 
     /// Changes the bucket width if the average number of events in recent buckets was far from the
     /// target.
     fn review_width(&mut self) {
-        let ExecutionStats { buckets, executed, times, late, late_together, .. } = self.pace;
+        let ExecutionStats { buckets, executed, times, late, late_together, .. } = self.stats;
         if executed < self.pending_in_rings() {
             return;
         }
-        self.pace = ExecutionStats::default();
+        self.stats = ExecutionStats::default();
         let shift = self.rings.shift();
         let buckets = buckets.max(1);
         let (each, times_each) = (executed / buckets, times / buckets);
         let crowded = late > executed / 4 && late_together / late.max(1) > 2 * WANTED_MIN;
         if late > executed / 4 {
             // Short delays: a wider bucket would only send more of them through the late heaps.
-            self.wanted_most = (each / TOLERANCE).clamp(WANTED_MIN, self.wanted_most);
+            self.wanted_max = (each / TOLERANCE).clamp(WANTED_MIN, self.wanted_max);
         }
         let wanted_each = self.target_bucket_len();
         let wanted = if each < wanted_each / TOLERANCE {
@@ -672,7 +673,7 @@ impl Merged {
     /// rebuild uses narrower buckets if the entries all crowd into the current bucket.
     #[inline(always)]
     fn record_late_arrival(&mut self) {
-        self.pace.arrived_late += 1;
+        self.stats.arrived_late += 1;
         let together = self.late.len() + self.timers.late();
         self.tuning.late_most = self.tuning.late_most.max(together);
         if together >= CROWDED_LEN {
@@ -684,10 +685,10 @@ impl Merged {
     #[inline(never)]
     fn handle_crowded_late_heaps(&mut self) {
         let shift = self.rings.shift();
-        if self.pace.arrived_late < self.pending_in_rings().max(REVIEW_MIN) {
+        if self.stats.arrived_late < self.pending_in_rings().max(REVIEW_MIN) {
             return;
         }
-        self.pace = ExecutionStats::default();
+        self.stats = ExecutionStats::default();
         let far_ahead = self.rings.next() > (self.last >> shift) + 1;
         let wanted = if far_ahead { shift } else { shift.saturating_sub(6).max(SHIFT_MIN) };
         if far_ahead || wanted != shift {

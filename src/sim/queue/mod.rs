@@ -33,10 +33,6 @@ pub struct QueueMemory {
     pub timers_armed: usize,
     /// Bytes allocated for timers, armed or not.
     pub timer_bytes: usize,
-    /// The number of channels created.
-    pub channels: usize,
-    /// Bytes allocated for channels, excluding their events.
-    pub channel_bytes: usize,
     /// Bytes of fixed overhead: rings, bitmaps and scratch buffers.
     pub fixed_bytes: usize,
 }

@@ -53,10 +53,8 @@ impl Queue for Reference {
     }
 
     fn cancel(&mut self, timer: TimerId) -> bool {
-        match self.timers[timer.0 as usize].armed.take() {
-            None => false,
-            Some(key) => self.pending.remove(&key).is_some(),
-        }
+        let armed = self.timers[timer.0 as usize].armed.take();
+        armed.is_some_and(|key| self.pending.remove(&key).is_some())
     }
 
     fn deadline(&self, timer: TimerId) -> Option<SimTime> {
@@ -88,8 +86,6 @@ impl Queue for Reference {
             timers: self.timers.len(),
             timers_armed,
             timer_bytes: self.timers.capacity() * size_of::<ReferenceTimer>(),
-            channels: self.channels.len(),
-            channel_bytes: self.channels.capacity() * size_of::<SimDuration>(),
             fixed_bytes: 0,
         }
     }

@@ -13,9 +13,10 @@ use super::chunks::NONE;
 pub(crate) const BUCKETS: u64 = 1 << 9;
 /// The base-2 logarithm of the ratio between the bucket widths of adjacent rings.
 const COARSER: u32 = 6;
-const NAMES: usize = BUCKETS as usize / 64;
+/// The number of 64-bit words in the bitmap of a ring.
+const WORDS: usize = BUCKETS as usize / 64;
 const MASK: usize = BUCKETS as usize - 1;
-/// The maximum number of rings in the timing wheel. Eight rings are enough to span 2^64 ns, even
+/// The maximum number of rings in the timing wheel. Ten rings are enough to span 2^64 ns, even
 /// with the narrowest buckets (4 ns).
 const LEVELS_MAX: usize = 10;
 /// The base-2 logarithm of the minimum bucket width, 4 ns.
@@ -43,7 +44,7 @@ pub(crate) const NO_STRANDS: Strands = [NONE; STRANDS];
 pub(crate) struct RingLevel {
     bags: Box<[u32; BUCKETS as usize]>,
     lists: Box<[Strands; BUCKETS as usize]>,
-    words: [u64; NAMES],
+    words: [u64; WORDS],
     summary: u64,
     /// The exclusive end of the range of buckets that this ring currently covers. Buckets are
     /// numbered consecutively from time zero.
@@ -81,7 +82,7 @@ impl RingLevel {
         RingLevel {
             bags: Box::new([0; BUCKETS as usize]),
             lists: Box::new([NO_STRANDS; BUCKETS as usize]),
-            words: [0; NAMES],
+            words: [0; WORDS],
             summary: 0,
             end,
         }
@@ -89,12 +90,12 @@ impl RingLevel {
 
     #[inline(always)]
     fn mark(&mut self, index: usize) {
-        self.words[(index >> 6) & (NAMES - 1)] |= 1 << (index & 63);
+        self.words[(index >> 6) & (WORDS - 1)] |= 1 << (index & 63);
         self.summary |= 1 << (index >> 6);
     }
 
     fn unmark(&mut self, index: usize) {
-        let word = &mut self.words[(index >> 6) & (NAMES - 1)];
+        let word = &mut self.words[(index >> 6) & (WORDS - 1)];
         *word &= !(1 << (index & 63));
         if *word == 0 {
             self.summary &= !(1 << (index >> 6));

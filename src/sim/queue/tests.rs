@@ -53,13 +53,13 @@ impl Chaos {
         (z ^ (z >> 31)) % bound
     }
 
-    fn scale(&mut self) -> u32 {
-        let at = self.draw(self.scales.len() as u64);
-        self.scales[at as usize]
+    fn pick<T: Copy>(&mut self, list: fn(&Chaos) -> &[T]) -> T {
+        let at = self.draw(list(self).len() as u64);
+        list(self)[at as usize]
     }
 
     fn when(&mut self, now: SimTime) -> SimTime {
-        let scale = self.scale();
+        let scale = self.pick(|it| &it.scales);
         let delay = self.draw(1 << scale);
         let delay = if self.clump { delay >> (scale / 2) << (scale / 2) } else { delay };
         match self.draw(40) {
@@ -74,26 +74,10 @@ impl Chaos {
         let actor = ActorId(self.draw(u64::from(self.actors)) as u32);
         let now = kernel.now();
         match self.draw(12) {
-            0..=3 => {
-                let at = self.when(now);
-                kernel.schedule(at, actor, 1);
-            }
-            4..=5 => {
-                let at = self.draw(self.channels.len() as u64);
-                let channel = self.channels[at as usize];
-                kernel.schedule_on(channel, actor, 2);
-            }
-            6..=8 => {
-                let at = self.draw(self.timers.len() as u64);
-                let timer = self.timers[at as usize];
-                let at = self.when(now);
-                kernel.arm(timer, at);
-            }
-            9..=10 => {
-                let at = self.draw(self.timers.len() as u64);
-                let timer = self.timers[at as usize];
-                kernel.cancel(timer);
-            }
+            0..=3 => _ = kernel.schedule(self.when(now), actor, 1),
+            4..=5 => _ = kernel.schedule_on(self.pick(|it| &it.channels), actor, 2),
+            6..=8 => kernel.arm(self.pick(|it| &it.timers), self.when(now)),
+            9..=10 => kernel.cancel(self.pick(|it| &it.timers)),
             _ => kernel.fold(self.state),
         }
     }
@@ -126,7 +110,7 @@ fn chaos_on<Q: Queue>(mut world: Chaos, peek: bool) -> (Vec<Dispatched>, Vec<u64
         if peek {
             seen.push(kernel.next_time().map_or(1, |time| time.0));
         }
-        let scale = world.scale();
+        let scale = world.pick(|it| &it.scales);
         let end = kernel.now() + SimDuration(world.draw(1 << scale));
         kernel.run_observed(end, &mut world, &mut log);
         seen.push(kernel.pending() as u64);
@@ -183,12 +167,13 @@ fn mix(n: u64) -> u64 {
     (n ^ (n >> 29)).wrapping_mul(0xBF58_476D_1CE4_E5B9) >> 16
 }
 
-/// Runs a load model on a queue of type `Q`.
+/// Runs `events` events on a queue of type `Q` that starts with `far` timers, which are at least an
+/// hour away, and with `near` events, which are due at once. `react` handles each event.
 fn run_load_model<Q: Queue, F: FnMut(&Event, &mut Engine<Q>)>(
     far: u32,
     near: u32,
     events: u64,
-    law: F,
+    react: F,
 ) -> Engine<Q> {
     let mut kernel = Engine::<Q>::new();
     let actor = kernel.add_actor();
@@ -199,7 +184,7 @@ fn run_load_model<Q: Queue, F: FnMut(&Event, &mut Engine<Q>)>(
     for i in 0..near {
         kernel.schedule(SimTime(u64::from(i)), actor, i);
     }
-    kernel.run_some(SimTime::MAX, events, &mut LoadModel(law));
+    kernel.run_some(SimTime::MAX, events, &mut LoadModel(react));
     kernel
 }
 
@@ -207,7 +192,7 @@ fn run_load_model<Q: Queue, F: FnMut(&Event, &mut Engine<Q>)>(
 fn one_near_driver_and_many_far_timers_do_not_widen_for_ever() {
     // The driver fires every microsecond; all other timers are an hour away and are only rearmed.
     const FAR: u32 = 50_000;
-    fn law<Q: Queue>() -> impl FnMut(&Event, &mut Engine<Q>) {
+    fn react<Q: Queue>() -> impl FnMut(&Event, &mut Engine<Q>) {
         let mut n = 0u64;
         move |event: &Event, kernel: &mut Engine<Q>| {
             n += 1;
@@ -217,8 +202,8 @@ fn one_near_driver_and_many_far_timers_do_not_widen_for_ever() {
             kernel.arm(timer, event.time + SimDuration(3_600_000_000_000 + mix(n) % (1 << 40)));
         }
     }
-    let fast = run_load_model::<Merged, _>(FAR, 1, 300_000, law());
-    let slow = run_load_model::<Reference, _>(FAR, 1, 300_000, law());
+    let fast = run_load_model::<Merged, _>(FAR, 1, 300_000, react());
+    let slow = run_load_model::<Reference, _>(FAR, 1, 300_000, react());
     assert_eq!(fast.digest(), slow.digest());
     let tuning = fast.queue().tuning();
     assert!(tuning.width_ns <= 1 << 20, "buckets as wide as {} ns", tuning.width_ns);
@@ -229,19 +214,13 @@ fn one_near_driver_and_many_far_timers_do_not_widen_for_ever() {
 #[test]
 fn a_crowd_at_one_instant_and_late_arrivals_stay_cheap() {
     // 100,000 hosts act at once. Each responds within a microsecond and repeats a second later.
-    fn law<Q: Queue>() -> impl FnMut(&Event, &mut Engine<Q>) {
-        move |event: &Event, kernel: &mut Engine<Q>| {
-            let delay =
-                if event.payload.is_multiple_of(2) { 1_000_000_000 } else { event.payload % 1000 };
-            kernel.schedule(
-                event.time + SimDuration(u64::from(delay)),
-                event.target,
-                event.payload ^ 1,
-            );
-        }
+    fn react<Q: Queue>(event: &Event, kernel: &mut Engine<Q>) {
+        let payload = u64::from(event.payload);
+        let delay = if payload.is_multiple_of(2) { 1_000_000_000 } else { payload % 1000 };
+        kernel.schedule(event.time + SimDuration(delay), event.target, event.payload ^ 1);
     }
-    let fast = run_load_model::<Merged, _>(0, 100_000, 600_000, law());
-    let slow = run_load_model::<Reference, _>(0, 100_000, 600_000, law());
+    let fast = run_load_model::<Merged, _>(0, 100_000, 600_000, react);
+    let slow = run_load_model::<Reference, _>(0, 100_000, 600_000, react);
     assert_eq!(fast.digest(), slow.digest());
     let tuning = fast.queue().tuning();
     // Rebuilding must remain a constant share of the work.
@@ -251,13 +230,11 @@ fn a_crowd_at_one_instant_and_late_arrivals_stay_cheap() {
 #[test]
 fn short_delays_among_many_far_timers_do_not_make_the_width_swing() {
     // The many pending timers call for wide buckets, in which all 300 near events would be late.
-    fn law<Q: Queue>() -> impl FnMut(&Event, &mut Engine<Q>) {
-        move |event: &Event, kernel: &mut Engine<Q>| {
-            let delay = 1 + mix(event.id.0) % 1_000_000;
-            kernel.schedule(event.time + SimDuration(delay), event.target, 0);
-        }
+    fn react<Q: Queue>(event: &Event, kernel: &mut Engine<Q>) {
+        let delay = 1 + mix(event.id.0) % 1_000_000;
+        kernel.schedule(event.time + SimDuration(delay), event.target, 0);
     }
-    let fast = run_load_model::<Merged, _>(150_000, 300, 1_500_000, law());
+    let fast = run_load_model::<Merged, _>(150_000, 300, 1_500_000, react);
     let tuning = fast.queue().tuning();
     assert!(tuning.rebuilds <= 4, "rebuilt {} times", tuning.rebuilds);
 }
@@ -274,10 +251,10 @@ fn a_long_channel_keeps_the_order_of_ties() {
             kernel.set_lane(actor);
             kernel.schedule(SimTime(mix(i) % 200), actor, 0);
         }
-        let mut law = LoadModel(|event: &Event, kernel: &mut Engine<Q>| {
+        let mut react = LoadModel(|event: &Event, kernel: &mut Engine<Q>| {
             kernel.schedule_on(channel, ActorId((mix(event.id.0) % 5000) as u32), 0);
         });
-        kernel.run_some(SimTime::MAX, 50_000, &mut law);
+        kernel.run_some(SimTime::MAX, 50_000, &mut react);
         kernel.digest()
     }
     assert_eq!(digest::<Merged>(), digest::<Reference>());
@@ -294,7 +271,7 @@ fn memory_stays_within_its_bounds() {
         kernel.schedule(SimTime(mix(u64::from(!i)) % 1_000_000_000), actor, 1);
     }
     let mut n = 0u64;
-    let mut law = LoadModel(|event: &Event, kernel: &mut Engine<Merged>| {
+    let mut react = LoadModel(|event: &Event, kernel: &mut Engine<Merged>| {
         n += 1;
         let at = event.time + SimDuration(100_000_000 + mix(n) % 2_000_000_000);
         if event.payload == 1 {
@@ -307,7 +284,7 @@ fn memory_stays_within_its_bounds() {
         kernel.arm(other, at);
     });
     // Timer 1 also has payload 1; the only effect is that this timer stays idle.
-    kernel.run_some(SimTime::MAX, 2_000_000, &mut law);
+    kernel.run_some(SimTime::MAX, 2_000_000, &mut react);
     let memory = kernel.memory();
     let events = memory.queue.event_bytes / memory.queue.events;
     let timers = memory.queue.timer_bytes / memory.queue.timers_armed;
@@ -316,7 +293,7 @@ fn memory_stays_within_its_bounds() {
     assert!(memory.actor_bytes / memory.actors <= 64, "{} bytes of actors", memory.actor_bytes);
     assert!(memory.queue.fixed_bytes <= 256 << 10, "{} bytes at rest", memory.queue.fixed_bytes);
     let before = memory;
-    kernel.run_some(SimTime::MAX, 500_000, &mut law);
+    kernel.run_some(SimTime::MAX, 500_000, &mut react);
     let grown = kernel.memory().queue.event_bytes as f64 / before.queue.event_bytes as f64;
     assert!(grown < 1.2, "the room for a steady number of events grew {grown} times");
 }
@@ -348,8 +325,8 @@ fn idle_time_costs_nothing() {
         kernel.schedule(SimTime(at), actor, 0);
     }
     let mut times = Vec::new();
-    let mut law = LoadModel(|event: &Event, _: &mut Engine<Merged>| times.push(event.time.0));
-    kernel.run_until(SimTime::MAX, &mut law);
+    let mut react = LoadModel(|event: &Event, _: &mut Engine<Merged>| times.push(event.time.0));
+    kernel.run_until(SimTime::MAX, &mut react);
     assert!(times.is_sorted() && times.len() == 7);
 }
 
@@ -361,11 +338,11 @@ fn a_cause_can_be_named_and_a_difference_found() {
         kernel.set_lane(actors[0]);
         kernel.schedule(SimTime(5), actors[1], 0);
         let mut recording = crate::trace::RunTrace::default();
-        let mut law = LoadModel(|event: &Event, kernel: &mut Engine<Merged>| {
+        let mut react = LoadModel(|event: &Event, kernel: &mut Engine<Merged>| {
             let delay = if event.time.0 == 305 { change } else { 100 };
             kernel.schedule(event.time + SimDuration(delay), actors[0], event.payload + 1);
         });
-        kernel.run_observed(SimTime(2000), &mut law, &mut recording);
+        kernel.run_observed(SimTime(2000), &mut react, &mut recording);
         recording
     };
     assert_eq!(record(100).difference(&record(100)), None);

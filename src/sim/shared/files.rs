@@ -17,8 +17,8 @@
 
 use super::volume::CachedWrite;
 use super::{
-    BusAnswer, BusEventKind, BusViolation, CACHE_BYTES_MAX, FileError, Flush, Initiator,
-    MountPhase, ScsiError, SharedBus, Signature,
+    BusAnswer, BusEventKind, BusViolation, CACHE_BYTES_MAX, FileAnswer, FileError, Flush,
+    Initiator, MountPhase, ScsiError, SharedBus, Signature,
 };
 use crate::disk::{Disk, DiskLease};
 use redb::StorageBackend;
@@ -43,7 +43,7 @@ impl SharedBus {
         disk: Signature,
         file: &str,
         now: SimTime,
-    ) -> BusAnswer<Vec<u8>, FileError> {
+    ) -> FileAnswer<Vec<u8>> {
         self.operate(node, disk, now, |bus, i| {
             if bus.disks[i].volume.unreadable.contains_key(file) {
                 return Err(FileError::Damaged);
@@ -51,9 +51,7 @@ impl SharedBus {
             let platter = &bus.disks[i].platter;
             let read = platter.read_file(file).map_err(to_file_error)?.unwrap_or_default();
             let at = platter.submit(now).unwrap_or(now);
-            let mount = bus.disks[i].slots[usize::from(node.0)].mount.as_ref();
-            let cache = mount.map_or(&[][..], |mount| &mount.cache);
-            let bytes = with_cached(read, cache, file);
+            let bytes = with_cached(read, &bus.mount_mut(i, node).cache, file);
             if bytes.is_empty() { Err(FileError::NotFound) } else { Ok((at, bytes)) }
         })
     }
@@ -65,13 +63,11 @@ impl SharedBus {
         disk: Signature,
         prefix: &str,
         now: SimTime,
-    ) -> BusAnswer<Vec<String>, FileError> {
+    ) -> FileAnswer<Vec<String>> {
         self.operate(node, disk, now, |bus, i| {
             let mut names = bus.disks[i].platter.names(prefix);
-            if let Some(mount) = &bus.disks[i].slots[usize::from(node.0)].mount {
-                let cached = mount.cache.iter().map(|write| &write.file);
-                names.extend(cached.filter(|name| name.starts_with(prefix)).cloned());
-            }
+            let cached = bus.mount_mut(i, node).cache.iter().map(|write| &write.file);
+            names.extend(cached.filter(|name| name.starts_with(prefix)).cloned());
             names.sort();
             names.dedup();
             Ok((bus.disks[i].platter.occupy(now, bus.params.command), names))
@@ -87,7 +83,7 @@ impl SharedBus {
         file: &str,
         bytes: &[u8],
         now: SimTime,
-    ) -> BusAnswer<(), FileError> {
+    ) -> FileAnswer {
         self.write(node, disk, file, FileChange::Replace(bytes), now)
     }
 
@@ -99,7 +95,7 @@ impl SharedBus {
         file: &str,
         bytes: &[u8],
         now: SimTime,
-    ) -> BusAnswer<(), FileError> {
+    ) -> FileAnswer {
         self.write(node, disk, file, FileChange::Overwrite(bytes), now)
     }
 
@@ -112,7 +108,7 @@ impl SharedBus {
         (offset, bytes): (u64, &[u8]),
         flush: Flush,
         now: SimTime,
-    ) -> BusAnswer<(), FileError> {
+    ) -> FileAnswer {
         match flush {
             Flush::Through => self.write(node, disk, file, FileChange::At(offset, bytes), now),
             Flush::Behind => self.write_behind(node, disk, file, Some(offset), bytes, now),
@@ -128,7 +124,7 @@ impl SharedBus {
         bytes: &[u8],
         flush: Flush,
         now: SimTime,
-    ) -> BusAnswer<(), FileError> {
+    ) -> FileAnswer {
         if flush == Flush::Behind {
             return self.write_behind(node, disk, file, None, bytes, now);
         }
@@ -146,7 +142,7 @@ impl SharedBus {
         disk: Signature,
         file: &str,
         now: SimTime,
-    ) -> BusAnswer<(), FileError> {
+    ) -> FileAnswer {
         self.operate(node, disk, now, |bus, i| {
             bus.drain(i, node, now)?;
             if bus.disks[i].platter.len_of(file) == 0 {
@@ -160,12 +156,7 @@ impl SharedBus {
     }
 
     /// Writes the node's cached data to the disk.
-    pub fn flush(
-        &mut self,
-        node: Initiator,
-        disk: Signature,
-        now: SimTime,
-    ) -> BusAnswer<(), FileError> {
+    pub fn flush(&mut self, node: Initiator, disk: Signature, now: SimTime) -> FileAnswer {
         self.operate(node, disk, now, |bus, i| Ok((bus.write_cache(i, node, now)?, ())))
     }
 
@@ -186,11 +177,7 @@ impl SharedBus {
         // Writes under a lease bypass the two-writer check, so only the last node to mount the
         // volume may have one.
         let own = self.disks[i].last_mounter == Some(node);
-        if own {
-            Ok(self.disks[i].platter.lease())
-        } else {
-            Err(FileError::Lost(ScsiError::Conflict))
-        }
+        own.then(|| self.disks[i].platter.lease()).ok_or(FileError::Lost(ScsiError::Conflict))
     }
 
     /// Returns the disk's index if the volume is online on `node` and the node may access the disk.
@@ -244,19 +231,16 @@ impl SharedBus {
         disk: Signature,
         now: SimTime,
         operate: impl FnOnce(&mut SharedBus, usize) -> Result<(SimTime, T), FileError>,
-    ) -> BusAnswer<T, FileError> {
-        let why = match self.begin_file_operation(node, disk, now).and_then(|i| operate(self, i)) {
-            Ok((at, value)) => {
-                return BusAnswer { at: at.max(self.busy_until).max(now), result: Ok(value) };
-            }
-            Err(why) => why,
+    ) -> FileAnswer<T> {
+        let result = self.begin_file_operation(node, disk, now).and_then(|i| operate(self, i));
+        let at = match result {
+            Ok((at, _)) => at.max(self.busy_until).max(now),
+            Err(FileError::Lost(why)) => self.answer_at(Some(why), now),
+            // The node's own file system answers without using the bus.
+            Err(FileError::NotMounted) => now,
+            Err(_) => self.answer_at(None, now),
         };
-        let scsi = match why {
-            FileError::Lost(why) => Some(why),
-            FileError::NotMounted => Some(ScsiError::NodeDown),
-            _ => None,
-        };
-        BusAnswer { at: self.answer_at(scsi, now), result: Err(why) }
+        BusAnswer { at, result: result.map(|(_, value)| value) }
     }
 
     fn write(
@@ -266,7 +250,7 @@ impl SharedBus {
         file: &str,
         change: FileChange<'_>,
         now: SimTime,
-    ) -> BusAnswer<(), FileError> {
+    ) -> FileAnswer {
         self.operate(node, disk, now, |bus, i| {
             // Flush the cache first, to preserve the order of writes.
             bus.drain(i, node, now)?;
@@ -282,20 +266,18 @@ impl SharedBus {
         offset: Option<u64>,
         bytes: &[u8],
         now: SimTime,
-    ) -> BusAnswer<(), FileError> {
+    ) -> FileAnswer {
         self.operate(node, disk, now, |bus, i| {
             let write_at = now + bus.params.lazy_write;
-            let disk = &mut bus.disks[i];
-            let Some(mount) = &mut disk.slots[usize::from(node.0)].mount else {
-                return Err(FileError::NotMounted);
-            };
-            let old = mount.cached_len(file, disk.platter.len_of(file));
+            let platter = bus.disks[i].platter.clone();
+            let mount = bus.mount_mut(i, node);
+            let old = mount.cached_len(file, platter.len_of(file));
             let offset = offset.unwrap_or(old);
             let new = old.max(offset + bytes.len() as u64);
             let waiting: usize = mount.cache.iter().map(|write| write.bytes.len()).sum();
             // Count all cached bytes as growth. This can overestimate the space needed, but rarely
             // by enough to matter.
-            if new > old && !disk.platter.has_room(new - old + waiting as u64) {
+            if new > old && !platter.has_room(new - old + waiting as u64) {
                 return Err(FileError::Full);
             }
             if mount.cache.is_empty() {
@@ -313,8 +295,7 @@ impl SharedBus {
     /// Writes the node's cached data to the disk at index `i`, in preparation for another
     /// operation.
     ///
-    /// Fails only if the node has lost the volume or does not have it mounted. Other write errors
-    /// are ignored.
+    /// Fails only if the node has lost the volume. Other write errors are ignored.
     pub(super) fn drain(
         &mut self,
         i: usize,
@@ -322,7 +303,7 @@ impl SharedBus {
         now: SimTime,
     ) -> Result<(), FileError> {
         match self.write_cache(i, node, now) {
-            Err(why @ (FileError::Lost(_) | FileError::NotMounted)) => Err(why),
+            Err(why @ FileError::Lost(_)) => Err(why),
             _ => Ok(()),
         }
     }
@@ -338,9 +319,8 @@ impl SharedBus {
             return Ok(now);
         }
         self.access(i, node, now).map_err(FileError::Lost)?;
-        let Some(mount) = &mut self.slot(i, node).mount else { return Err(FileError::NotMounted) };
         let mut outcome = Ok(now);
-        for write in std::mem::take(&mut mount.cache) {
+        for write in std::mem::take(&mut self.mount_mut(i, node).cache) {
             let change = FileChange::At(write.offset, &write.bytes);
             match self.apply_write(i, node, &write.file, change, now) {
                 Ok(at) => outcome = outcome.map(|_| at),
@@ -372,7 +352,8 @@ impl SharedBus {
             disk.volume.unreadable.remove(file);
         }
         if own {
-            return put(&disk.platter, file, change, now);
+            write_synced(&disk.platter, file, change).map_err(to_file_error)?;
+            return Ok(disk.platter.submit(now).unwrap_or(now));
         }
         match change {
             FileChange::Replace(bytes) | FileChange::Overwrite(bytes) => {
@@ -409,37 +390,26 @@ impl super::volume::Mount {
 fn with_cached(mut bytes: Vec<u8>, cache: &[CachedWrite], file: &str) -> Vec<u8> {
     for write in cache.iter().filter(|write| write.file == file) {
         let (start, end) = (write.offset as usize, write.offset as usize + write.bytes.len());
-        if bytes.len() < end {
-            bytes.resize(end, 0);
-        }
+        bytes.resize(bytes.len().max(end), 0);
         bytes[start..end].copy_from_slice(&write.bytes);
     }
     bytes
 }
 
-/// Performs a normal, synced write and returns the time at which it is durable.
-fn put(
-    platter: &Disk,
-    name: &str,
-    change: FileChange<'_>,
-    now: SimTime,
-) -> Result<SimTime, FileError> {
-    let done = match change {
-        FileChange::Replace(bytes) => platter.replace_file(name, bytes),
+/// Applies `change` to the file `name` and syncs the file.
+fn write_synced(platter: &Disk, name: &str, change: FileChange<'_>) -> io::Result<()> {
+    let file = platter.open(name);
+    match change {
+        FileChange::Replace(bytes) => return platter.replace_file(name, bytes),
         FileChange::Overwrite(bytes) => {
-            let file = platter.open(name);
-            let shorter = platter.len_of(name) > bytes.len() as u64;
-            file.write(0, bytes)
-                .and_then(|()| if shorter { file.set_len(bytes.len() as u64) } else { Ok(()) })
-                .and_then(|()| file.sync_data())
+            file.write(0, bytes)?;
+            if platter.len_of(name) > bytes.len() as u64 {
+                file.set_len(bytes.len() as u64)?;
+            }
         }
-        FileChange::At(offset, bytes) => {
-            let file = platter.open(name);
-            file.write(offset, bytes).and_then(|()| file.sync_data())
-        }
-    };
-    done.map_err(to_file_error)?;
-    Ok(platter.submit(now).unwrap_or(now))
+        FileChange::At(offset, bytes) => file.write(offset, bytes)?,
+    }
+    file.sync_data()
 }
 
 fn to_file_error(error: io::Error) -> FileError {

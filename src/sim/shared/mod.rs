@@ -32,17 +32,15 @@ mod files;
 mod nodes;
 mod params;
 mod reserve;
-mod snapshot;
 mod types;
 mod volume;
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 pub use faults::{BusFault, MediaError};
 pub(crate) use params::CACHE_BYTES_MAX;
 pub use params::{BusParams, BusQuirks, EVENTS_MAX};
-pub use snapshot::{BusNodeSnapshot, BusSnapshot, DiskSnapshot};
 pub use types::{
     BootReport, BusAnswer, BusEvent, BusEventKind, BusViolation, Chkdsk, FileError, Flush,
     Initiator, MountError, MountPhase, MountRule, Mounted, NodeCounters, ResetScope, ScsiError,
@@ -53,11 +51,14 @@ use super::disk::{Disk, DiskParams};
 use volume::{Mount, Volume};
 use winstorm_base::{SimTime, earliest};
 
+/// The result of a file or volume operation, and the time at which the program receives it.
+type FileAnswer<T = ()> = BusAnswer<T, FileError>;
+
 /// A SCSI bus with its attached nodes and disks.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct SharedBus {
     params: BusParams,
-    nodes: Vec<BusHost>,
+    nodes: Vec<BusNode>,
     disks: Vec<SharedDisk>,
     /// The time until which a reset keeps the bus unresponsive.
     busy_until: SimTime,
@@ -103,7 +104,7 @@ pub enum BusChangeError {
 }
 
 #[derive(Debug)]
-struct BusHost {
+struct BusNode {
     state: BusNodeState,
     powered: bool,
     /// Whether the node's adapter provides the bus's electrical termination. Such termination works
@@ -164,17 +165,7 @@ impl SharedDiskSpec {
 impl SharedBus {
     /// Creates a bus with no nodes or disks.
     pub fn new(params: BusParams) -> SharedBus {
-        SharedBus {
-            params,
-            nodes: Vec::new(),
-            disks: Vec::new(),
-            busy_until: SimTime::ZERO,
-            resets: 0,
-            unterminated: false,
-            next_due: SimTime::MAX,
-            events: Vec::new(),
-            events_missed: 0,
-        }
+        SharedBus { params, ..SharedBus::default() }
     }
 
     /// Attaches a powered-on node.
@@ -182,7 +173,7 @@ impl SharedBus {
     /// If `terminates` is `true`, the node's adapter terminates the bus, but only while it has
     /// power (Q169414). Pass `false` if the bus has separate terminators.
     pub fn add_node(&mut self, terminates: bool) -> Initiator {
-        self.nodes.push(BusHost {
+        self.nodes.push(BusNode {
             state: BusNodeState::Up,
             powered: true,
             terminates,
@@ -250,6 +241,7 @@ impl SharedBus {
             if self.disks[i].slots[n].due == Some(at) {
                 self.renew(i, node, at);
             } else {
+                // No program waits for the result; lost data is reported as an event.
                 let _ = self.write_cache(i, node, at);
             }
         }
@@ -277,13 +269,18 @@ impl SharedBus {
         self.disks.iter().position(|disk| disk.signature == signature)
     }
 
-    fn emit(&mut self, at: SimTime, disk: Option<usize>, what: BusEventKind) {
+    fn emit(&mut self, at: SimTime, disk: Option<usize>, kind: BusEventKind) {
         let disk = disk.map(|i| self.disks[i].signature);
         if self.events.len() < EVENTS_MAX {
-            self.events.push(BusEvent { at, disk, kind: what });
+            self.events.push(BusEvent { at, disk, kind });
         } else {
             self.events_missed += 1;
         }
+    }
+
+    /// Returns the mount of a node that has just been granted access to the disk at index `i`.
+    fn mount_mut(&mut self, i: usize, node: Initiator) -> &mut Mount {
+        self.slot(i, node).mount.as_mut().expect("a node keeps its mount while it has access")
     }
 
     fn slot(&mut self, i: usize, node: Initiator) -> &mut NodeDiskState {

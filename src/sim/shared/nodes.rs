@@ -76,6 +76,7 @@ impl SharedBus {
         let mut reports = Vec::new();
         for i in 0..self.disks.len() {
             if how == StopKind::ShutDown {
+                // The dismount fails for every disk that the node does not have online.
                 let _ = self.dismount(node, self.disks[i].signature, now);
             }
             let slot = self.slot(i, node);
@@ -105,9 +106,9 @@ impl SharedBus {
     /// terminates the bus.
     pub fn pause(&mut self, node: Initiator, now: SimTime) {
         self.on_deadline(now);
-        let life = &mut self.nodes[usize::from(node.0)].state;
-        if *life == BusNodeState::Up {
-            *life = BusNodeState::Paused;
+        let state = &mut self.nodes[usize::from(node.0)].state;
+        if *state == BusNodeState::Up {
+            *state = BusNodeState::Paused;
         }
     }
 

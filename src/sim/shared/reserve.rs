@@ -18,7 +18,7 @@ impl SharedBus {
         self.on_deadline(now);
         let result = self.reach(node, disk);
         if let Ok(_) | Err(ScsiError::Failed) = result {
-            self.count(node).reserves += 1;
+            self.counters_mut(node).reserves += 1;
         }
         let result = result.and_then(|i| self.claim(i, node, now));
         if let (Err(why), Some(i)) = (result, self.index(disk)) {
@@ -46,19 +46,15 @@ impl SharedBus {
     /// holder. Other commands are delayed until the reset completes.
     pub fn reset(&mut self, node: Initiator, scope: ResetScope, now: SimTime) -> BusAnswer<()> {
         self.on_deadline(now);
-        let targets = match scope {
-            ResetScope::Bus => self.on_bus(node).map(|()| 0..self.disks.len()),
-            // A failed disk does not mind.
-            ResetScope::Target(disk) => match (self.reach(node, disk), self.index(disk)) {
-                (Ok(_) | Err(ScsiError::Failed), Some(i)) => Ok(i..i + 1),
-                (Err(why), _) => Err(why),
-                (Ok(_), None) => Err(ScsiError::NoSuchDisk),
-            },
+        let (reachable, disk) = match scope {
+            ResetScope::Bus => (self.on_bus(node), None),
+            ResetScope::Target(disk) => (self.reach(node, disk).map(drop), self.index(disk)),
         };
-        let targets = match targets {
-            Ok(targets) => targets,
-            Err(why) => return self.answer(Err(why), now),
-        };
+        // A failed disk still accepts a reset.
+        if !matches!(reachable, Ok(()) | Err(ScsiError::Failed)) {
+            return self.answer(reachable, now);
+        }
+        let targets = disk.map_or(0..self.disks.len(), |i| i..i + 1);
         let time = self.params.reset + self.params.reset_per_disk * targets.len() as u64;
         let until = self.busy_until.max(now) + time;
         if scope == ResetScope::Bus {
@@ -70,10 +66,6 @@ impl SharedBus {
             self.disks[i].platter.stall(until);
             self.schedule_renewals(i, now);
         }
-        let disk = match scope {
-            ResetScope::Bus => None,
-            ResetScope::Target(disk) => self.index(disk),
-        };
         self.record_reset(node, disk, dropped, now);
         BusAnswer { at: until, result: Ok(()) }
     }
@@ -88,7 +80,7 @@ impl SharedBus {
     ) {
         self.resets += 1;
         self.nodes[usize::from(by.0)].last_reset = self.resets;
-        self.count(by).resets += 1;
+        self.counters_mut(by).resets += 1;
         self.emit(now, disk, BusEventKind::Reset { by, dropped });
     }
 
@@ -138,21 +130,12 @@ impl SharedBus {
 
     /// Returns the disks that `node` can reach, in order of position.
     pub fn visible(&self, node: Initiator) -> Vec<Signature> {
-        self.signatures().filter(|&disk| self.check_reachable(node, disk).is_ok()).collect()
+        self.signatures().filter(|&disk| self.reach(node, disk).is_ok()).collect()
     }
 
     /// Returns the node that holds the reservation on `disk`, if any.
     pub fn holder(&self, disk: Signature) -> Option<Initiator> {
         self.index(disk).and_then(|i| self.disks[i].reserved_by)
-    }
-
-    /// Checks that `node` can reach `disk`, ignoring reservations.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the node or the bus is down, or if the disk is missing or has failed.
-    pub fn check_reachable(&self, node: Initiator, disk: Signature) -> Result<(), ScsiError> {
-        self.reach(node, disk).map(|_| ())
     }
 
     /// Returns the disk's index if `node` can reach it.
@@ -169,23 +152,23 @@ impl SharedBus {
 
     /// Checks that `node` is up and connected to a working bus.
     pub(super) fn on_bus(&self, node: Initiator) -> Result<(), ScsiError> {
-        let ended = |node: &super::BusHost| !node.terminates || (node.powered && node.cable);
+        let is_terminated =
+            |node: &super::BusNode| !node.terminates || (node.powered && node.cable);
         let state = &self.nodes[usize::from(node.0)];
         if state.state == BusNodeState::Down {
             return Err(ScsiError::NodeDown);
         }
-        let works = state.cable && !self.unterminated && self.nodes.iter().all(ended);
+        let works = state.cable && !self.unterminated && self.nodes.iter().all(is_terminated);
         if works { Ok(()) } else { Err(ScsiError::BusDown) }
     }
 
     /// Checks that no other node has reserved the disk at index `i`. If another node has, adds a
     /// conflict to the counters of `node` and fails.
     pub(super) fn check_reservation(&mut self, i: usize, node: Initiator) -> Result<(), ScsiError> {
-        let disk = &self.disks[i];
-        if disk.reserved_by.is_none_or(|holder| holder == node) {
+        if self.disks[i].reserved_by.is_none_or(|holder| holder == node) {
             return Ok(());
         }
-        self.count(node).conflicts += 1;
+        self.counters_mut(node).conflicts += 1;
         Err(ScsiError::Conflict)
     }
 
@@ -203,10 +186,10 @@ impl SharedBus {
     pub(super) fn admit(&mut self, i: usize, node: Initiator) -> Result<(), ScsiError> {
         let signature = self.disks[i].signature;
         self.reach(node, signature).and_then(|i| self.check_reservation(i, node))?;
-        self.verify(i, node)
+        self.check_not_stale(i, node)
     }
 
-    fn verify(&self, i: usize, node: Initiator) -> Result<(), ScsiError> {
+    fn check_not_stale(&self, i: usize, node: Initiator) -> Result<(), ScsiError> {
         let quirks = &self.params.quirks;
         let blind = quirks.stale_mounts_go_on || quirks.loser_breaks_reservation;
         if self.is_stale(i, node) && !blind { Err(ScsiError::Conflict) } else { Ok(()) }
@@ -214,7 +197,7 @@ impl SharedBus {
 
     fn claim(&mut self, i: usize, node: Initiator, now: SimTime) -> Result<(), ScsiError> {
         self.check_reservation(i, node)?;
-        self.verify(i, node)?;
+        self.check_not_stale(i, node)?;
         let disk = &mut self.disks[i];
         disk.reserved_by = Some(node);
         disk.slots[usize::from(node.0)].due = None;
@@ -230,9 +213,9 @@ impl SharedBus {
     /// `loser_breaks_reservation` quirk, the mount survives a reservation conflict.
     fn refused(&mut self, i: usize, node: Initiator, why: ScsiError, now: SimTime) {
         let slot = self.slot(i, node);
-        let kept = slot.renewing_from.take().is_some();
+        let was_renewing = slot.renewing_from.take().is_some();
         slot.due = None;
-        if kept {
+        if was_renewing {
             self.emit(now, Some(i), BusEventKind::ReservationLost { node, why });
         }
         // Under the quirk, the losing node's file system does not notice and keeps running.
@@ -244,10 +227,9 @@ impl SharedBus {
     /// Performs one of the driver's automatic renewals.
     pub(super) fn renew(&mut self, i: usize, node: Initiator, now: SimTime) {
         self.slot(i, node).due = None;
-        let signature = self.disks[i].signature;
-        self.count(node).reserves += 1;
-        let result = self.reach(node, signature).and_then(|i| self.claim(i, node, now));
-        if let Err(why) = result {
+        self.counters_mut(node).reserves += 1;
+        let reached = self.reach(node, self.disks[i].signature);
+        if let Err(why) = reached.and_then(|i| self.claim(i, node, now)) {
             self.refused(i, node, why, now);
         }
     }
@@ -275,7 +257,7 @@ impl SharedBus {
         }
     }
 
-    pub(super) fn count(&mut self, node: Initiator) -> &mut super::NodeCounters {
+    pub(super) fn counters_mut(&mut self, node: Initiator) -> &mut super::NodeCounters {
         &mut self.nodes[usize::from(node.0)].counters
     }
 

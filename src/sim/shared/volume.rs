@@ -13,15 +13,15 @@
 //! leaves the volume unchanged.
 
 use super::{
-    BusAnswer, BusEventKind, BusParams, Chkdsk, FileError, Initiator, MountError, MountPhase,
-    MountRule, Mounted, ScsiError, SharedBus, Signature,
+    BusAnswer, BusEventKind, BusParams, Chkdsk, FileAnswer, FileError, Initiator, MountError,
+    MountPhase, MountRule, Mounted, ScsiError, SharedBus, Signature,
 };
 use crate::disk::SECTOR_BYTES;
 use std::collections::BTreeMap;
 use winstorm_base::SimTime;
 
 /// The file system state stored on the platter.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Volume {
     pub(super) formatted: bool,
     pub(super) raw: bool,
@@ -30,12 +30,10 @@ pub(super) struct Volume {
     pub(super) damage: VolumeDamage,
     /// The files with an unreadable sector, each with that sector's offset.
     pub(super) unreadable: BTreeMap<String, u64>,
-    /// The most recent mount of the volume, as `(node, dismount time)`, or `None` if the volume has
-    /// never been mounted.
-    ///
-    /// The dismount time is the time at which the dismount becomes durable. It is `None` if the
-    /// node has not dismounted the volume.
-    in_use: Option<(Initiator, Option<SimTime>)>,
+    /// The node that mounted the volume most recently, or `None` if it has never been mounted.
+    user: Option<Initiator>,
+    /// The time at which the dismount by `user` is durable, or `None` if there was no dismount.
+    dismounted_at: Option<SimTime>,
 }
 
 /// The severity of file system damage.
@@ -50,7 +48,7 @@ pub(super) enum VolumeDamage {
 }
 
 /// A node's mount of a volume, including its write cache.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Mount {
     rule: MountRule,
     /// The time at which mounting completes, excluding any check.
@@ -59,7 +57,7 @@ pub(super) struct Mount {
     checked_at: Option<SimTime>,
     pub(super) online: bool,
     pub(super) cache: Vec<CachedWrite>,
-    /// The time at which the cache is written back.
+    /// The time at which the cache is written back; meaningless while the cache is empty.
     pub(super) write_at: SimTime,
 }
 
@@ -88,10 +86,7 @@ impl SharedBus {
         let i = match self.mountable(node, disk) {
             Ok(i) => i,
             Err(why) => {
-                let scsi = match why {
-                    MountError::Scsi(why) => Some(why),
-                    _ => None,
-                };
+                let scsi = if let MountError::Scsi(why) = why { Some(why) } else { None };
                 return BusAnswer { at: self.answer_at(scsi, now), result: Err(why) };
             }
         };
@@ -106,14 +101,7 @@ impl SharedBus {
         let checked_at = check.then(|| mounted_at + self.params.check_time(capacity));
         state.volume.record_mount(node, &self.params, now);
         state.last_mounter = Some(node);
-        self.slot(i, node).mount = Some(Mount {
-            rule,
-            mounted_at,
-            checked_at,
-            online: false,
-            cache: Vec::new(),
-            write_at: SimTime::MAX,
-        });
+        self.slot(i, node).mount = Some(Mount { rule, mounted_at, checked_at, ..Mount::default() });
         self.bus_changed(now);
         BusAnswer { at: checked_at.unwrap_or(mounted_at), result: Ok(()) }
     }
@@ -171,24 +159,16 @@ impl SharedBus {
                 return Err(MountError::CheckFailed(status));
             }
         }
-        if let Some(mount) = &mut self.slot(i, node).mount {
-            mount.online = true;
-        }
+        self.mount_mut(i, node).online = true;
         Ok(Mounted { check, dirty: self.disks[i].volume.dirty })
     }
 
     /// Takes the volume offline gracefully. The cache is flushed, and the volume is clean at the
     /// time of the response. The reservation remains until [`SharedBus::release`] is called.
-    pub fn dismount(
-        &mut self,
-        node: Initiator,
-        disk: Signature,
-        now: SimTime,
-    ) -> BusAnswer<(), FileError> {
+    pub fn dismount(&mut self, node: Initiator, disk: Signature, now: SimTime) -> FileAnswer {
         self.on_deadline(now);
-        let Some(i) =
-            self.index(disk).filter(|&i| self.phase_at(i, node, now) == MountPhase::Online)
-        else {
+        let is_online = |&i: &usize| self.phase_at(i, node, now) == MountPhase::Online;
+        let Some(i) = self.index(disk).filter(is_online) else {
             self.abandon_mount(node, disk, now);
             return BusAnswer { at: now, result: Err(FileError::NotMounted) };
         };
@@ -286,54 +266,43 @@ impl SharedBus {
 
 impl Volume {
     pub(super) fn new(formatted: bool, raw: bool) -> Volume {
-        Volume {
-            formatted,
-            raw,
-            dirty: false,
-            damage: VolumeDamage::None,
-            unreadable: BTreeMap::new(),
-            in_use: None,
-        }
+        Volume { formatted, raw, ..Volume::default() }
     }
 
     /// Returns `true` if the volume was mounted and has not been durably dismounted by `now`.
     fn left_open(&self, now: SimTime) -> bool {
-        self.in_use.is_some_and(|(_, closed)| closed.is_none_or(|at| now < at))
+        self.user.is_some() && self.dismounted_at.is_none_or(|at| now < at)
     }
 
     pub(super) fn needs_check(&self, params: &BusParams, now: SimTime) -> bool {
-        let seen = |file: &str| match file.split_once(['\\', '/']) {
+        let is_checked_at_mount = |file: &str| match file.split_once(['\\', '/']) {
             None => true,
             Some((folder, _)) => folder.eq_ignore_ascii_case(&params.quorum_folder),
         };
         self.dirty
             || self.damage > VolumeDamage::None
             || (self.left_open(now) && !params.recovers_by_log)
-            || self.unreadable.keys().any(|file| seen(file))
+            || self.unreadable.keys().any(|file| is_checked_at_mount(file))
     }
 
     /// Records that `node` has begun to mount the volume.
     fn record_mount(&mut self, node: Initiator, params: &BusParams, now: SimTime) {
         self.dirty |= self.left_open(now) && !params.recovers_by_log;
-        self.in_use = Some((node, None));
+        (self.user, self.dismounted_at) = (Some(node), None);
     }
 
     /// Records that the dismount by `node` is durable at `at`.
     fn record_dismount(&mut self, node: Initiator, at: SimTime) {
-        if let Some((user, closed)) = &mut self.in_use
-            && *user == node
-        {
-            *closed = Some(at);
+        if self.user == Some(node) {
+            self.dismounted_at = Some(at);
         }
     }
 
     /// Records that `node` has lost access to the volume. If the node's dismount has not reached
     /// the disk by `now`, the volume stays marked as in use.
     pub(super) fn record_node_loss(&mut self, node: Initiator, now: SimTime) {
-        if let Some((user, closed)) = &mut self.in_use
-            && *user == node
-        {
-            *closed = closed.filter(|&at| at <= now);
+        if self.user == Some(node) {
+            self.dismounted_at = self.dismounted_at.filter(|&at| at <= now);
         }
     }
 

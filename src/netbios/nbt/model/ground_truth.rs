@@ -179,7 +179,7 @@ impl NameGroundTruth {
         let (Some(nbt), [_, _, ..]) = (self.plan.nbt_of(client), found) else {
             return found.first().copied();
         };
-        let adapters = world.adapters(HostId(client.0)).map(|(_, on, _)| world.net.subnet(on).1);
+        let adapters = world.adapters(HostId(client.0)).map(|(_, on, _)| world.net.prefix(on));
         let own: Vec<OwnSubnet> = adapters
             .map(|subnet| OwnSubnet { network: subnet.network(), mask: subnet.netmask() })
             .collect();

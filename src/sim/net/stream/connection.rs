@@ -4,11 +4,11 @@
 //! arrive, so one timeout repairs a whole lost window. Simulated stacks consume data immediately
 //! and so always advertise their full window. A peer's zero window is treated as one byte.
 
-use super::{StreamEvent, StreamOutput, TcpConfig, TcpSegment, TcpStreamId};
+use super::{StreamEvent, StreamOutput, TcpConfig, TcpOutbox, TcpSegment, TcpStreamId};
 use crate::net::packet::PacketHeader;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddrV4;
-use winstorm_base::{Outbox, SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime};
 
 const FIN: u8 = TcpSegment::FIN;
 const SYN: u8 = TcpSegment::SYN;
@@ -72,11 +72,8 @@ pub(super) struct Connection {
     ack_now: bool,
     /// The smoothed round-trip time and its mean deviation, once measured.
     round_trip: Option<(SimDuration, SimDuration)>,
-    /// The measurement of the round-trip time that is in progress, if any.
-    ///
-    /// The first element is the acknowledgement number that will complete the measurement. The
-    /// second is the time at which the measured segment was sent.
-    timing: Option<(u32, SimTime)>,
+    /// The segment whose round-trip time is being measured, if any.
+    timing: Option<TimedSegment>,
     rto: SimDuration,
     retries: u32,
     retransmit_at: Option<SimTime>,
@@ -86,6 +83,13 @@ pub(super) struct Connection {
     /// In the `Refused` state, the SYN is then sent again. In the `TimeWait` state, or while
     /// waiting for the peer's FIN, the connection is then discarded.
     wait_until: Option<SimTime>,
+}
+
+#[derive(Copy, Clone, Debug)]
+struct TimedSegment {
+    /// The acknowledgement number that completes the measurement.
+    end: u32,
+    sent: SimTime,
 }
 
 /// Returns `true` if `a` precedes `b` in the wrapping sequence space.
@@ -134,12 +138,7 @@ impl Connection {
     }
 
     /// Answers a SYN.
-    pub(super) fn accept(
-        &mut self,
-        syn: &TcpSegment,
-        now: SimTime,
-        out: &mut Outbox<StreamOutput>,
-    ) {
+    pub(super) fn accept(&mut self, syn: &TcpSegment, now: SimTime, out: &mut TcpOutbox) {
         self.state = TcpState::SynReceived;
         self.receive_next = syn.sequence.wrapping_add(1);
         self.peer_window = u32::from(syn.window).max(1);
@@ -155,13 +154,13 @@ impl Connection {
     }
 
     /// Queues `bytes` for sending. They stay buffered until the connection is established.
-    pub(super) fn send(&mut self, bytes: &[u8], now: SimTime, out: &mut Outbox<StreamOutput>) {
+    pub(super) fn send(&mut self, bytes: &[u8], now: SimTime, out: &mut TcpOutbox) {
         self.buffer.extend(bytes);
         self.flush(now, out);
     }
 
     /// Sends the buffered data, followed by a FIN.
-    pub(super) fn close(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) -> ConnectionFate {
+    pub(super) fn close(&mut self, now: SimTime, out: &mut TcpOutbox) -> ConnectionFate {
         if self.peer_closed {
             return ConnectionFate::Alive; // Our side is closing already.
         }
@@ -175,7 +174,7 @@ impl Connection {
     }
 
     /// Sends a reset if the peer knows about the connection.
-    pub(super) fn abort(&mut self, out: &mut Outbox<StreamOutput>) {
+    pub(super) fn abort(&mut self, out: &mut TcpOutbox) {
         if matches!(self.state, TcpState::Open | TcpState::SynReceived) {
             self.emit(RST | ACK, self.send_next, 0, out);
         }
@@ -185,11 +184,7 @@ impl Connection {
         [self.retransmit_at, self.ack_at, self.wait_until].into_iter().flatten().min()
     }
 
-    pub(super) fn on_deadline(
-        &mut self,
-        now: SimTime,
-        out: &mut Outbox<StreamOutput>,
-    ) -> ConnectionFate {
+    pub(super) fn on_deadline(&mut self, now: SimTime, out: &mut TcpOutbox) -> ConnectionFate {
         if self.wait_until.is_some_and(|at| at <= now) {
             self.wait_until = None;
             if self.state != TcpState::Refused {
@@ -213,7 +208,7 @@ impl Connection {
         segment: &TcpSegment,
         payload: &[u8],
         now: SimTime,
-        out: &mut Outbox<StreamOutput>,
+        out: &mut TcpOutbox,
     ) -> ConnectionFate {
         match self.state {
             TcpState::SynSent => return self.handle_syn_sent(segment, now, out),
@@ -265,7 +260,7 @@ impl Connection {
         &mut self,
         segment: &TcpSegment,
         now: SimTime,
-        out: &mut Outbox<StreamOutput>,
+        out: &mut TcpOutbox,
     ) -> ConnectionFate {
         if segment.has(ACK) && segment.acknowledgement != self.send_max {
             // The peer still has an old connection on these ports; reset it.
@@ -308,12 +303,13 @@ impl Connection {
         self.retransmit_at = None;
     }
 
+    /// Processes the acknowledgement in `segment`. `is_pure` means that the segment has no payload.
     fn process_ack(
         &mut self,
         segment: &TcpSegment,
         is_pure: bool,
         now: SimTime,
-        out: &mut Outbox<StreamOutput>,
+        out: &mut TcpOutbox,
     ) {
         let ack = segment.acknowledgement;
         if before(self.send_max, ack) {
@@ -345,13 +341,15 @@ impl Connection {
         }
     }
 
+    /// Processes the data and FIN of `segment`, which starts `ahead` bytes after the next expected
+    /// byte. `ahead` is negative if the segment starts with bytes that were already received.
     fn process_payload(
         &mut self,
         segment: &TcpSegment,
         payload: &[u8],
         ahead: i32,
         now: SimTime,
-        out: &mut Outbox<StreamOutput>,
+        out: &mut TcpOutbox,
     ) {
         if payload.is_empty() && !segment.has(FIN) {
             return;
@@ -411,7 +409,7 @@ impl Connection {
         }
     }
 
-    fn deliver_in_order(&mut self, bytes: &[u8], out: &mut Outbox<StreamOutput>) {
+    fn deliver_in_order(&mut self, bytes: &[u8], out: &mut TcpOutbox) {
         self.received += bytes.len() as u64;
         self.receive_next = self.receive_next.wrapping_add(bytes.len() as u32);
         self.report_event(StreamEvent::Data(bytes.into()), out);
@@ -439,17 +437,17 @@ impl Connection {
     }
 
     /// Sends a SYN, or a SYN-ACK if answering the peer's SYN.
-    pub(super) fn send_syn(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) {
+    pub(super) fn send_syn(&mut self, now: SimTime, out: &mut TcpOutbox) {
         let flags = if self.state == TcpState::SynReceived { SYN | ACK } else { SYN };
         self.emit(flags, self.send_unacked, 0, out);
         self.send_next = self.send_unacked.wrapping_add(1);
         self.send_max = self.send_next;
-        self.timing = (self.retries == 0).then_some((self.send_max, now));
+        self.timing = (self.retries == 0).then_some(TimedSegment { end: self.send_max, sent: now });
         self.retransmit_at = Some(now + self.rto);
     }
 
     /// Sends as much buffered data as the window allows, followed by the FIN if closing.
-    fn flush(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) {
+    fn flush(&mut self, now: SimTime, out: &mut TcpOutbox) {
         if self.state != TcpState::Open {
             return;
         }
@@ -462,9 +460,9 @@ impl Connection {
             let is_fin = self.closing && unsent == count && sent <= self.buffer.len();
             // Hold back a segment that the window would cut short, unless nothing is in flight to
             // trigger an acknowledgement.
-            let sliver = count < unsent.min(self.config.segment_bytes_max) && sent > 0;
+            let is_runt = count < unsent.min(self.config.segment_bytes_max) && sent > 0;
             let has_fin = is_fin && !self.fin_acked;
-            if sliver || (count == 0 && !has_fin) {
+            if is_runt || (count == 0 && !has_fin) {
                 return;
             }
             let mut flags = ACK;
@@ -476,7 +474,7 @@ impl Connection {
             if before(self.send_max, self.send_next) {
                 self.send_max = self.send_next;
                 if self.retries == 0 {
-                    self.timing.get_or_insert((self.send_next, now));
+                    self.timing.get_or_insert(TimedSegment { end: self.send_next, sent: now });
                 }
             }
             self.retransmit_at.get_or_insert(now + self.rto);
@@ -486,7 +484,7 @@ impl Connection {
         }
     }
 
-    fn retransmit(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) -> ConnectionFate {
+    fn retransmit(&mut self, now: SimTime, out: &mut TcpOutbox) -> ConnectionFate {
         let is_opening = matches!(self.state, TcpState::SynSent | TcpState::SynReceived);
         let TcpConfig { connect_retransmissions, data_retransmissions, .. } = self.config;
         let limit = if is_opening { connect_retransmissions } else { data_retransmissions };
@@ -511,7 +509,7 @@ impl Connection {
     }
 
     /// Retransmits the first unacknowledged segment.
-    fn retransmit_first(&mut self, out: &mut Outbox<StreamOutput>) {
+    fn retransmit_first(&mut self, out: &mut TcpOutbox) {
         let outstanding = self.send_max.wrapping_sub(self.send_unacked) as usize;
         let count = outstanding.min(self.buffer.len()).min(self.config.segment_bytes_max);
         // A sequence number beyond the end of the buffer belongs to the FIN.
@@ -525,7 +523,7 @@ impl Connection {
     }
 
     /// Sends a segment that carries `count` buffered bytes, starting at `sequence`.
-    fn emit(&mut self, flags: u8, sequence: u32, count: usize, out: &mut Outbox<StreamOutput>) {
+    fn emit(&mut self, flags: u8, sequence: u32, count: usize, out: &mut TcpOutbox) {
         let offset = sequence.wrapping_sub(self.send_unacked) as usize;
         let part = if count > 0 { offset..offset + count } else { 0..0 };
         let payload =
@@ -540,7 +538,7 @@ impl Connection {
         out.push(StreamOutput::Segment { header, payload });
     }
 
-    fn report_event(&self, event: StreamEvent, out: &mut Outbox<StreamOutput>) {
+    fn report_event(&self, event: StreamEvent, out: &mut TcpOutbox) {
         if !self.user_closed && !self.peer_closed {
             out.push(StreamOutput::Event(self.id, event));
         }
@@ -549,8 +547,8 @@ impl Connection {
     /// Updates the round-trip estimate (Jacobson's algorithm) if `ack` covers the segment being
     /// timed.
     fn sample_round_trip(&mut self, ack: u32, now: SimTime) {
-        let Some((_, sent)) = self.timing.take_if(|(end, _)| !before(ack, *end)) else { return };
-        let sample = now.since(sent);
+        let Some(timed) = self.timing.take_if(|timed| !before(ack, timed.end)) else { return };
+        let sample = now.since(timed.sent);
         self.round_trip = Some(match self.round_trip {
             None => (sample, sample / 2),
             Some((smooth, spread)) => {

@@ -19,7 +19,7 @@ use connection::{Connection, ConnectionFate};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use thiserror::Error;
-use winstorm_base::{ByteRange, Machine, Now, Outbox, SimDuration, SimTime};
+use winstorm_base::{ByteRange, Outbox, SimDuration, SimTime};
 
 /// A TCP header without ports and options.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -99,6 +99,9 @@ pub enum StreamOutput {
     /// An event to report to the stream's user.
     Event(TcpStreamId, StreamEvent),
 }
+
+/// A buffer for the outputs of a [`TcpStack`].
+pub(crate) type TcpOutbox = Outbox<StreamOutput>;
 
 /// An event on a stream. After `Refused`, `Closed`, `Reset` or `TimedOut`, the stream's id is no
 /// longer valid.
@@ -262,8 +265,8 @@ impl TcpStack {
     /// Stops accepting connections on `port` and discards its streams without notifying the peers.
     pub fn stop_listening(&mut self, port: u16) {
         self.listening.remove(&port);
-        let came = self.connections.values().filter(|c| c.local.port() == port);
-        Vec::from_iter(came.map(|c| c.id)).into_iter().for_each(|id| self.forget(id));
+        let accepted = self.connections.values().filter(|c| c.local.port() == port);
+        Vec::from_iter(accepted.map(|c| c.id)).into_iter().for_each(|id| self.forget(id));
     }
 
     /// Opens a stream to `remote`. A `Connected`, `Refused` or `TimedOut` event follows.
@@ -276,7 +279,7 @@ impl TcpStack {
         local: Ipv4Addr,
         remote: SocketAddrV4,
         now: SimTime,
-        out: &mut Outbox<StreamOutput>,
+        out: &mut TcpOutbox,
     ) -> Result<TcpStreamId, StreamError> {
         if self.connections.len() >= self.config.streams_max {
             return Err(StreamError::TooManyStreams(self.config.streams_max));
@@ -302,7 +305,7 @@ impl TcpStack {
         stream: TcpStreamId,
         bytes: &[u8],
         now: SimTime,
-        out: &mut Outbox<StreamOutput>,
+        out: &mut TcpOutbox,
     ) -> Result<(), StreamError> {
         let limit = self.config.send_buffer_max;
         let open = self.connections.get_mut(&stream).filter(|c| c.is_open());
@@ -317,7 +320,7 @@ impl TcpStack {
 
     /// Closes a stream gracefully once its buffered data is sent. No further events are reported
     /// for it.
-    pub fn close(&mut self, stream: TcpStreamId, now: SimTime, out: &mut Outbox<StreamOutput>) {
+    pub fn close(&mut self, stream: TcpStreamId, now: SimTime, out: &mut TcpOutbox) {
         if let Some(connection) = self.connections.get_mut(&stream)
             && connection.close(now, out) == ConnectionFate::Gone
         {
@@ -327,7 +330,7 @@ impl TcpStack {
     }
 
     /// Aborts a stream by sending a reset to the peer and discarding any buffered data.
-    pub fn abort(&mut self, stream: TcpStreamId, out: &mut Outbox<StreamOutput>) {
+    pub fn abort(&mut self, stream: TcpStreamId, out: &mut TcpOutbox) {
         if let Some(connection) = self.connections.get_mut(&stream) {
             connection.abort(out);
             self.forget(stream);
@@ -384,18 +387,15 @@ impl TcpStack {
         header: &PacketHeader,
         payload: &[u8],
         now: SimTime,
-        out: &mut Outbox<StreamOutput>,
+        out: &mut TcpOutbox,
     ) {
         let Transport::Tcp(segment) = header.transport else { return };
         let is_syn = segment.has(TcpSegment::SYN) && !segment.has(TcpSegment::ACK);
-        let found = self.by_ends.get(&(header.destination, header.source)).copied();
-        if let Some(id) = found
-            && let Some(connection) = self.connections.get_mut(&id)
-        {
-            let reborn = connection.state == connection::TcpState::TimeWait && is_syn;
-            if !reborn {
-                let fate = connection.handle(&segment, payload, now, out);
-                if fate == ConnectionFate::Gone {
+        if let Some(&id) = self.by_ends.get(&(header.destination, header.source)) {
+            let connection = self.connections.get_mut(&id).expect("`by_ends` lists only streams");
+            let reuses_ports = connection.state == connection::TcpState::TimeWait && is_syn;
+            if !reuses_ports {
+                if connection.handle(&segment, payload, now, out) == ConnectionFate::Gone {
                     self.forget(id);
                 }
                 return self.update_deadline(id);
@@ -404,10 +404,10 @@ impl TcpStack {
             // 4.2.2.13).
             self.forget(id);
         }
-        let is_welcome = is_syn
+        let is_accepted = is_syn
             && self.listening.contains(&header.destination.port())
             && self.connections.len() < self.config.streams_max;
-        if is_welcome {
+        if is_accepted {
             let mut connection = self.new_connection(header.destination, header.source, now);
             connection.accept(&segment, now, out);
             self.insert(connection);
@@ -431,33 +431,25 @@ impl TcpStack {
         let sequence = sequence.wrapping_add(id.0.wrapping_mul(64_000));
         Connection::new(id, local, remote, sequence, self.config)
     }
-}
 
-impl Machine for TcpStack {
-    type Input<'a> = (&'a PacketHeader, &'a [u8]);
-    type Output = StreamOutput;
-
-    fn handle(&mut self, input: Self::Input<'_>, now: Now, out: &mut Outbox<StreamOutput>) {
-        self.handle_segment(input.0, input.1, now.time, out);
-    }
-
-    fn on_deadline(&mut self, now: Now, out: &mut Outbox<StreamOutput>) {
-        let end = (now.time, TcpStreamId(u32::MAX));
+    /// Handles the retransmissions, acknowledgements and timeouts that are due at `now`.
+    pub fn on_deadline(&mut self, now: SimTime, out: &mut TcpOutbox) {
+        let end = (now, TcpStreamId(u32::MAX));
         let mut due: Vec<TcpStreamId> = self.due.range(..=end).map(|(_, id)| *id).collect();
         // Process the due streams in id order.
         due.sort_unstable();
         for id in due {
-            if let Some(connection) = self.connections.get_mut(&id)
-                && connection.on_deadline(now.time, out) != ConnectionFate::Alive
-            {
+            let connection = self.connections.get_mut(&id).expect("only streams have deadlines");
+            if connection.on_deadline(now, out) == ConnectionFate::Gone {
                 self.forget(id);
             }
             self.update_deadline(id);
         }
     }
 
+    /// Returns the earliest deadline of any stream.
     #[inline]
-    fn next_deadline(&self) -> Option<SimTime> {
+    pub fn next_deadline(&self) -> Option<SimTime> {
         self.due.first().map(|(at, _)| *at)
     }
 }

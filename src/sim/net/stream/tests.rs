@@ -2,7 +2,7 @@
 
 use super::*;
 use proptest::prelude::*;
-use winstorm_base::{Odds, RngFactory, RngStream, WallTime};
+use winstorm_base::{Odds, RngFactory, RngStream};
 
 const SERVER: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, 2), 42);
 const CLIENT: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
@@ -52,22 +52,18 @@ impl Pair {
     fn act<R>(
         &mut self,
         side: usize,
-        act: impl FnOnce(&mut TcpStack, SimTime, &mut Outbox<StreamOutput>) -> R,
+        act: impl FnOnce(&mut TcpStack, SimTime, &mut TcpOutbox) -> R,
     ) -> R {
         let mut out = Outbox::default();
         let stack = self.stacks[side].as_mut().expect("the host is on");
         let result = act(stack, self.now, &mut out);
-        for item in &out.items {
-            match *item {
+        for item in std::mem::take(&mut out.items) {
+            match item {
                 StreamOutput::Segment { header, payload } => {
-                    self.put(side, header, out.bytes(payload));
+                    self.put(side, header, out.bytes(payload))
                 }
-                StreamOutput::Event(_, StreamEvent::Data(ref bytes)) => {
-                    self.received[side].extend_from_slice(bytes)
-                }
-                StreamOutput::Event(stream, ref event) => {
-                    self.events[side].push((self.now, (stream, event.clone())))
-                }
+                StreamOutput::Event(_, StreamEvent::Data(data)) => self.received[side].extend(data),
+                StreamOutput::Event(id, event) => self.events[side].push((self.now, (id, event))),
             }
         }
         result
@@ -104,9 +100,7 @@ impl Pair {
             }
         } else {
             let side = usize::from(timers[0] != Some(next));
-            self.act(side, |s, time, out| {
-                s.on_deadline(Now { time, wall: WallTime::default() }, out)
-            });
+            self.act(side, TcpStack::on_deadline);
         }
         true
     }
@@ -148,14 +142,20 @@ impl Pair {
     }
 }
 
+/// Returns a pair with an open stream, and the stream's IDs on the client and on the server.
+fn connected_pair() -> (Pair, TcpStreamId, TcpStreamId) {
+    let mut pair = Pair::new(1);
+    let (ours, theirs) = pair.open();
+    (pair, ours, theirs)
+}
+
 fn text(length: usize) -> Vec<u8> {
     (0..length).map(|i| (i * 31 % 251) as u8).collect()
 }
 
 #[test]
 fn bytes_go_both_ways_and_both_sides_close() {
-    let mut pair = Pair::new(1);
-    let (ours, theirs) = pair.open();
+    let (mut pair, ours, theirs) = connected_pair();
     pair.send(0, ours, &text(10_000)).unwrap();
     pair.run(SimDuration::from_secs(2));
     pair.send(1, theirs, &text(333)).unwrap();
@@ -164,34 +164,32 @@ fn bytes_go_both_ways_and_both_sides_close() {
     pair.close(0, ours);
     pair.run(SimDuration::from_secs(1));
     assert_eq!(pair.events[1], [(pair.events[1][0].0, (theirs, StreamEvent::Closed))]);
-    assert!(pair.events[0].is_empty(), "who closes is told nothing more");
+    assert!(pair.events[0].is_empty(), "the side that closes gets no more events");
     assert_eq!(pair.send(0, ours, b"x"), Err(StreamError::NotOpen(ours.0)));
     assert_eq!(pair.send(1, theirs, b"x"), Err(StreamError::NotOpen(theirs.0)));
     let held = |pair: &Pair| pair.stacks.each_ref().map(|s| s.as_ref().unwrap().stream_count());
-    assert_eq!(held(&pair), [1, 0], "who closed first waits");
+    assert_eq!(held(&pair), [1, 0], "the side that closed first is in TIME-WAIT");
     pair.run(TcpConfig::NT40.time_wait);
     assert_eq!(held(&pair), [0, 0]);
 }
 
 #[test]
 fn no_events_follow_a_close() {
-    let mut pair = Pair::new(1);
-    let (ours, theirs) = pair.open();
+    let (mut pair, ours, theirs) = connected_pair();
     pair.close(0, ours);
     pair.run(DELAY);
     pair.cut = true;
     pair.stacks[0] = None;
     pair.close(1, theirs);
     pair.run(SimDuration::from_secs(600));
-    let told: Vec<_> = pair.events[1].iter().map(|e| e.1.clone()).collect();
-    assert_eq!(told, [(theirs, StreamEvent::Closed)]);
+    let events: Vec<_> = pair.events[1].iter().map(|e| e.1.clone()).collect();
+    assert_eq!(events, [(theirs, StreamEvent::Closed)]);
     assert_eq!(pair.stacks[1].as_ref().unwrap().stream_count(), 0);
 }
 
 #[test]
 fn buffered_data_is_sent_before_a_close() {
-    let mut pair = Pair::new(1);
-    let (ours, _) = pair.open();
+    let (mut pair, ours, _) = connected_pair();
     pair.send(0, ours, &text(50_000)).unwrap();
     pair.close(0, ours);
     pair.run(SimDuration::from_secs(5));
@@ -209,8 +207,7 @@ fn bytes_sent_before_the_stream_is_open_wait() {
 
 #[test]
 fn a_window_of_segments_is_in_flight() {
-    let mut pair = Pair::new(1);
-    let (ours, _) = pair.open();
+    let (mut pair, ours, _) = connected_pair();
     pair.sends[0].clear();
     pair.send(0, ours, &text(100_000)).unwrap();
     assert_eq!(pair.sends[0].len(), 6, "8,760 bytes are six segments");
@@ -218,8 +215,7 @@ fn a_window_of_segments_is_in_flight() {
 
 #[test]
 fn an_acknowledgement_waits_for_data_to_ride_on() {
-    let mut pair = Pair::new(1);
-    let (ours, theirs) = pair.open();
+    let (mut pair, ours, theirs) = connected_pair();
     pair.sends[1].clear();
     pair.send(0, ours, b"one").unwrap();
     pair.run(SimDuration::from_millis(100));
@@ -275,9 +271,8 @@ fn a_port_that_opens_between_the_tries_is_reached() {
 }
 
 #[test]
-fn data_without_answer_are_given_up_after_five_repeats() {
-    let mut pair = Pair::new(1);
-    let (ours, _) = pair.open();
+fn unacknowledged_data_times_out_after_five_retransmissions() {
+    let (mut pair, ours, _) = connected_pair();
     pair.cut = true;
     let begin = pair.now;
     pair.send(0, ours, b"lost").unwrap();
@@ -291,8 +286,7 @@ fn data_without_answer_are_given_up_after_five_repeats() {
 
 #[test]
 fn a_restarted_peer_resets_the_stream() {
-    let mut pair = Pair::new(1);
-    let (ours, _) = pair.open();
+    let (mut pair, ours, _) = connected_pair();
     pair.stacks[1] = Some(TcpStack::new(TcpConfig::NT40));
     pair.run(SimDuration::from_secs(3600));
     assert!(pair.events[0].is_empty(), "no keep-alive: an idle stream stays half open");
@@ -303,21 +297,19 @@ fn a_restarted_peer_resets_the_stream() {
 
 #[test]
 fn a_restarted_client_takes_the_same_ports_again() {
-    let mut pair = Pair::new(1);
-    let (_, old) = pair.open();
+    let (mut pair, _, old) = connected_pair();
     pair.stacks[0] = Some(TcpStack::new(TcpConfig::NT40)); // Port 1025 once more.
     let new = pair.connect();
     pair.run(SimDuration::from_secs(10));
     assert_eq!(pair.events[0].pop().unwrap().1, (new, StreamEvent::Connected));
-    let told: Vec<_> = pair.events[1].iter().map(|e| e.1.clone()).collect();
-    assert_eq!(told[0], (old, StreamEvent::Reset));
-    assert!(matches!(told[1], (_, StreamEvent::Opened(..))));
+    let events: Vec<_> = pair.events[1].iter().map(|e| e.1.clone()).collect();
+    assert_eq!(events[0], (old, StreamEvent::Reset));
+    assert!(matches!(events[1], (_, StreamEvent::Opened(..))));
 }
 
 #[test]
 fn an_abort_resets_the_peer() {
-    let mut pair = Pair::new(1);
-    let (ours, theirs) = pair.open();
+    let (mut pair, ours, theirs) = connected_pair();
     pair.act(0, |s, _, out| s.abort(ours, out));
     pair.run(SimDuration::from_secs(1));
     assert_eq!(pair.events[1][0].1, (theirs, StreamEvent::Reset));
@@ -357,7 +349,7 @@ proptest! {
     /// Data arrives complete and in order in both directions, even if the network loses, duplicates
     /// and reorders packets.
     #[test]
-    fn bytes_come_whole_through_a_bad_pipe(
+    fn data_arrives_intact_over_an_unreliable_network(
         seed in 0u64..1_000_000,
         (loss, duplicate, reorder) in (0u32..20, 0u32..20, 0u32..30),
         pieces in proptest::collection::vec((0usize..2, 1usize..20_000, 0u64..2_000), 1..12),

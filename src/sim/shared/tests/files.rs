@@ -19,10 +19,15 @@ fn taken_by_b(bus: &mut SharedBus, now: SimTime) -> SimTime {
     online(bus, B, Q, now + SimDuration::from_secs(7))
 }
 
+/// Pauses A and makes B take the disk over. Returns the time at which the disk is online on B.
+fn taken_from_paused_a(bus: &mut SharedBus, now: SimTime) -> SimTime {
+    bus.pause(A, now);
+    taken_by_b(bus, now)
+}
+
 #[test]
 fn files_are_written_read_listed_and_deleted() {
-    let mut bus = bus();
-    let now = online(&mut bus, A, Q, t(0));
+    let (mut bus, now) = bus_online();
     assert_eq!(content(&mut bus, A, "MSCS\\chk1.tmp", now), None);
     let replaced = bus.replace(A, Q, "MSCS\\chk1.tmp", &[1; 5000], now);
     assert_eq!(replaced.result, Ok(()));
@@ -50,8 +55,7 @@ fn what_a_power_cut_leaves_of_each_kind_of_write() {
     let mut replaced = BTreeSet::new();
     let (mut overwritten, mut appended) = (BTreeSet::new(), BTreeSet::new());
     for seed in 0..120 {
-        let mut bus = bus();
-        let now = online(&mut bus, A, Q, t(0));
+        let (mut bus, now) = bus_online();
         for file in ["r", "o", "a"] {
             let _ = bus.replace(A, Q, file, &old, now);
         }
@@ -77,10 +81,9 @@ fn what_a_power_cut_leaves_of_each_kind_of_write() {
 }
 
 #[test]
-fn what_was_answered_before_a_power_cut_is_there() {
+fn an_acknowledged_write_survives_a_power_cut() {
     for seed in 0..50 {
-        let mut bus = bus();
-        let now = online(&mut bus, A, Q, t(0));
+        let (mut bus, now) = bus_online();
         let first = bus.append(A, Q, "log", b"first", Flush::Through, now);
         let _ = bus.append(A, Q, "log", &[9; 900], Flush::Through, first.at);
         bus.stop(A, StopKind::PowerCut, first.at, &mut rng(seed));
@@ -91,9 +94,8 @@ fn what_was_answered_before_a_power_cut_is_there() {
 }
 
 #[test]
-fn the_cache_writes_by_itself_in_order_and_dies_with_its_node() {
-    let mut bus = bus();
-    let now = online(&mut bus, A, Q, t(0));
+fn the_cache_is_written_back_in_order_and_is_lost_in_a_crash() {
+    let (mut bus, now) = bus_online();
     let behind = bus.append(A, Q, "log", b"ab", Flush::Behind, now);
     assert_eq!(behind, BusAnswer { at: now, result: Ok(()) });
     let _ = bus.append(A, Q, "log", b"cd", Flush::Behind, now);
@@ -118,8 +120,7 @@ fn the_cache_writes_by_itself_in_order_and_dies_with_its_node() {
 
 #[test]
 fn a_flush_and_a_full_cache_write_at_once() {
-    let mut bus = bus();
-    let now = online(&mut bus, A, Q, t(0));
+    let (mut bus, now) = bus_online();
     let _ = bus.append(A, Q, "a", b"a", Flush::Behind, now);
     let flushed = bus.flush(A, Q, now);
     assert!(flushed.at > now && bus.next_deadline().is_none());
@@ -132,13 +133,11 @@ fn a_flush_and_a_full_cache_write_at_once() {
 
 #[test]
 fn a_node_that_loses_the_disk_loses_what_it_had_not_written() {
-    let mut bus = bus();
-    let now = online(&mut bus, A, Q, t(0));
+    let (mut bus, now) = bus_online();
     let _ = bus.append(A, Q, "log", b"kept", Flush::Through, now);
     let now = now + SimDuration::from_secs(1);
     let _ = bus.append(A, Q, "log", b" lost", Flush::Behind, now);
-    bus.pause(A, now);
-    let now = taken_by_b(&mut bus, now);
+    let now = taken_from_paused_a(&mut bus, now);
     bus.resume(A, now);
     assert_eq!(bus.next_deadline(), Some(now), "its cache is overdue");
     bus.on_deadline(now);
@@ -148,10 +147,8 @@ fn a_node_that_loses_the_disk_loses_what_it_had_not_written() {
     assert_eq!(content(&mut bus, B, "log", now), Some(b"kept".to_vec()));
     // A file access and a renewal detect the loss in the same way.
     for access in [true, false] {
-        let mut bus = super::bus();
-        let now = online(&mut bus, A, Q, t(0));
-        bus.pause(A, now);
-        let now = taken_by_b(&mut bus, now);
+        let (mut bus, now) = bus_online();
+        let now = taken_from_paused_a(&mut bus, now);
         bus.resume(A, now);
         let conflict = ScsiError::Conflict;
         if access {
@@ -172,13 +169,12 @@ fn a_disk_that_cannot_be_reached_ends_the_mount() {
         (BusFault::DiskFailed { disk: Q, failed: true }, ScsiError::Failed),
     ];
     for (fault, why) in faults {
-        let mut bus = bus();
-        let now = online(&mut bus, A, Q, t(0));
+        let (mut bus, now) = bus_online();
         let lease = bus.lease(A, Q, now).expect("it is online");
         let file = lease.open("wins.mdb");
         file.write(0, b"x").expect("it works");
         let _ = bus.append(A, Q, "log", b"lost", Flush::Behind, now);
-        bus.fault(&fault, now).expect("it is there");
+        bus.fault(&fault, now).expect("the disk exists");
         assert!(file.write(0, b"y").is_err(), "{fault:?}");
         assert!(lease.is_valid(), "nobody has noticed");
         bus.on_deadline(now + bus.params.lazy_write);
@@ -192,11 +188,10 @@ fn a_disk_that_cannot_be_reached_ends_the_mount() {
 
 #[test]
 fn a_full_disk_is_an_error_value_and_a_slow_one_is_slow() {
-    let mut bus = bus();
-    let now = online(&mut bus, A, Q, t(0));
+    let (mut bus, now) = bus_online();
     let first = bus.replace(A, Q, "a", &[1; 100], now);
     let _ = bus.append(A, Q, "a", &[2; 10], Flush::Behind, first.at);
-    bus.fault(&BusFault::DiskFull { disk: Q, full: true }, first.at).expect("it is there");
+    bus.fault(&BusFault::DiskFull { disk: Q, full: true }, first.at).expect("the disk exists");
     let now = first.at;
     for answer in [
         bus.append(A, Q, "a", b"3", Flush::Behind, now),
@@ -210,19 +205,18 @@ fn a_full_disk_is_an_error_value_and_a_slow_one_is_slow() {
     assert!(take_event_kinds(&mut bus).contains(&lost(A, "a", 10)), "promised, and then no room");
     assert_eq!(bus.write_at(A, Q, "a", (0, b"4"), Flush::Through, now).result, Ok(()));
     assert_eq!(bus.phase(A, Q, now), MountPhase::Online);
-    bus.fault(&BusFault::DiskFull { disk: Q, full: false }, now).expect("it is there");
-    bus.fault(&BusFault::DiskSlow { disk: Q, factor: 50 }, now).expect("it is there");
+    bus.fault(&BusFault::DiskFull { disk: Q, full: false }, now).expect("the disk exists");
+    bus.fault(&BusFault::DiskSlow { disk: Q, factor: 50 }, now).expect("the disk exists");
     let slow = bus.append(A, Q, "a", b"5", Flush::Through, t(5000));
     assert!(slow.at > t(5500), "{:?}", slow.at);
 }
 
 #[test]
 fn a_corrupted_sector_is_read_without_error() {
-    let mut bus = bus();
-    let now = online(&mut bus, A, Q, t(0));
+    let (mut bus, now) = bus_online();
     let _ = bus.replace(A, Q, "MSCS\\chk1.tmp", &[0; 2000], now);
     let error = MediaError::Changed { file: "MSCS\\chk1.tmp".to_owned(), offset: 700 };
-    bus.fault(&BusFault::Media { disk: Q, error }, t(3000)).expect("it is there");
+    bus.fault(&BusFault::Media { disk: Q, error }, t(3000)).expect("the disk exists");
     let mut expected = vec![0; 2000];
     expected[512..1024].fill(255);
     assert_eq!(content(&mut bus, A, "MSCS\\chk1.tmp", t(3000)), Some(expected));
@@ -231,8 +225,7 @@ fn a_corrupted_sector_is_read_without_error() {
 #[test]
 fn a_database_on_a_shared_disk_moves_with_it() {
     const TABLE: redb::TableDefinition<u32, u32> = redb::TableDefinition::new("t");
-    let mut bus = bus();
-    let now = online(&mut bus, A, Q, t(0));
+    let (mut bus, now) = bus_online();
     let lease = bus.lease(A, Q, now).expect("it is online");
     let put = |database: &redb::Database, key: u32| {
         let write = database.begin_write().expect("it begins");
@@ -250,8 +243,7 @@ fn a_database_on_a_shared_disk_moves_with_it() {
     let database = open(&lease);
     put(&database, 1).expect("it commits");
     let done = lease.submit(now).expect("there was something to do");
-    bus.pause(A, done);
-    let now = taken_by_b(&mut bus, done);
+    let now = taken_from_paused_a(&mut bus, done);
     assert!(!lease.is_valid() && lease.open("wins\\wins.mdb").len().is_err());
     assert!(put(&database, 2).is_err(), "it writes through the old lease");
     assert!(lease.submit(now).is_none());
@@ -268,24 +260,21 @@ fn a_database_on_a_shared_disk_moves_with_it() {
 
 #[test]
 fn a_database_that_was_not_written_yet_is_lost_with_the_disk() {
-    let mut bus = bus();
-    let now = online(&mut bus, A, Q, t(0));
+    let (mut bus, now) = bus_online();
     let lease = bus.lease(A, Q, now).expect("it is online");
     let file = lease.open("wins.mdb");
     file.write(0, b"old").expect("it works");
     file.sync_data().expect("it works");
     lease.submit(now);
     file.write(0, b"new").expect("it works");
-    bus.pause(A, now);
-    let now = taken_by_b(&mut bus, now);
+    let now = taken_from_paused_a(&mut bus, now);
     assert!(take_event_kinds(&mut bus).contains(&lost(A, "", 3)));
     assert_eq!(content(&mut bus, B, "wins.mdb", now), Some(b"old".to_vec()));
 }
 
 #[test]
-fn a_dismount_writes_what_a_database_had_not() {
-    let mut bus = bus();
-    let now = online(&mut bus, A, Q, t(0));
+fn a_dismount_submits_the_pending_writes_of_a_database() {
+    let (mut bus, now) = bus_online();
     let lease = bus.lease(A, Q, now).expect("it is online");
     lease.open("wins.mdb").write(0, b"new").expect("it works");
     let dismount = bus.dismount(A, Q, now);
@@ -318,8 +307,7 @@ fn stale_writer(quirks: BusQuirks, third_reset: bool) -> (SharedBus, SimTime) {
     let _ = bus.replace(A, Q, "data", &[b'a'; 2000], now);
     let now = now + SimDuration::from_secs(1);
     let _ = bus.write_at(A, Q, "data", (100, b"stale"), Flush::Behind, now);
-    bus.pause(A, now);
-    let now = taken_by_b(&mut bus, now);
+    let now = taken_from_paused_a(&mut bus, now);
     bus.start_renewing(B, Q, now).expect("it holds it");
     let written = bus.replace(B, Q, "data", &[b'b'; 2000], now);
     if third_reset {
@@ -359,17 +347,15 @@ fn two_writers_are_found_at_the_write_and_only_under_the_quirks() {
         }
         assert_eq!(content(&mut bus, B, "data", t(20_000)), Some(expected), "{case}");
         let dismount = bus.dismount(B, Q, t(20_000));
-        assert_eq!(bus.needs_check(Q, dismount.at), violated, "{case}: the volume is hurt");
+        assert_eq!(bus.needs_check(Q, dismount.at), violated, "{case}: the volume is damaged");
     }
 }
 
 #[test]
-fn a_node_that_dies_takes_only_its_own_writes_along() {
+fn a_power_cut_of_one_node_affects_only_its_own_writes() {
     for seed in 0..20 {
-        let mut bus = bus();
-        let now = online(&mut bus, A, Q, t(0));
-        bus.pause(A, now);
-        let now = taken_by_b(&mut bus, now);
+        let (mut bus, now) = bus_online();
+        let now = taken_from_paused_a(&mut bus, now);
         let lease = bus.lease(B, Q, now).expect("it is online");
         let written = bus.overwrite(B, Q, "f", &[5; 4000], now);
         assert_eq!(bus.stop(A, StopKind::PowerCut, now, &mut rng(seed)), []);
@@ -384,8 +370,7 @@ fn a_node_that_dies_takes_only_its_own_writes_along() {
 
 #[test]
 fn an_enclosure_that_loses_power_forgets_its_reservations() {
-    let mut bus = bus();
-    let now = online(&mut bus, A, Q, t(0));
+    let (mut bus, now) = bus_online();
     let written = bus.replace(A, Q, "f", b"1", now);
     let lease = bus.lease(A, Q, now).expect("it is online");
     bus.enclosure_power_cut(written.at, &mut rng(1));

@@ -1,9 +1,9 @@
-//! Tests of the shared bus: reservations, volumes, files, faults, and injected bugs that the checks
-//! must catch.
+//! Tests of the shared bus: reservations, volumes, files and faults.
 
 mod files;
 mod model;
 mod reservations;
+mod snapshot;
 mod volumes;
 
 use super::*;
@@ -11,22 +11,22 @@ use crate::StopKind;
 use crate::disk::DiskLease;
 use winstorm_base::{RngFactory, RngStream, SimDuration};
 
-pub(super) const A: Initiator = Initiator(0);
-pub(super) const B: Initiator = Initiator(1);
-pub(super) const Q: Signature = Signature(0x1234_5678);
-pub(super) const D: Signature = Signature(0x0BAD_CAFE);
+const A: Initiator = Initiator(0);
+const B: Initiator = Initiator(1);
+const Q: Signature = Signature(0x1234_5678);
+const D: Signature = Signature(0x0BAD_CAFE);
 
-pub(super) fn t(millis: u64) -> SimTime {
+pub(crate) fn t(millis: u64) -> SimTime {
     SimTime::ZERO + SimDuration::from_millis(millis)
 }
 
-pub(super) fn rng(seed: u64) -> RngStream {
+pub(crate) fn rng(seed: u64) -> RngStream {
     RngFactory::new(seed).stream("disk")
 }
 
 /// Creates a bus with two nodes and two disks, using the default parameters as modified by
 /// `change`.
-pub(super) fn bus_with(change: impl FnOnce(&mut BusParams)) -> SharedBus {
+fn bus_with(change: impl FnOnce(&mut BusParams)) -> SharedBus {
     let mut params = BusParams::default();
     change(&mut params);
     let mut bus = SharedBus::new(params);
@@ -37,17 +37,12 @@ pub(super) fn bus_with(change: impl FnOnce(&mut BusParams)) -> SharedBus {
     bus
 }
 
-pub(super) fn bus() -> SharedBus {
+fn bus() -> SharedBus {
     bus_with(|_| {})
 }
 
 /// Reserves and mounts a disk, and returns the time at which it is online.
-pub(super) fn online(
-    bus: &mut SharedBus,
-    node: Initiator,
-    disk: Signature,
-    now: SimTime,
-) -> SimTime {
+fn online(bus: &mut SharedBus, node: Initiator, disk: Signature, now: SimTime) -> SimTime {
     bus.reserve(node, disk, now).result.expect("nobody holds it");
     let mount = bus.mount(node, disk, MountRule::default(), now);
     mount.result.expect("it can be mounted");
@@ -55,11 +50,18 @@ pub(super) fn online(
     mount.at
 }
 
+/// Returns a bus on which node A has disk Q online, and the time at which the disk came online.
+fn bus_online() -> (SharedBus, SimTime) {
+    let mut bus = bus();
+    let now = online(&mut bus, A, Q, t(0));
+    (bus, now)
+}
+
 /// Drains the bus's events and returns their kinds.
-pub(super) fn take_event_kinds(bus: &mut SharedBus) -> Vec<BusEventKind> {
+fn take_event_kinds(bus: &mut SharedBus) -> Vec<BusEventKind> {
     bus.take_events().into_iter().map(|event| event.kind).collect()
 }
 
-pub(super) fn lost(node: Initiator, file: &str, bytes: u32) -> BusEventKind {
+fn lost(node: Initiator, file: &str, bytes: u32) -> BusEventKind {
     BusEventKind::LostDelayedWrite { node, file: file.to_owned(), bytes }
 }

@@ -105,9 +105,7 @@ impl Model {
         let foreign = self.holder.is_some_and(|holder| holder != n);
         match step {
             Step::Boot => self.up[n] = true,
-            Step::Crash => {
-                (self.up[n], self.mounted[n], self.cached[n]) = (false, false, None);
-            }
+            Step::Crash => (self.up[n], self.mounted[n], self.cached[n]) = (false, false, None),
             // This step returns nothing and cannot fail.
             Step::GiveUp => {
                 if self.breaks && self.mounted[n] && self.cached[n].is_some() {
@@ -137,12 +135,8 @@ impl Model {
             Step::Flush => return self.write(n, None),
             Step::Behind(byte) => {
                 self.access(n)?;
-                // Every write is cached, but only the last is visible, so the model tracks just
-                // one.
-                let earlier = self.cached[n].replace(byte);
-                if earlier.is_some() {
-                    self.cached[n] = earlier;
-                }
+                // The model keeps only the first cached write; `step` skips any further one.
+                self.cached[n].get_or_insert(byte);
             }
             Step::Read => {
                 self.access(n)?;
@@ -197,8 +191,7 @@ fn step(bus: &mut SharedBus, n: usize, step: Step, now: SimTime) -> Result<Outco
             Ok(Done)
         }
         Step::Write(byte) => {
-            let bytes = [byte; BYTES];
-            bus.overwrite(node, Q, FILE, &bytes, now).result.map(done).map_err(file)
+            bus.overwrite(node, Q, FILE, &[byte; BYTES], now).result.map(done).map_err(file)
         }
         Step::Behind(byte) => {
             // A second write would queue after the first, but the model keeps only the first.
@@ -272,11 +265,10 @@ proptest! {
             let now = t(10_000 * (count as u64 + 1));
             let expected = model.step(n, what);
             prop_assert_eq!(step(&mut bus, n, what, now), expected, "{} {:?}", n, what);
-            let look = bus.snapshot(now + SimDuration::from_secs(5));
+            let snapshot = bus.snapshot(now + SimDuration::from_secs(5));
             prop_assert_eq!(bus.holder(Q), model.holder.map(|n| Initiator(n as u8)));
-            let mounted = look.disks[0].phases.iter().map(|&(node, _)| usize::from(node.0));
-            let expected = (0..NODES).filter(|&n| model.mounted[n]);
-            prop_assert_eq!(mounted.collect::<Vec<_>>(), expected.collect::<Vec<_>>());
+            let mounted = snapshot.disks[0].phases.iter().map(|&it| it != MountPhase::Offline);
+            prop_assert_eq!(Vec::from_iter(mounted), model.mounted);
             for event in take_event_kinds(&mut bus) {
                 violations += usize::from(matches!(event, BusEventKind::Violated(_)));
                 lost += usize::from(matches!(event, BusEventKind::LostDelayedWrite { .. }));
@@ -294,14 +286,14 @@ proptest! {
     #[test]
     fn the_renewals_determine_the_outcome_of_a_challenge(
         phase in 0u64..300,
-        (pause, stands) in (1000u64..3500, 0u64..1500),
+        (pause, paused_for) in (1000u64..3500, 0u64..1500),
         challenge in 2000u64..3000,
         third in proptest::option::of(1500u64..3800),
         wait in 100u64..1500,
     ) {
         let wait = wait * 10;
         let phase = phase * 10 + 1;
-        let (pause, resume) = (pause * 10 + 2, (pause + stands) * 10 + 2);
+        let (pause, resume) = (pause * 10 + 2, (pause + paused_for) * 10 + 2);
         let (reset, reserve) = (challenge * 10 + 3, challenge * 10 + 3 + wait);
         // B does not renew after it has won, so allow no reset after that.
         let third = third.map(|third| third * 10 + 5).filter(|&third| third < reserve);
@@ -326,11 +318,11 @@ proptest! {
         let mut bus = bus();
         let _ = bus.reserve(A, Q, t(0));
         bus.start_renewing(A, Q, t(phase)).expect("it holds it");
-        let mut story = vec![(pause, 0), (resume, 1), (reset, 2), (reserve, 3)];
-        story.extend(third.map(|at| (at, 2)));
-        story.sort_unstable();
+        let mut steps = vec![(pause, 0), (resume, 1), (reset, 2), (reserve, 3)];
+        steps.extend(third.map(|at| (at, 2)));
+        steps.sort_unstable();
         let mut took = None;
-        for (at, what) in story {
+        for (at, what) in steps {
             match what {
                 0 => bus.pause(A, t(at)),
                 1 => bus.resume(A, t(at)),
@@ -350,7 +342,7 @@ proptest! {
             prop_assert!(!won, "a live owner loses against a challenger that waits");
         }
         if pause < reset && resume > reserve {
-            prop_assert!(won, "an owner that stands still all the time wins");
+            prop_assert!(won, "an owner that is paused all the time wins");
         }
     }
 }

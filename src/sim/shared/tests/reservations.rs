@@ -2,6 +2,7 @@
 
 use super::BusChangeError::{NoSuchDisk, NoSuchNode, NoSuchSector, SignatureTaken};
 use super::*;
+use std::ops::Range;
 
 #[test]
 fn one_node_holds_a_disk_and_the_others_meet_a_conflict() {
@@ -45,25 +46,18 @@ fn a_reset_drops_reservations_and_keeps_the_bus_busy() {
 /// Simulates node B challenging node A for a disk that A has reserved and keeps renewing. B resets
 /// the bus at 10 s, and tries to reserve the disk `wait` milliseconds later.
 ///
-/// `pause` optionally gives the times at which A is paused and resumed. Returns the bus and the
-/// result of B's attempt.
-fn challenge(pause: Option<(u64, u64)>, wait: u64) -> (SharedBus, Result<(), ScsiError>) {
+/// `pause` is the period in milliseconds for which A is paused, and must include the reset. Returns
+/// the bus and the result of B's attempt.
+fn challenge(pause: Option<Range<u64>>, wait: u64) -> (SharedBus, Result<(), ScsiError>) {
     let mut bus = bus();
     let _ = bus.reserve(A, Q, t(0));
-    bus.start_renewing(A, Q, t(500)).expect("it holds it");
-    if let Some((from, to)) = pause
-        && from < 10_000
-    {
-        bus.pause(A, t(from));
-        if to < 10_000 {
-            bus.resume(A, t(to));
-        }
+    bus.start_renewing(A, Q, t(500)).expect("the node holds the disk");
+    if let Some(pause) = &pause {
+        bus.pause(A, t(pause.start));
     }
     let _ = bus.reset(B, ResetScope::Bus, t(10_000));
-    if let Some((_, to)) = pause
-        && (10_000..10_000 + wait).contains(&to)
-    {
-        bus.resume(A, t(to));
+    if let Some(pause) = pause.filter(|pause| pause.end < 10_000 + wait) {
+        bus.resume(A, t(pause.end));
     }
     let won = bus.reserve(B, Q, t(10_000 + wait)).result;
     (bus, won)
@@ -76,9 +70,9 @@ fn a_live_owner_wins_against_seven_seconds_and_a_paused_one_loses() {
     assert_eq!(bus.counters(A).reserves, 2, "renewals that change nothing cost nothing");
     assert_eq!(bus.next_deadline(), None);
     assert_eq!(take_event_kinds(&mut bus).len(), 1, "the reset");
-    let (bus, won) = challenge(Some((9000, 16_999)), 7000);
+    let (bus, won) = challenge(Some(9000..16_999), 7000);
     assert_eq!((won, bus.holder(Q)), (Err(ScsiError::Conflict), Some(A)), "it woke in time");
-    let (mut bus, won) = challenge(Some((9000, 60_000)), 7000);
+    let (mut bus, won) = challenge(Some(9000..60_000), 7000);
     assert_eq!(won, Ok(()));
     bus.resume(A, t(60_000));
     assert_eq!(bus.next_deadline(), Some(t(60_000)), "overdue timers fire at once");
@@ -93,7 +87,7 @@ fn a_live_owner_wins_against_seven_seconds_and_a_paused_one_loses() {
 }
 
 #[test]
-fn kept_reservations_answer_as_if_they_were_renewed_every_three_seconds() {
+fn automatic_renewals_behave_like_explicit_ones_every_three_seconds() {
     // Run the same sequence twice: once with the driver's renewals and once with explicit ones.
     for reset_at in [100, 2999, 3000, 3001, 7400, 11_999] {
         let mut kept = bus();
@@ -101,7 +95,7 @@ fn kept_reservations_answer_as_if_they_were_renewed_every_three_seconds() {
         for bus in [&mut kept, &mut by_hand] {
             let _ = bus.reserve(A, Q, t(0));
         }
-        kept.start_renewing(A, Q, t(0)).expect("it holds it");
+        kept.start_renewing(A, Q, t(0)).expect("the node holds the disk");
         let mut reset = false;
         for now in (0..30_000).step_by(50) {
             if now >= reset_at && !reset {
@@ -124,7 +118,7 @@ fn kept_reservations_answer_as_if_they_were_renewed_every_three_seconds() {
 fn a_crash_leaves_the_reservation_and_the_nodes_driver_renews_no_more() {
     let mut bus = bus();
     let _ = bus.reserve(A, Q, t(0));
-    bus.start_renewing(A, Q, t(0)).expect("it holds it");
+    bus.start_renewing(A, Q, t(0)).expect("the node holds the disk");
     bus.stop(A, StopKind::PowerCut, t(1000), &mut rng(1));
     assert_eq!(bus.reserve(B, Q, t(20_000)).result, Err(ScsiError::Conflict));
     assert_eq!(bus.reserve(A, Q, t(20_000)).result, Err(ScsiError::NodeDown));
@@ -141,7 +135,7 @@ fn an_adapter_terminates_the_bus_only_while_it_has_power() {
         bus.add_node(terminates);
         bus.add_disk(SharedDiskSpec::new(Q)).expect("a new signature");
         let _ = bus.reserve(B, Q, t(0));
-        bus.start_renewing(B, Q, t(0)).expect("it holds it");
+        bus.start_renewing(B, Q, t(0)).expect("the node holds the disk");
         let mut random = rng(1);
         bus.stop(A, StopKind::Crash, t(1000), &mut random);
         assert_eq!(bus.test(B, Q, t(1000)).result, Ok(()), "a crashed node has power");
@@ -168,34 +162,24 @@ fn an_adapter_terminates_the_bus_only_while_it_has_power() {
 fn cable_terminator_and_disk_faults_are_distinguished() {
     let mut bus = bus();
     let _ = bus.reserve(A, Q, t(0));
-    let faults = [
-        (BusFault::DiskCable { disk: Q, out: true }, ScsiError::NoSuchDisk),
-        (BusFault::DiskFailed { disk: Q, failed: true }, ScsiError::Failed),
-        (BusFault::Termination { missing: true }, ScsiError::BusDown),
-        (BusFault::NodeCable { node: A, out: true }, ScsiError::BusDown),
+    type Switch = fn(bool) -> BusFault;
+    let faults: [(Switch, ScsiError); 4] = [
+        (|out| BusFault::DiskCable { disk: Q, out }, ScsiError::NoSuchDisk),
+        (|failed| BusFault::DiskFailed { disk: Q, failed }, ScsiError::Failed),
+        (|missing| BusFault::Termination { missing }, ScsiError::BusDown),
+        (|out| BusFault::NodeCable { node: A, out }, ScsiError::BusDown),
     ];
-    for (fault, why) in faults {
-        bus.fault(&fault, t(0)).expect("it is there");
+    for ([fault, repair], why) in faults.map(|(fault, why)| ([true, false].map(fault), why)) {
+        bus.fault(&fault, t(0)).expect("the component exists");
         let answer = bus.reserve(A, Q, t(0));
         assert_eq!(answer.result, Err(why), "{fault:?}");
         let slow = matches!(why, ScsiError::NoSuchDisk | ScsiError::BusDown);
         assert_eq!(answer.at, t(if slow { 250 } else { 1 }), "{fault:?}");
-        let end = match fault {
-            BusFault::DiskCable { disk, .. } => BusFault::DiskCable { disk, out: false },
-            BusFault::DiskFailed { disk, .. } => BusFault::DiskFailed { disk, failed: false },
-            BusFault::Termination { .. } => BusFault::Termination { missing: false },
-            other => {
-                assert_eq!(bus.test(B, D, t(0)).result, Ok(()), "only that node");
-                drop(other);
-                BusFault::NodeCable { node: A, out: false }
-            }
-        };
-        bus.fault(&end, t(0)).expect("it is there");
-        assert_eq!(
-            bus.reserve(A, Q, t(0)).result,
-            Ok(()),
-            "it ended, and the disk kept its holder"
-        );
+        if let BusFault::NodeCable { .. } = fault {
+            assert_eq!(bus.test(B, D, t(0)).result, Ok(()), "only that node");
+        }
+        bus.fault(&repair, t(0)).expect("the component exists");
+        assert_eq!(bus.reserve(A, Q, t(0)).result, Ok(()), "the disk kept its holder");
     }
     let no_disk = BusFault::DiskFull { disk: Signature(1), full: true };
     assert_eq!(bus.fault(&no_disk, t(0)), Err(NoSuchDisk));
@@ -231,7 +215,7 @@ fn an_impossible_fault_names_what_is_missing() {
 }
 
 #[test]
-fn quirks_of_boots_and_bounds() {
+fn boot_quirks_and_the_disk_limit_take_effect() {
     let mut bus = bus_with(|params| {
         params.quirks.bios_resets_bus = true;
         params.quirks.disks_max = Some(1);

@@ -1,5 +1,6 @@
 //! Tests of mounting, checking and dismounting.
 
+use super::MountPhase::{Checking, Mounting};
 use super::*;
 
 const ANYWAY: MountRule = MountRule { skip_chkdsk: false, conditional_mount: false };
@@ -93,10 +94,7 @@ fn phases_follow_each_other_in_time() {
     let _ = bus.reserve(A, Q, t(0));
     let mount = bus.mount(A, Q, MountRule::default(), t(0));
     let phases = [0, 500, 501, 45_500].map(|at| bus.phase(A, Q, t(at)));
-    assert_eq!(
-        phases,
-        [MountPhase::Mounting, MountPhase::Mounting, MountPhase::Checking, MountPhase::Checking]
-    );
+    assert_eq!(phases, [Mounting, Mounting, Checking, Checking]);
     assert_eq!(bus.phase(A, Q, mount.at), MountPhase::Mounted);
     assert_eq!(bus.finish_mount(A, Q, t(45_500)), Err(MountError::NotYet));
     assert_eq!(bus.read(A, Q, "x", mount.at).result, Err(FileError::NotMounted), "not online");
@@ -147,45 +145,38 @@ fn a_volume_left_open_is_dirty_and_a_dismounted_one_is_clean() {
         }
     }
     // The node crashes before its dismount is durable.
-    let mut bus = bus();
-    let now = online(&mut bus, A, Q, t(0));
+    let (mut bus, now) = bus_online();
     let dismount = bus.dismount(A, Q, now);
     assert!(dismount.at > now);
     bus.stop(A, StopKind::PowerCut, now, &mut rng(1));
     assert!(bus.needs_check(Q, dismount.at));
     // A mount that skips the check does not make the volume clean, even after a graceful dismount.
-    let _ = bus.reset(B, ResetScope::Bus, t(3000));
-    let _ = bus.reserve(B, Q, t(4000));
-    let mount = bus.mount(B, Q, SKIP, t(4000));
-    assert_eq!(bus.finish_mount(B, Q, mount.at), Ok(Mounted { check: None, dirty: true }));
-    let dismount = bus.dismount(B, Q, t(5000));
-    assert!(bus.needs_check(Q, dismount.at), "nobody has checked it");
-    // The dirty flag survives an unchecked mount and dismount, and a check clears it.
+    let assert_stays_dirty = |bus: &mut SharedBus, millis| {
+        let _ = bus.reset(B, ResetScope::Bus, t(millis));
+        let _ = bus.reserve(B, Q, t(millis + 1000));
+        let mount = bus.mount(B, Q, SKIP, t(millis + 1000));
+        assert_eq!(bus.finish_mount(B, Q, mount.at), Ok(Mounted { check: None, dirty: true }));
+        let dismount = bus.dismount(B, Q, t(millis + 2000));
+        assert!(bus.needs_check(Q, dismount.at), "nobody has checked the volume");
+    };
+    assert_stays_dirty(&mut bus, 3000);
+    // The same holds for the dirty flag that a media error sets.
     media(&mut bus, MediaError::Dirty);
-    let _ = bus.reset(B, ResetScope::Bus, t(9000));
-    let _ = bus.reserve(B, Q, t(10_000));
-    let mount = bus.mount(B, Q, SKIP, t(10_000));
-    assert_eq!(bus.finish_mount(B, Q, mount.at), Ok(Mounted { check: None, dirty: true }));
-    let dismount = bus.dismount(B, Q, t(20_000));
-    assert!(bus.needs_check(Q, dismount.at));
+    assert_stays_dirty(&mut bus, 9000);
 }
 
 #[test]
 fn a_damaged_file_of_the_root_or_the_quorum_folder_makes_a_check() {
     for (file, checked) in [("boot.ini", true), ("MSCS\\quolog.log", true), ("data\\x", false)] {
-        let mut bus = bus();
-        let now = online(&mut bus, A, Q, t(0));
+        let (mut bus, now) = bus_online();
         let content = vec![7; 1500];
         let written = bus.replace(A, Q, file, &content, now);
         let _ = bus.dismount(A, Q, written.at);
         media(&mut bus, MediaError::Unreadable { file: file.to_owned(), offset: 600 });
         let mount = bus.mount(A, Q, MountRule::default(), t(9000));
         let check = checked.then_some(Chkdsk::MinorFixed);
-        assert_eq!(
-            bus.finish_mount(A, Q, mount.at).map(|mounted| mounted.check),
-            Ok(check),
-            "{file}"
-        );
+        let mounted = bus.finish_mount(A, Q, mount.at);
+        assert_eq!(mounted.map(|mounted| mounted.check), Ok(check), "{file}");
         let read = bus.read(A, Q, file, mount.at).result;
         if checked {
             let mut repaired = content;
