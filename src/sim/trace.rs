@@ -98,6 +98,11 @@ impl Observer for RunTrace {
 }
 
 impl RunTrace {
+    /// Returns the stored events in dispatch order.
+    pub fn events(&self) -> &[Dispatched] {
+        &self.dispatched
+    }
+
     /// Returns the first difference between two runs, or `None` if they are identical.
     pub fn difference(&self, other: &RunTrace) -> Option<Difference> {
         let pairs = self.dispatched.iter().zip(&other.dispatched);
